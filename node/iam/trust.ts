@@ -6,9 +6,10 @@ import { allowedResources } from '../engine/access.ts';
 import type { AccessTerms } from '../engine/addon.ts';
 import { arnOf, rootArn } from '../identity/arns.ts';
 import type { Role } from '../identity/identities.ts';
+import { claimValues } from '../identity/web-tokens.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { statementLines } from '../policy/statement.ts';
-import { readTrustPolicy, type TrustedName, type TrustStatement } from '../policy/trust-policy.ts';
+import { isProviderKey, readTrustPolicy, type TrustedName, type TrustStatement } from '../policy/trust-policy.ts';
 import { callerArn } from './authorization.ts';
 import type { Context } from './operation.ts';
 
@@ -31,7 +32,7 @@ export function mayTake(context: Context, { role, action, facts }: Wish): boolea
     statements.filter((one) => one.names.some((name) => names.includes(textOf(name)) || (one.effect === 'deny' && isEveryone(name))));
   const [ofHim, ofAccount] = [naming(himself), naming(accountItself)];
   const { principal, limits } = terms;
-  const known = [...ownFacts(context), ...facts].flatMap(([key, value]) => [foldKey(key), value]);
+  const known = [...claimFacts(context, statements), ...facts].flatMap(([key, value]) => [foldKey(key), value]);
   const judge = (rules: string, bounds: Pick<AccessTerms, 'limits'> = {}): boolean => {
     const question = { ...bounds, rules, principal, facts: [...terms.facts, ...known] };
     return allowedResources(question, action, [arnOf(account, 'roles', role)])[0] === true;
@@ -64,12 +65,16 @@ function arnWithoutSession(context: Context): string {
   return callerArn({ ...context, caller: caller.kind === 'role' ? { ...caller, session: undefined } : caller });
 }
 
-function ownFacts(context: Context): readonly Fact[] {
-  const { caller } = context;
-  // The data plane knows all others.
+/** The claims that the statements ask for. The data plane supplies all other keys. */
+function claimFacts({ caller }: Context, statements: readonly TrustStatement[]): readonly Fact[] {
   if (caller.kind !== 'bearer') return [];
-  const { provider, claims } = caller.token;
-  return [...claims].flatMap(([name, values]) => values.map((value) => [`${provider.name}:${name}`, value] as const));
+  const keys = new Set(statements.flatMap(({ conditions }) => conditions.map(({ key }) => key)).filter(isProviderKey));
+  return [...keys].flatMap((key) => claimValues(caller.token, key).map((value) => [evaluatedKey(key), value] as const));
+}
+
+/** The evaluator ignores the case of condition keys, but `team` and `Team` are different claims. */
+function evaluatedKey(key: string): string {
+  return isProviderKey(key) ? `claim:${Buffer.from(key).toString('hex')}` : key;
 }
 
 function textOf({ kind, name }: TrustedName): string {
@@ -81,7 +86,11 @@ function isEveryone({ kind, name }: TrustedName): boolean {
 }
 
 function linesOf(statements: readonly TrustStatement[]): string {
-  return statements.map((one) => statementLines({ ...one, resources: { isNot: false, values: ['*'] } })).join('');
+  const lines = statements.map(({ effect, actions, conditions }) => {
+    const renamed = conditions.map((condition) => ({ ...condition, key: evaluatedKey(condition.key) }));
+    return statementLines({ effect, actions, resources: { isNot: false, values: ['*'] }, conditions: renamed });
+  });
+  return lines.join('');
 }
 
 /** As rules ask for it: the case counts only behind a slash. */

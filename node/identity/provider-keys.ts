@@ -19,7 +19,13 @@ export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys 
     const own = apiServer();
     if (own === undefined || decodeJwt(own.token).iss !== url) return await fetchPublicKeys(url, signal, thumbprints);
     const headers = { authorization: `Bearer ${own.token}` };
-    return await fetchText(`${own.url}/openid/v1/jwks`, { signal, ca: own.authority, headers });
+    try {
+      return await fetchText(`${own.url}/openid/v1/jwks`, { signal, ca: own.authority, headers });
+    } catch (error) {
+      // Unauthenticated clients see the message, so it omits the address.
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw new Error(`Kubernetes API server: ${code ?? message.replace(own.url, '')}`, { cause: error });
+    }
   };
 }
 

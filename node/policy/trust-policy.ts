@@ -88,10 +88,14 @@ function readActions(field: Field | undefined, place: string): Choice {
   throw new PolicyError(message, `${place}: Action is ${shown(field.value)}, ${expected}.`);
 }
 
+/** Whether a condition key names a claim of an OpenID provider, like `id.example.com:sub`. */
+export function isProviderKey(name: string): boolean {
+  return !/^(aws|iam|s3|saml|sts):/i.test(name) && /.:./.test(name);
+}
+
 function keyOf(name: string, place: string): string {
-  const isProviders = !/^(aws|iam|s3|saml|sts):/i.test(name) && /.:./.test(name);
   const lower = name.toLowerCase();
   const isIt = (key: string): boolean => (key.endsWith('/') ? lower.startsWith(key) : lower === key);
-  if (isProviders || KEYS.some((key) => isIt(key.toLowerCase()))) return name;
+  if (isProviderKey(name) || KEYS.some((key) => isIt(key.toLowerCase()))) return name;
   throw new PolicyError(`The condition key ${name} is not implemented here.`, `${place} has a condition on it.`, true);
 }

@@ -174,6 +174,7 @@ test('the token of an OpenID provider is exchanged for keys of a role that trust
   assert.deepEqual([rest['Audience'], rest['Provider']], ['openlake', issuer]);
 
   assert.equal(await take(await first.token({ sub: 'system:serviceaccount:ml:other' })), denied);
+  assert.equal(await take(await first.token({ sub: 'other', Sub: 'system:serviceaccount:ml:trainer' })), denied);
   assert.equal(await take(await first.token({ aud: 'other' })), '400 InvalidIdentityToken: Incorrect token audience');
   assert.equal(await take(await first.token({ exp: 1000 })), '400 ExpiredTokenException: Token expired');
   const [head, , signature] = WebIdentityToken.split('.');
