@@ -121,12 +121,12 @@ export class IdentityStore {
     { signers, change }: { readonly signers: Signers; readonly change: number },
   ): Promise<boolean> {
     const parts = signers.get(name);
-    if (parts === undefined && isKey(name)) {
-      await unlessGone(this.#primitives.deleteBucket(HIDDEN + name));
-      return true;
-    }
     if (etag === undefined) return parts === undefined;
-    return await this.#write({ bucket: HIDDEN + name, setting: SIGNER }, signerText(change, parts ?? []), { kind: 'matches', etag });
+    const place = { bucket: HIDDEN + name, setting: SIGNER };
+    const isWritten = await this.#write(place, signerText(change, parts ?? []), { kind: 'matches', etag });
+    // The empty record is the revocation. Deleting its bucket only frees space, and fails if the bucket holds an object.
+    if (isWritten && parts === undefined && isKey(name)) await unlessGone(this.#primitives.deleteBucket(place.bucket));
+    return isWritten;
   }
 
   /** Makes the record of a new key or role. If the change then fails, it stays, and gives nobody any rights. */

@@ -23,6 +23,8 @@ for (const [name, promise] of [
   ['copied_tags', 'a copy gets the tags of its source only for whoever may read and write tags'],
   ['expected_owner', 'the owner of a bucket is known by his account'],
   ['encrypted_by_a_copy', 'a copy onto itself gives an object the encryption of its bucket'],
+  ['reserved_names', 'a logging target or a copy source cannot name the record of an access key'],
+  ['tags_in_batches', 'a batch delete evaluates the tags of a user as a single delete does'],
 ] as const) {
   test(promise, async () => {
     const args = [join(import.meta.dirname, 'clients/indirect_rights.py'), name];

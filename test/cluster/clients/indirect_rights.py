@@ -154,6 +154,26 @@ def encrypted_by_a_copy():
     assert (read["ServerSideEncryption"], read["Body"].read()) == ("AES256", b"content")
 
 
+def reserved_names():
+    allow("s3:*")
+    record = ".openlake.key." + iam.list_access_keys(UserName=CASE)["AccessKeyMetadata"][0]["AccessKeyId"]
+    status = {"LoggingEnabled": {"TargetBucket": record, "TargetPrefix": ""}}
+    for client in [user, owner]:
+        expect("InvalidTargetBucketForLogging", client.put_bucket_logging, Bucket=BUCKET, BucketLoggingStatus=status)
+        for source in [record, ".openlake.key.NONE"]:
+            expect("AccessDenied", client.copy_object, Bucket=BUCKET, Key="copy", CopySource=f"{source}/k")
+
+
+def tags_in_batches():
+    condition = {"StringEquals": {"aws:PrincipalTag/team": "a"}}
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:DeleteObject", "Resource": OBJECTS, "Condition": condition}
+    owner.put_bucket_policy(Bucket=BUCKET, Policy=document(statement))
+    for team, errors in [("b", ["AccessDenied"]), ("a", [])]:
+        iam.tag_user(UserName=CASE, Tags=[{"Key": "team", "Value": team}])
+        result = user.delete_objects(Bucket=BUCKET, Delete={"Objects": [{"Key": "k"}]})
+        assert [error["Code"] for error in result.get("Errors", [])] == errors, result
+
+
 owner.create_bucket(Bucket=BUCKET)
 owner.put_object(Bucket=BUCKET, Key="k", Body=b"content")
 iam.create_user(UserName=CASE)

@@ -118,3 +118,14 @@ test('records that an older node wrote are written again', async () => {
   assert.deepEqual((await new IdentityStore(primitives).read()).users, [alice]);
   assert.equal((await setting('key.AKIAOLD'))?.text, now?.text.replace(/^as-of \d+/, `as-of ${change + 1}`));
 });
+
+test('a deleted key is revoked even if the bucket of its record cannot be deleted', async () => {
+  const buckets: Buckets = new Map();
+  const store = new IdentityStore({ ...memoryPrimitives(buckets), deleteBucket: async () => false });
+  const keys = [{ id: 'AKIAONE', secret: 'secret', isActive: true, createdMs: 0 }];
+  const user: User = { id: 'AIDAONE', name: 'alice', path: '/', createdMs: 0, inline: [], attached: [], tags: [], groups: [], keys };
+  await store.change((identities) => ({ identities: { ...identities, users: [user] } }));
+  assert.equal(rightsIn(buckets).size, 1);
+  await store.change((identities) => ({ identities: { ...identities, users: [] } }));
+  assert.equal(rightsIn(buckets).size, 0);
+});

@@ -166,7 +166,7 @@ pub(crate) async fn terms_of_keys<O: Objects>(
     let rules = match &request.caller {
         Caller::Owner if of_bucket.is_empty() => return Ok(None),
         Caller::Owner | Caller::Anonymous => of_bucket.to_owned(),
-        Caller::Signer(signer) => [of_bucket, &signer.who.text].join("\n"),
+        Caller::Signer(signer) => [of_bucket, &signer.who.statements()].join("\n"),
     };
     let facts = facts_of(state, request, client);
     let limits = match &request.caller {

@@ -56,18 +56,24 @@ pub(crate) fn endpoint<'r>(host: &'r str, domains: &[String]) -> &'r str {
     host.get(labels..).unwrap_or(host)
 }
 
+/// Reserved buckets hold the cluster's own records, and no request may name one.
+pub(crate) fn refuse_reserved(bucket: &str) -> Result<(), Failure> {
+    if !bucket.starts_with(RESERVED_BUCKET_NAME) {
+        return Ok(());
+    }
+    Err(Failure::new(
+        code::AccessDenied,
+        "Bucket names that begin with .openlake are reserved for the cluster itself.",
+    ))
+}
+
 impl Address {
     /// Reads a path in path style.
     pub(crate) fn parse(path: &str) -> Result<Address, Failure> {
         let path = path.strip_prefix('/').unwrap_or(path);
         let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
         let bucket = decode(bucket)?;
-        if bucket.starts_with(RESERVED_BUCKET_NAME) {
-            return Err(Failure::new(
-                code::AccessDenied,
-                "Bucket names that begin with .openlake are reserved for the cluster itself.",
-            ));
-        }
+        refuse_reserved(&bucket)?;
         let key = Bytes::from(decode(key)?);
         check_key(&key)?;
         if bucket.is_empty() {

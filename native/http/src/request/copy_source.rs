@@ -3,6 +3,7 @@
 use crate::errors::{Failure, code};
 use crate::message::encoding::percent_decode;
 use crate::message::fields::Fields;
+use crate::message::uri::refuse_reserved;
 use crate::request::conditions::{self, Verdict};
 use crate::request::version_id;
 use bytes::Bytes;
@@ -38,7 +39,7 @@ impl CopySource {
         let names = place.and_then(|place| Some((path.get(..place)?, path.get(place + 1..)?)));
         match names.and_then(|(bucket, key)| Some((std::str::from_utf8(bucket).ok()?, key))) {
             Some((bucket, key)) if !bucket.is_empty() && !key.is_empty() => Ok(CopySource {
-                bucket: bucket.to_owned(),
+                bucket: refuse_reserved(bucket).map(|()| bucket.to_owned())?,
                 key: Bytes::copy_from_slice(key),
                 version,
             }),

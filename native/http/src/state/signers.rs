@@ -101,6 +101,11 @@ impl KnownSigner {
         let lines = self.text.lines().take_while(|line| !matches!(*line, "allow" | "deny"));
         lines.filter_map(|line| line.split_once(' '))
     }
+    /// The record's statements alone. Behind another policy, the lines of its tags would be read as values of a condition.
+    pub(crate) fn statements(&self) -> String {
+        let lines = self.text.lines().skip_while(|line| !matches!(*line, "allow" | "deny"));
+        lines.collect::<Vec<_>>().join("\n")
+    }
     /// The value behind a word.
     pub(crate) fn word(&self, wanted: &str) -> Option<&str> {
         self.about().find(|(word, _)| *word == wanted).map(|(_, value)| value)
