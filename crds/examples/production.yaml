@@ -37,6 +37,9 @@ spec:
   service:
     type: ClusterIP
   pod:
+    # If a node runs out of memory, the kernel does not kill storage first. Requires CAP_SYS_RESOURCE on the nodes.
+    env:
+      - { name: OOM_SCORE_ADJUST, value: "0" }
     resources:
       requests:
         cpu: 4

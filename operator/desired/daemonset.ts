@@ -132,13 +132,15 @@ function container(input: DesiredInput, pool: PoolSpec): V1Container {
   };
 }
 
+const OOM_SCORE_VARIABLE = 'OOM_SCORE_ADJUST';
+
 /** Settings that belong to the pod, not to the cluster. They are no keys of the configuration, as an older node would refuse these. */
 const ownVariables = [
   { name: 'STATE_DIRECTORY', value: STATE_MOUNT },
   // `kubectl port-forward` connects to loopback.
   { name: 'LISTEN_ON_LOOPBACK', value: 'true' },
-  // The kubelet gives small pods on large machines a score that gets them killed first (node/main/memory-shortage.ts).
-  { name: 'OOM_SCORE_ADJUST', value: '0' },
+  // The kubelet gives small pods on large machines a score that gets them killed first (node/main/memory-shortage.ts). Best effort.
+  { name: OOM_SCORE_VARIABLE, value: '0' },
 ] as const;
 
 /** A variable of the resource replaces ours, as the API server accepts each name only once. */
@@ -185,13 +187,16 @@ function containerSecurity({ cluster, rdmaResources = {} }: DesiredInput, pool: 
  * What root needs in the pod. Other users can't have capabilities.
  *
  * - DAC_OVERRIDE: directories of drives may belong to another user.
- * - SYS_RESOURCE: to lower the score by which the kernel kills processes (node/main/memory-shortage.ts).
+ * - SYS_RESOURCE: to lower the OOM score (node/main/memory-shortage.ts). Only if the resource sets a score: a container does not start with a
+ *   capability that its runtime lacks, and runtimes in sandboxes often lack this one.
  * - IPC_LOCK: many kernels count the rings of io_uring, one for each core, as locked memory, and a pod may lock only a little. So do cards
  *   that do RDMA with the memory that they read and write.
  */
 function capabilitiesOf({ io, pod }: ClusterSpec, hasDevice: boolean): { readonly add?: string[] } {
   if (pod.runAsUser) return {};
-  return { add: ['DAC_OVERRIDE', 'SYS_RESOURCE', ...(io.engine === 'Poll' && !hasDevice ? [] : ['IPC_LOCK'])] };
+  const setsOomScore = pod.env?.some(({ name }) => name === OOM_SCORE_VARIABLE) === true;
+  const locksMemory = io.engine !== 'Poll' || hasDevice;
+  return { add: ['DAC_OVERRIDE', ...(setsOomScore ? ['SYS_RESOURCE'] : []), ...(locksMemory ? ['IPC_LOCK'] : [])] };
 }
 
 /** The parent directory is mounted, so that the pod sees filesystems that are mounted below it later. */

@@ -60,12 +60,13 @@ function asUser(pod: V1Pod, container: V1Container, { file, args }: CommandLine)
   const user = own?.runAsUser ?? shared?.runAsUser ?? IMAGE_USER;
   const group = own?.runAsGroup ?? shared?.runAsGroup ?? (user === IMAGE_USER ? IMAGE_USER : 0);
   const { drop = [], add = [] } = own?.capabilities ?? {};
-  const names = add.map((name) => `+${name.toLowerCase()}`);
+  const granted = ['-all', ...add.map((name) => `+${name.toLowerCase()}`)].join(',');
   const words = [
     `--reuid=${user}`,
     `--regid=${group}`,
     ...(shared?.fsGroup === undefined ? ['--clear-groups'] : [`--groups=${shared.fsGroup}`]),
-    ...(drop.includes('ALL') ? ['--inh-caps=-all', `--bounding-set=${['-all', ...names].join(',')}`] : []),
+    // As under a container runtime, the start fails if this machine lacks one of them. The bounding set alone would ignore that.
+    ...(drop.includes('ALL') ? [`--inh-caps=${granted}`, `--bounding-set=${granted}`] : []),
     ...(own?.allowPrivilegeEscalation === false ? ['--no-new-privs'] : []),
     '--pdeathsig=KILL',
   ];

@@ -1,5 +1,4 @@
 /** Configuration files for the programs of a node: containerd, the network plugin, kubelet and kube-proxy. */
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { packagesFolder } from '../provision/node-tools.mjs';
@@ -30,7 +29,6 @@ export function nodeFiles(place: Place): Readonly<Record<string, string>> {
   const registry = `http://${LAN.gateway}:${LAN.registryPort}`;
   return {
     'containerd.toml': stringify(containerd(place.folder)),
-    runc: runc(),
     // All images come from this registry, whatever their names say.
     'registries/_default/hosts.toml': stringify({ server: registry, host: { [registry]: { capabilities: ['pull', 'resolve'] } } }),
     'network/pods.conflist': JSON.stringify(podNetwork(place.podBlock)),
@@ -38,31 +36,10 @@ export function nodeFiles(place: Place): Readonly<Record<string, string>> {
   };
 }
 
-/** Capabilities that this machine lacks, if it is a container itself. A pod that asks for one would never start. */
-function lackingCapabilities(): readonly string[] {
-  const ownSet = /^Capability bounding set: (.*)$/m.exec(execFileSync('setpriv', ['--dump'], { encoding: 'utf8' }))?.[1] ?? '';
-  const own = new Set(ownSet.split(','));
-  const known = execFileSync('setpriv', ['--list-caps'], { encoding: 'utf8' }).trim().split('\n');
-  return known.filter((name) => !own.has(name));
-}
-
-/** Removes these capabilities from the specification of a container. */
-function runc(): string {
-  const names = lackingCapabilities().map((name) => `"CAP_${name.toUpperCase()}"`);
-  const edits = names.flatMap((name) => [`s/,${name}//g`, `s/${name},\\?//g`]);
-  return `#!/bin/sh
-for word; do
-  if [ "$previous" = --bundle ]; then sed -i '${edits.join('; ')}' "$word/config.json"; fi
-  previous=$word
-done
-exec "${join(packagesFolder, 'usr/sbin/runc')}" "$@"
-`;
-}
-
 function containerd(folder: string): object {
   const runtime = {
     runtime_type: 'io.containerd.runc.v2',
-    options: { BinaryName: join(folder, 'runc'), SystemdCgroup: false },
+    options: { BinaryName: join(packagesFolder, 'usr/sbin/runc'), SystemdCgroup: false },
   };
   return {
     version: 3,

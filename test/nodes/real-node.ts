@@ -55,7 +55,7 @@ export function createNode(place: Place, options: { readonly kubeconfigs: string
   const files = join(folder, 'settings');
   for (const [file, text] of Object.entries(nodeFiles({ ...place, folder: files }))) {
     mkdirSync(dirname(join(files, file)), { recursive: true });
-    writeFileSync(join(files, file), text, { mode: 0o755 });
+    writeFileSync(join(files, file), text);
   }
   let first: Service | undefined;
   let init = 0;

@@ -190,9 +190,15 @@ function rights(spec: object): unknown {
 }
 
 test('root gets locked memory for io_uring only; another user gets its configuration by its group, and no capabilities', () => {
-  assert.deepEqual(rights({}), { runAsUser: 0, fsGroup: undefined, add: ['DAC_OVERRIDE', 'SYS_RESOURCE', 'IPC_LOCK'] });
-  assert.deepEqual(rights({ io: { engine: 'Poll' } }), { runAsUser: 0, fsGroup: undefined, add: ['DAC_OVERRIDE', 'SYS_RESOURCE'] });
+  assert.deepEqual(rights({}), { runAsUser: 0, fsGroup: undefined, add: ['DAC_OVERRIDE', 'IPC_LOCK'] });
+  assert.deepEqual(rights({ io: { engine: 'Poll' } }), { runAsUser: 0, fsGroup: undefined, add: ['DAC_OVERRIDE'] });
   assert.deepEqual(rights({ pod: { runAsUser: 65532 } }), { runAsUser: 65532, fsGroup: 65532, add: undefined });
+});
+
+test('pods request SYS_RESOURCE, which some nodes lack, only if the resource sets an OOM score', () => {
+  const add = ['DAC_OVERRIDE', 'SYS_RESOURCE', 'IPC_LOCK'];
+  assert.deepEqual(rights({ pod: { env: [{ name: 'OOM_SCORE_ADJUST', value: '0' }] } }), { runAsUser: 0, fsGroup: undefined, add });
+  assert.deepEqual(rights({ pod: { env: [{ name: 'TZ', value: 'UTC' }] } }), rights({}));
 });
 
 test('children belong to the resource', () => {

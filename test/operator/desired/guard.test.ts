@@ -129,8 +129,8 @@ function capabilitiesOf(rdma: Record<string, string>): unknown {
 }
 
 test('pods with a device may lock memory, whatever engine they have', () => {
-  assert.deepEqual(capabilitiesOf({}), ['DAC_OVERRIDE', 'SYS_RESOURCE']);
-  assert.deepEqual(capabilitiesOf({ p0: 'rdma/hca' }), ['DAC_OVERRIDE', 'SYS_RESOURCE', 'IPC_LOCK']);
+  assert.deepEqual(capabilitiesOf({}), ['DAC_OVERRIDE']);
+  assert.deepEqual(capabilitiesOf({ p0: 'rdma/hca' }), ['DAC_OVERRIDE', 'IPC_LOCK']);
 });
 
 const platform = { prefersSameNode: true, priorityClass: 'ns-openlake-operator-storage', hasCertManager: false };
