@@ -2,8 +2,9 @@
 import { allowedResources, onlyDenials } from '../engine/access.ts';
 import type { AccessTerms } from '../engine/addon.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
-import { type Entity, findNamed, type Kind } from '../identity/identities.ts';
+import { type Entity, findNamed, type Kind, ownerOfKey } from '../identity/identities.ts';
 import { IamError } from './errors.ts';
+import { policyOfArn } from './find.ts';
 import type { Context, Operation, Subject } from './operation.ts';
 import { type Form, tags } from './parameters.ts';
 
@@ -68,7 +69,7 @@ function tagFacts(subject: Subject, form: Form, { identities, account, caller }:
   const about = {
     user: () => findNamed(identities.users, named('UserName') || (caller.kind === 'user' ? caller.name : '')),
     role: () => findNamed(identities.roles, named('RoleName')),
-    policy: () => identities.policies.find((policy) => arnOf(account, 'policies', policy) === arn),
+    policy: () => policyOfArn({ identities, account }, arn ?? ''),
   };
   const target = subject === 'user' || subject === 'role' || subject === 'policy' ? about[subject]() : undefined;
   return [
@@ -92,7 +93,7 @@ function resourcesOf(
     return [form.get('OpenIDConnectProviderArn') ?? arnOf(account, 'providers', { name, path: '/' })];
   }
   if (subject === 'owner of a key') {
-    const owner = identities.users.find(({ keys }) => keys.some(({ id }) => id === form.get('AccessKeyId')));
+    const owner = ownerOfKey(identities, form.get('AccessKeyId') ?? '');
     return [owner === undefined ? '*' : arnOf(account, 'users', owner)];
   }
   const { kind, name, newName } = PARAMETERS[subject];

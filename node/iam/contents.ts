@@ -1,6 +1,17 @@
 /** Users, groups, roles and policies as replies show them. */
 import { arnOf } from '../identity/arns.ts';
-import type { Entity, Group, Identities, Kind, Policy, PolicyVersion, Role, Tag, User } from '../identity/identities.ts';
+import {
+  countHolders,
+  type Entity,
+  type Group,
+  type Identities,
+  type Kind,
+  type Policy,
+  type PolicyVersion,
+  type Role,
+  type Tag,
+  type User,
+} from '../identity/identities.ts';
 import type { XmlContent } from '../s3/xml.ts';
 
 /** `2026-01-31T12:00:00Z` */
@@ -40,11 +51,11 @@ export function roleContent(account: string, role: Role): XmlContent {
   };
 }
 
-export function policyContent(account: string, policy: Policy, { users, groups, roles }: Identities): XmlContent {
+export function policyContent(account: string, policy: Policy, identities: Identities): XmlContent {
   return {
     ...common(account, 'policies', policy, 'Policy'),
     DefaultVersionId: `v${policy.current}`,
-    AttachmentCount: [...users, ...groups, ...roles].filter(({ attached }) => attached.includes(policy.id)).length,
+    AttachmentCount: countHolders(identities, policy.id),
     PermissionsBoundaryUsageCount: 0,
     IsAttachable: true,
     UpdateDate: time(policy.versions.at(-1)?.createdMs ?? policy.createdMs),

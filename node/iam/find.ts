@@ -1,8 +1,10 @@
 /** Finds what parameters name, or says in IAM's words that it is not there. */
-import { allPolicies, arnOf } from '../identity/arns.ts';
+import { arnOf } from '../identity/arns.ts';
 import {
   type AccessKey,
   type Entity,
+  type EntityOf,
+  entitiesOf,
   findNamed,
   type Group,
   type Holder,
@@ -25,8 +27,8 @@ export const holderWords = {
   roles: { word: 'Role', subject: 'role' },
 } as const satisfies Record<HolderKind, unknown>;
 
-export function findHolder<K extends HolderKind>(identities: Identities, kind: K, name: string): Identities[K][number] {
-  const found: Identities[K][number] | undefined = findNamed(identities[kind], name);
+export function findHolder<K extends HolderKind>(identities: Identities, kind: K, name: string): EntityOf<K> {
+  const found = findNamed(entitiesOf(identities, kind), name);
   if (found !== undefined) return found;
   throw new IamError('NoSuchEntity', `The ${holderWords[kind].subject} with name ${name} cannot be found.`);
 }
@@ -35,15 +37,21 @@ export const findUser = (identities: Identities, name: string): User => findHold
 export const findGroup = (identities: Identities, name: string): Group => findHolder(identities, 'groups', name);
 export const findRole = (identities: Identities, name: string): Role => findHolder(identities, 'roles', name);
 
-export function findPolicy({ identities, account }: Pick<Context, 'identities' | 'account'>, arn: string): Policy {
-  const found = allPolicies(identities).find((policy) => arnOf(account, 'policies', policy) === arn);
+export function policyOfArn({ identities, account }: Pick<Context, 'identities' | 'account'>, arn: string): Policy | undefined {
+  const name = arn.slice(arn.lastIndexOf('/') + 1);
+  const candidates = [findNamed(identities.policies, name), ...managedPolicies.filter((policy) => policy.name === name)];
+  return candidates.find((policy) => policy !== undefined && arnOf(account, 'policies', policy) === arn);
+}
+
+export function findPolicy(context: Pick<Context, 'identities' | 'account'>, arn: string): Policy {
+  const found = policyOfArn(context, arn);
   if (found === undefined) throw new IamError('NoSuchEntity', `Policy ${arn} does not exist or is not attachable.`);
   return found;
 }
 
 export function findProvider({ identities, account }: Pick<Context, 'identities' | 'account'>, providerArn: string): Provider {
-  const found = identities.providers.find((one) => arnOf(account, 'providers', one) === providerArn);
-  if (found !== undefined) return found;
+  const found = findNamed(identities.providers, providerArn.slice(providerArn.indexOf('/') + 1));
+  if (found !== undefined && arnOf(account, 'providers', found) === providerArn) return found;
   throw new IamError('NoSuchEntity', `OpenIDConnect Provider not found for arn ${providerArn}`);
 }
 

@@ -1,5 +1,5 @@
 /** How AWS names users, groups, roles and policies everywhere. */
-import type { Entity, Identities, Kind, Policy } from './identities.ts';
+import type { Entity, Kind } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
 const TYPES: Readonly<Record<Kind, string>> = {
@@ -23,9 +23,4 @@ export function sessionArn(account: string, role: string, session: string): stri
 
 export function rootArn(account: string): string {
   return `arn:aws:iam::${account}:root`;
-}
-
-/** The policies that there are: one's own and those of AWS. */
-export function allPolicies({ policies }: Identities): readonly Policy[] {
-  return [...managedPolicies, ...policies];
 }

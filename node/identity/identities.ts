@@ -2,6 +2,7 @@
  * The users, groups, roles and policies of a cluster, and how they belong together: like those of one AWS account, whose owner is the root of
  * the configuration. And the OpenID providers whose tokens it takes.
  */
+import { SortedMap } from './sorted-map.ts';
 
 /** A policy as its author wrote it, and its statements as the data plane judges by them (`node/policy`). */
 export type PolicyText = { readonly document: string; readonly statements: string };
@@ -75,44 +76,178 @@ export type Provider = Entity & {
   readonly thumbprints: readonly string[];
 };
 
-export type Identities = {
-  readonly users: readonly User[];
-  readonly groups: readonly Group[];
-  readonly roles: readonly Role[];
-  readonly policies: readonly Policy[];
-  readonly providers: readonly Provider[];
+type EntityTypes = {
+  readonly users: User;
+  readonly groups: Group;
+  readonly roles: Role;
+  readonly policies: Policy;
+  readonly providers: Provider;
 };
 
-export type Kind = keyof Identities;
+export type Kind = keyof EntityTypes;
 export type HolderKind = Exclude<Kind, 'policies' | 'providers'>;
+export type EntityOf<K extends Kind> = EntityTypes[K];
 
-export const nobody: Identities = { users: [], groups: [], roles: [], policies: [], providers: [] };
+export const KINDS = ['users', 'groups', 'roles', 'policies', 'providers'] as const satisfies readonly Kind[];
 
-/** The entity of a name. No two names of a kind differ by case alone. */
-export function findNamed<One extends Entity>(entities: readonly One[], name: string): One | undefined {
-  const lower = name.toLowerCase();
-  return entities.find((one) => one.name.toLowerCase() === lower);
+/** The entities of one kind. */
+export type Entities<One extends Entity> = {
+  readonly kind: Kind;
+  readonly byId: SortedMap<One>;
+  /** Ids, by `nameKey`. */
+  readonly byName: SortedMap<string>;
+};
+
+/** An immutable snapshot. Lookups and edits take O(log n). */
+export type Identities = { readonly [K in Kind]: Entities<EntityOf<K>> } & {
+  /** The secondary indexes: ids, by the keys of `indexKeys`. */
+  readonly index: SortedMap<string>;
+};
+
+const noEntities = <One extends Entity>(kind: Kind): Entities<One> => ({ kind, byId: SortedMap.empty(), byName: SortedMap.empty() });
+
+export const nobody: Identities = {
+  users: noEntities('users'),
+  groups: noEntities('groups'),
+  roles: noEntities('roles'),
+  policies: noEntities('policies'),
+  providers: noEntities('providers'),
+  index: SortedMap.empty(),
+};
+
+/** Names are case-insensitive, except those of providers, which are URLs. */
+function nameKey(kind: Kind, name: string): string {
+  return kind === 'providers' ? name : name.toLowerCase();
 }
 
-/** With this entity, in the place of the one that has its id. */
-export function withEntity<K extends Kind>(identities: Identities, kind: K, entity: Identities[K][number]): Identities {
-  const known: readonly Entity[] = identities[kind];
-  const isNew = !known.some(({ id }) => id === entity.id);
-  const entities = isNew ? [...known, entity] : known.map((one) => (one.id === entity.id ? entity : one));
-  return { ...identities, [kind]: entities };
+/** Key prefixes of the secondary indexes. Ids, names and paths contain no spaces. */
+const prefixes = {
+  key: (accessKey: string) => `key ${accessKey}`,
+  members: (groupId: string) => `member ${groupId} `,
+  holders: (policyId: string, kind?: Kind) => `holder ${policyId} ${kind === undefined ? '' : `${kind} `}`,
+  folder: (kind: Kind, folder: string) => `folder ${kind} ${folder} `,
+} as const;
+
+function indexKeys(kind: Kind, entity: (Entity & Partial<Pick<User, 'keys' | 'groups' | 'attached'>>) | undefined): readonly string[] {
+  if (entity === undefined) return [];
+  const { name, path, keys = [], groups = [], attached = [] } = entity;
+  const folders = [...path.matchAll(/(?<!^)\//g)].map(({ index }) => path.slice(0, index + 1));
+  const lists = [
+    ...groups.map(prefixes.members),
+    ...attached.map((id) => prefixes.holders(id, kind)),
+    ...folders.map((folder) => prefixes.folder(kind, folder)),
+  ];
+  return [...keys.map(({ id }) => prefixes.key(id)), ...lists.map((prefix) => prefix + nameKey(kind, name))];
 }
 
-/** With other policies of one user, group or role. */
+export function entitiesOf<K extends Kind>(identities: Identities, kind: K): Entities<EntityOf<K>> {
+  return identities[kind] as Entities<EntityOf<K>>;
+}
+
+export function findById<One extends Entity>({ byId }: Entities<One>, id: string | undefined): One | undefined {
+  return id === undefined ? undefined : byId.get(id);
+}
+
+export function findNamed<One extends Entity>(entities: Entities<One>, name: string): One | undefined {
+  return findById(entities, entities.byName.get(nameKey(entities.kind, name)));
+}
+
+export function ownerOfKey({ users, index }: Identities, accessKey: string): User | undefined {
+  return findById(users, index.get(prefixes.key(accessKey)));
+}
+
+/** The lists below are lazy and ordered by name, ignoring case. They begin at the name `from`. */
+type Range = { readonly from?: string | undefined };
+
+function* resolve<One extends Entity>(entities: Entities<One>, ids: Iterable<string>): Generator<One, void> {
+  for (const id of ids) {
+    const entity = entities.byId.get(id);
+    if (entity !== undefined) yield entity;
+  }
+}
+
+export function* listEntities<K extends Kind>(
+  identities: Identities,
+  kind: K,
+  { from = '', pathPrefix = '/' }: Range & { readonly pathPrefix?: string } = {},
+): Iterable<EntityOf<K>> {
+  const entities = entitiesOf(identities, kind);
+  const folder = pathPrefix.slice(0, pathPrefix.lastIndexOf('/') + 1);
+  const start = nameKey(kind, from);
+  const ids = folder === '/' ? entities.byName.values('', start) : identities.index.values(prefixes.folder(kind, folder), start);
+  for (const entity of resolve(entities, ids)) if (entity.path.startsWith(pathPrefix)) yield entity;
+}
+
+export function listMembers({ users, index }: Identities, groupId: string, { from = '' }: Range = {}): Iterable<User> {
+  return resolve(users, index.values(prefixes.members(groupId), nameKey('users', from)));
+}
+
+/** The users, groups or roles to which a managed policy is attached. */
+export function listHolders<K extends HolderKind>(
+  identities: Identities,
+  kind: K,
+  { policyId, from = '' }: Range & { readonly policyId: string },
+): Iterable<EntityOf<K>> {
+  return resolve(entitiesOf(identities, kind), identities.index.values(prefixes.holders(policyId, kind), nameKey(kind, from)));
+}
+
+export function countMembers({ index }: Identities, groupId: string): number {
+  return index.count(prefixes.members(groupId));
+}
+
+export function countHolders({ index }: Identities, policyId: string): number {
+  return index.count(prefixes.holders(policyId));
+}
+
+/** Adds the entity, or replaces the one with its id. */
+export function withEntity<K extends Kind>(identities: Identities, kind: K, entity: EntityOf<K>): Identities {
+  return replace(identities, kind, entity.id, entity);
+}
+
+export function withoutEntity(identities: Identities, kind: Kind, { id }: Pick<Entity, 'id'>): Identities {
+  return replace(identities, kind, id, undefined);
+}
+
+/** Replaces the policies of one user, group or role. */
 export function withPolicies(
   identities: Identities,
   kind: HolderKind,
   { id, ...policies }: Pick<Holder, 'id'> & Partial<Pick<Holder, 'inline' | 'attached'>>,
 ): Identities {
-  const holders: readonly Holder[] = identities[kind];
-  return { ...identities, [kind]: holders.map((one) => (one.id === id ? { ...one, ...policies } : one)) };
+  const holder = findById(entitiesOf(identities, kind), id);
+  return holder === undefined ? identities : withEntity(identities, kind, { ...holder, ...policies });
 }
 
-export function withoutEntity(identities: Identities, kind: Kind, { id }: Entity): Identities {
-  const known: readonly Entity[] = identities[kind];
-  return { ...identities, [kind]: known.filter((one) => one.id !== id) };
+function replace(identities: Identities, kind: Kind, id: string, after: Entity | undefined): Identities {
+  const { byId, byName }: Entities<Entity> = identities[kind];
+  const before = byId.get(id);
+  const names = (entity: Entity | undefined): readonly string[] => (entity === undefined ? [] : [nameKey(kind, entity.name)]);
+  const reindex = (map: SortedMap<string>, oldKeys: readonly string[], newKeys: readonly string[]): SortedMap<string> => {
+    // A node that catches up applies changes out of order, so another entity may own the name already.
+    const obsolete = oldKeys.filter((key) => !newKeys.includes(key) && map.get(key) === id);
+    const pruned = obsolete.reduce((rest, key) => rest.without(key), map);
+    return newKeys.reduce((next, key) => next.with(key, id), pruned);
+  };
+  return {
+    ...identities,
+    [kind]: {
+      kind,
+      byId: after === undefined ? byId.without(id) : byId.with(id, after),
+      byName: reindex(byName, names(before), names(after)),
+    },
+    index: reindex(identities.index, indexKeys(kind, before), indexKeys(kind, after)),
+  };
+}
+
+/** An entity that was created, modified or deleted. */
+export type Difference = {
+  [K in Kind]: { readonly kind: K; readonly id: string; readonly before: EntityOf<K> | undefined; readonly after: EntityOf<K> | undefined };
+}[Kind];
+
+/** The cost follows the number of differences if one snapshot was derived from the other. */
+export function differences(older: Identities, newer: Identities): readonly Difference[] {
+  return KINDS.flatMap((kind) => {
+    const changes = entitiesOf(newer, kind).byId.changesSince(entitiesOf(older, kind).byId);
+    return [...changes].map(([before, after]) => ({ kind, id: (before ?? after)?.id, before, after }) as Difference);
+  });
 }

@@ -15,8 +15,17 @@ import { EngineError } from '../engine/errors.ts';
 import type { Condition, Primitives } from '../engine/primitives.ts';
 import { Turns } from '../engine/turns.ts';
 import type { Identities } from './identities.ts';
-import { decodeDocument, encodeDocument, type IdentityDocument, noDocument, pendingRecords } from './identity-document.ts';
-import { changedSigners, isKey, type Signers, signersOf, signerText } from './signers.ts';
+import {
+  changedSigners,
+  decodeDocument,
+  encodeDocument,
+  type IdentityDocument,
+  noDocument,
+  pendingRecords,
+  type Signers,
+  signersOf,
+} from './identity-document.ts';
+import { isKey, signerText } from './signers.ts';
 
 const HIDDEN = '.openlake.';
 const DOCUMENT = { bucket: `${HIDDEN}identities`, setting: 'identities' } as const;

@@ -16,29 +16,38 @@
  *
  * A record that only says `as-of` gives no rights: that of a key that is inactive, or of a role that is gone.
  */
-import type { Holder, Identities, Policy, Role, User } from './identities.ts';
+import { findById, findNamed, type Holder, type Identities, ownerOfKey, type Policy, type Role, type User } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
-/** By name of the record: the parts of its text. */
-export type Signers = ReadonlyMap<string, readonly string[]>;
+/** The content of a record: the parts of its text. */
+export type Signer = readonly string[];
 
-export function signersOf({ users, groups, roles, policies }: Identities): Signers {
-  const statements = statementsById([...managedPolicies, ...policies]);
-  const groupsById = new Map(groups.map((group) => [group.id, group]));
-  const rightsOf = ({ inline, attached }: Holder): readonly string[] => [
-    ...inline.map((policy) => policy.statements),
-    ...attached.map((id) => statements.get(id) ?? ''),
-  ];
-  const signers = new Map<string, readonly string[]>();
-  for (const user of users) {
-    const holders = [user, ...user.groups.flatMap((id) => groupsById.get(id) ?? [])];
-    for (const { id, secret, isActive, expiresMs } of user.keys) {
-      const own = `user ${user.name}\n${linesAbout(user)}secret ${secret}\n${expiresMs === undefined ? '' : `until ${expiresMs / 1000}\n`}`;
-      signers.set(`key.${id}`, isActive ? [own, ...holders.flatMap(rightsOf)] : []);
-    }
+const KEY = 'key.';
+const ROLE = 'role.';
+
+/** The names of the records of a user or a role. */
+export function recordsOf(entity: User | Role | undefined): readonly string[] {
+  if (entity === undefined) return [];
+  return 'keys' in entity ? entity.keys.map(({ id }) => KEY + id) : [ROLE + entity.name];
+}
+
+/** What the record of this name has to contain. Undefined: the key or role does not exist. */
+export function signerOf(identities: Identities, name: string): Signer | undefined {
+  if (!isKey(name)) {
+    const role = findNamed(identities.roles, name.slice(ROLE.length));
+    if (role === undefined || ROLE + role.name !== name) return undefined;
+    return [`role ${role.name}\n${linesAbout(role)}`, ...statementsOf(identities, role)];
   }
-  for (const role of roles) signers.set(`role.${role.name}`, [`role ${role.name}\n${linesAbout(role)}`, ...rightsOf(role)]);
-  return signers;
+  const user = ownerOfKey(identities, name.slice(KEY.length));
+  const key = user?.keys.find(({ id }) => KEY + id === name);
+  if (user === undefined || key === undefined) return undefined;
+  if (!key.isActive) return [];
+  const until = key.expiresMs === undefined ? '' : `until ${key.expiresMs / 1000}\n`;
+  const holders = [user, ...user.groups.flatMap((id) => findById(identities.groups, id) ?? [])];
+  return [
+    `user ${user.name}\n${linesAbout(user)}secret ${key.secret}\n${until}`,
+    ...holders.flatMap((one) => statementsOf(identities, one)),
+  ];
 }
 
 /** None of these texts can have a line break. */
@@ -46,24 +55,30 @@ function linesAbout({ id, path, tags }: User | Role): string {
   return [`id ${id}\n`, `path ${path}\n`, ...tags.map(({ key, value }) => `tag ${key}\nis ${value}\n`)].join('');
 }
 
-function statementsById(policies: readonly Policy[]): ReadonlyMap<string, string> {
-  return new Map(policies.map(({ id, versions, current }) => [id, versions.find(({ number }) => number === current)?.statements ?? '']));
+function statementsOf(identities: Identities, { inline, attached }: Holder): readonly string[] {
+  const policies = [...inline, ...attached.map((id) => defaultVersion(policyById(identities, id)))];
+  return policies.map((policy) => policy?.statements ?? '');
 }
 
-/** The records that say something else after a change, or are new or gone. */
-export function changedSigners(before: Signers, after: Signers): readonly string[] {
-  const names = new Set([...before.keys(), ...after.keys()]);
-  return [...names].filter((name) => {
-    const [old, now] = [before.get(name), after.get(name)];
-    return old?.length !== now?.length || old?.some((part, index) => part !== now?.[index]) === true;
-  });
+/** A customer managed or AWS managed policy. */
+export function policyById({ policies }: Identities, id: string): Policy | undefined {
+  return findById(policies, id) ?? managedPolicies.find((policy) => policy.id === id);
 }
 
-export function signerText(change: number, parts: readonly string[]): string {
-  return `as-of ${change}\n${parts.join('')}`;
+export function defaultVersion(policy: Policy | undefined): Policy['versions'][number] | undefined {
+  return policy?.versions.find(({ number }) => number === policy.current);
 }
 
-/** The ids of keys are never used again; a role may be made anew under its old name. */
+export function signerText(change: number, signer: Signer | undefined): string {
+  return `as-of ${change}\n${signer?.join('') ?? ''}`;
+}
+
+/** The change from which a stored record was derived. */
+export function changeOfSigner(text: string): number {
+  return Number(/^as-of (\d+)/.exec(text)?.[1] ?? 0);
+}
+
+/** Access key ids are never reused; the name of a role can be. */
 export function isKey(name: string): boolean {
-  return name.startsWith('key.');
+  return name.startsWith(KEY);
 }

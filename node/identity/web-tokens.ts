@@ -1,6 +1,6 @@
 /** Validates the tokens of OpenID providers (JSON Web Tokens), with which pods, pipelines and people authenticate. */
 import { decodeJwt, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
-import type { Identities, Provider } from './identities.ts';
+import { findNamed, type Identities, type Provider } from './identities.ts';
 import { type KeySet, KeySetCache, KeySetUnavailableError } from './key-set-cache.ts';
 
 /** Those that AWS accepts. All are asymmetric. */
@@ -48,7 +48,7 @@ export class WebTokens {
   /** The claims of a valid token. Throws WebTokenError for any other. */
   async read(token: string, { providers }: Pick<Identities, 'providers'>, nowMs: number): Promise<WebToken> {
     const issuer = issuerOf(token);
-    const provider = providers.find(({ name }) => issuer === `https://${name}`);
+    const provider = issuer.startsWith('https://') ? findNamed(providers, issuer.slice('https://'.length)) : undefined;
     if (provider === undefined) throw new WebTokenError('unknown provider', issuer);
     const options = {
       issuer,

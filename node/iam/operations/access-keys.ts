@@ -4,7 +4,7 @@
  * AWS's keys never expire. Here they can, by the parameter and the element `Expiration`, which AWS's tools neither send nor show.
  */
 import { readTime } from '../../config/read-time.ts';
-import { type AccessKey, type Identities, type User, withEntity } from '../../identity/identities.ts';
+import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
 import { time } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findKey, userOrCaller } from '../find.ts';
@@ -110,7 +110,7 @@ export const accessKeys = [
     showsUse: true,
     parameters: { AccessKeyId: demanded(accessKeyId) },
     run: ({ AccessKeyId }, { identities, uses }) => {
-      const user = identities.users.find(({ keys }) => keys.some(({ id }) => id === AccessKeyId));
+      const user = ownerOfKey(identities, AccessKeyId);
       findKey(user, AccessKeyId);
       const { atSeconds, service = 'N/A', region = 'N/A' } = uses.get(AccessKeyId) ?? {};
       const date = atSeconds === undefined ? {} : { LastUsedDate: time(atSeconds * 1000) };

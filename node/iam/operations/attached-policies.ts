@@ -1,6 +1,7 @@
 /** The operations that give a user, a group or a role policies which many can have: the same three for each of them. */
-import { allPolicies, arnOf } from '../../identity/arns.ts';
+import { arnOf } from '../../identity/arns.ts';
 import { type Holder, type HolderKind, withPolicies } from '../../identity/identities.ts';
+import { policyById } from '../../identity/signers.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findHolder, findPolicy, holderWords, uniqueName } from '../find.ts';
 import { type Operation, operation } from '../operation.ts';
@@ -45,7 +46,7 @@ function operationsOn(kind: HolderKind): readonly Operation[] {
       parameters: { ...of, PathPrefix: withDefault(policyPath, '/'), ...pageParameters },
       run: ({ holder, PathPrefix, ...page }, { identities, account }) => {
         const { attached }: Holder = findHolder(identities, kind, holder);
-        const policies = allPolicies(identities).filter(({ id, path }) => attached.includes(id) && path.startsWith(PathPrefix));
+        const policies = attached.flatMap((id) => policyById(identities, id) ?? []).filter(({ path }) => path.startsWith(PathPrefix));
         const { members, end } = pageOf(policies, page, {
           nameOf: uniqueName,
           show: (policy) => ({ PolicyName: policy.name, PolicyArn: arnOf(account, 'policies', policy) }),

@@ -1,10 +1,10 @@
 /** The operations on groups, and on who is in them. */
-import { type Group, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { countMembers, findById, type Group, listEntities, listMembers, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { groupContent, userContent } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findGroup, findUser, requireFree, requireNoPolicies } from '../find.ts';
 import { operation } from '../operation.ts';
-import { pageOf, pageParameters } from '../pages.ts';
+import { pageFrom, pageOf, pageParameters } from '../pages.ts';
 import { anyName, optional, path, pathPrefix, required, withDefault } from '../parameters.ts';
 
 const MOST_GROUPS_OF_A_USER = 10;
@@ -29,8 +29,8 @@ export const groups = [
     parameters: { ...group, ...pageParameters },
     run: ({ GroupName, ...page }, { identities, account }) => {
       const found = findGroup(identities, GroupName);
-      const users = identities.users.filter((user) => user.groups.includes(found.id));
-      const { members, end } = pageOf(users, page, { nameOf: ({ name }) => name, show: (user) => userContent(account, user) });
+      const users = (from: string) => listMembers(identities, found.id, { from });
+      const { members, end } = pageFrom(users, page, { nameOf: ({ name }) => name, show: (user) => userContent(account, user) });
       return { result: { Group: groupContent(account, found), Users: members, ...end } };
     },
   }),
@@ -39,8 +39,8 @@ export const groups = [
     subject: 'list',
     parameters: { PathPrefix: withDefault(pathPrefix, '/'), ...pageParameters },
     run: ({ PathPrefix, ...page }, { identities, account }) => {
-      const found = identities.groups.filter((one) => one.path.startsWith(PathPrefix));
-      const { members, end } = pageOf(found, page, { nameOf: ({ name }) => name, show: (one) => groupContent(account, one) });
+      const found = (from: string) => listEntities(identities, 'groups', { from, pathPrefix: PathPrefix });
+      const { members, end } = pageFrom(found, page, { nameOf: ({ name }) => name, show: (one) => groupContent(account, one) });
       return { result: { Groups: members, ...end } };
     },
   }),
@@ -61,7 +61,7 @@ export const groups = [
     parameters: group,
     run: ({ GroupName }, { identities }) => {
       const found = findGroup(identities, GroupName);
-      if (identities.users.some((user) => user.groups.includes(found.id))) {
+      if (countMembers(identities, found.id) > 0) {
         throw new IamError('DeleteConflict', 'Cannot delete entity, must remove users from group first.');
       }
       requireNoPolicies(found);
@@ -94,7 +94,7 @@ export const groups = [
     parameters: { UserName: required(anyName), ...pageParameters },
     run: ({ UserName, ...page }, { identities, account }) => {
       const user = findUser(identities, UserName);
-      const found = identities.groups.filter(({ id }) => user.groups.includes(id));
+      const found = user.groups.flatMap((id) => findById(identities.groups, id) ?? []);
       const { members, end } = pageOf(found, page, { nameOf: ({ name }) => name, show: (one) => groupContent(account, one) });
       return { result: { Groups: members, ...end } };
     },

@@ -1,13 +1,20 @@
 /** The operations on policies that many users, groups and roles can have. */
-import { allPolicies } from '../../identity/arns.ts';
-import { type Holder, type HolderKind, type Policy, withEntity, withoutEntity } from '../../identity/identities.ts';
+import {
+  countHolders,
+  type HolderKind,
+  listEntities,
+  listHolders,
+  type Policy,
+  withEntity,
+  withoutEntity,
+} from '../../identity/identities.ts';
 import { managedPolicies } from '../../identity/managed-policies.ts';
 import { policyContent, tagsContent } from '../contents.ts';
 import { readPolicy } from '../documents.ts';
 import { IamError } from '../errors.ts';
 import { findOwnPolicy, findPolicy, holderWords, requireFree, uniqueName } from '../find.ts';
 import { operation } from '../operation.ts';
-import { pageOf, pageParameters } from '../pages.ts';
+import { chained, chainedName, firstOf, pageFrom, pageParameters, sortedByName } from '../pages.ts';
 import {
   anyName,
   arn,
@@ -72,16 +79,16 @@ export const policies = [
       ...pageParameters,
     },
     run: ({ Scope, OnlyAttached, PathPrefix, PolicyUsageFilter, ...page }, { identities, account }) => {
-      const { users, groups, roles } = identities;
-      const attached = new Set([...users, ...groups, ...roles].flatMap((holder) => holder.attached));
-      const found = allPolicies(identities).filter(
-        (one) =>
-          (Scope === 'All' || (Scope === 'AWS') === managedPolicies.includes(one)) &&
-          (!OnlyAttached || attached.has(one.id)) &&
-          one.path.startsWith(PathPrefix) &&
-          PolicyUsageFilter === 'PermissionsPolicy',
-      );
-      const { members, end } = pageOf(found, page, { nameOf: uniqueName, show: (one) => policyContent(account, one, identities) });
+      const isWanted = ({ id, path: own }: Policy): boolean =>
+        own.startsWith(PathPrefix) && (!OnlyAttached || countHolders(identities, id) > 0);
+      const found = (after: string): readonly Policy[] => {
+        if (PolicyUsageFilter !== 'PermissionsPolicy') return [];
+        const local = listEntities(identities, 'policies', { from: after.split(' ')[0], pathPrefix: PathPrefix });
+        // Besides the page: the last policy of the previous one, and the first of the next.
+        const nearby = Scope === 'AWS' ? [] : firstOf(local, page.MaxItems + 2, isWanted);
+        return sortedByName([...nearby, ...(Scope === 'Local' ? [] : managedPolicies.filter(isWanted))], uniqueName);
+      };
+      const { members, end } = pageFrom(found, page, { nameOf: uniqueName, show: (one) => policyContent(account, one, identities) });
       return { result: { Policies: members, ...end } };
     },
   }),
@@ -92,8 +99,7 @@ export const policies = [
     run: ({ PolicyArn }, context) => {
       const { identities } = context;
       const found = findOwnPolicy(context, PolicyArn);
-      const holders: readonly Holder[] = KINDS.flatMap((kind) => identities[kind]);
-      if (holders.some(({ attached }) => attached.includes(found.id))) {
+      if (countHolders(identities, found.id) > 0) {
         throw new IamError('DeleteConflict', 'Cannot delete a policy attached to entities.');
       }
       if (found.versions.length > 1) {
@@ -115,17 +121,18 @@ export const policies = [
     },
     run: ({ PolicyArn, EntityFilter, PathPrefix, PolicyUsageFilter, ...page }, context) => {
       const { id } = findPolicy(context, PolicyArn);
-      const found = KINDS.flatMap((kind) => {
-        const { word } = holderWords[kind];
-        const isWanted = (EntityFilter ?? word) === word && PolicyUsageFilter === 'PermissionsPolicy';
-        const holders: readonly Holder[] = isWanted ? context.identities[kind] : [];
-        return holders.filter((one) => one.attached.includes(id) && one.path.startsWith(PathPrefix)).map((one) => ({ word, one }));
+      const wanted = KINDS.filter((kind) => EntityFilter === undefined || EntityFilter === holderWords[kind].word);
+      const found = chained(PolicyUsageFilter === 'PermissionsPolicy' ? wanted : [], (kind, from) =>
+        listHolders(context.identities, kind, { policyId: id, from }),
+      );
+      const { page: shown, end } = pageFrom(found, page, {
+        nameOf: chainedName,
+        show: () => undefined,
+        isWanted: ({ one }) => one.path.startsWith(PathPrefix),
       });
-      const nameOf = ({ word, one }: (typeof found)[number]): string => `${word} ${one.name}`;
-      const { page: shown, end } = pageOf(found, page, { nameOf, show: () => undefined });
       const lists = KINDS.map((kind) => {
         const { word } = holderWords[kind];
-        const members = shown.filter((each) => each.word === word);
+        const members = shown.filter((each) => each.kind === kind);
         return [`Policy${word}s`, { member: members.map(({ one }) => ({ [`${word}Name`]: one.name, [`${word}Id`]: one.id })) }] as const;
       });
       return { result: { ...Object.fromEntries(lists), ...end } };

@@ -1,6 +1,6 @@
 /** The operations on OpenID providers: whose tokens can be exchanged for the keys of a role. */
 import { arnOf } from '../../identity/arns.ts';
-import { type Provider, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { findNamed, listEntities, type Provider, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { tagsContent, time } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findProvider } from '../find.ts';
@@ -25,10 +25,10 @@ export const providers = [
     },
     run: ({ Url, ClientIDList, ThumbprintList, Tags }, { identities, account, nowMs, fresh }) => {
       const name = Url.slice('https://'.length);
-      if (identities.providers.some((one) => one.name === name)) {
+      if (findNamed(identities.providers, name) !== undefined) {
         throw new IamError('EntityAlreadyExists', `Provider with url ${Url} already exists.`);
       }
-      if (identities.providers.length >= MOST_PROVIDERS) throw limitExceeded('OpenIdConnectProvidersPerAccount', MOST_PROVIDERS);
+      if (identities.providers.byId.size >= MOST_PROVIDERS) throw limitExceeded('OpenIdConnectProvidersPerAccount', MOST_PROVIDERS);
       const entity = { id: fresh.letters, name, path: '/', createdMs: nowMs };
       const provider: Provider = { ...entity, tags: Tags, clientIds: [...new Set(ClientIDList)], thumbprints: ThumbprintList };
       const result = { OpenIDConnectProviderArn: arnOf(account, 'providers', provider), ...tagsContent(Tags) };
@@ -50,7 +50,7 @@ export const providers = [
     subject: 'list',
     parameters: {},
     run: (_input, { identities, account }) => {
-      const member = identities.providers.map((one) => ({ Arn: arnOf(account, 'providers', one) }));
+      const member = [...listEntities(identities, 'providers')].map((one) => ({ Arn: arnOf(account, 'providers', one) }));
       return { result: { OpenIDConnectProviderList: { member } } };
     },
   }),

@@ -1,12 +1,12 @@
 /** The operations on roles themselves. */
-import { type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { listEntities, type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { readTrustPolicy } from '../../policy/trust-policy.ts';
 import { roleContent, tagsContent, time } from '../contents.ts';
 import { lengthOf, readDocument } from '../documents.ts';
 import { limitExceeded } from '../errors.ts';
 import { findRole, requireFree, requireNoPolicies } from '../find.ts';
 import { operation } from '../operation.ts';
-import { pageOf, pageParameters } from '../pages.ts';
+import { pageFrom, pageParameters } from '../pages.ts';
 import {
   demanded,
   description,
@@ -74,8 +74,8 @@ export const roles = [
     subject: 'list',
     parameters: { PathPrefix: withDefault(pathPrefix, '/'), ...pageParameters },
     run: ({ PathPrefix, ...page }, { identities, account }) => {
-      const found = identities.roles.filter((role) => role.path.startsWith(PathPrefix));
-      const { members, end } = pageOf(found, page, { nameOf: (role) => role.name, show: (role) => roleContent(account, role) });
+      const found = (from: string) => listEntities(identities, 'roles', { from, pathPrefix: PathPrefix });
+      const { members, end } = pageFrom(found, page, { nameOf: (role) => role.name, show: (role) => roleContent(account, role) });
       return { result: { Roles: members, ...end } };
     },
   }),

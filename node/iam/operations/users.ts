@@ -1,11 +1,11 @@
 /** The operations on users themselves. */
 import { rootArn } from '../../identity/arns.ts';
-import { type User, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { listEntities, type User, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { tagsContent, userContent } from '../contents.ts';
 import { IamError } from '../errors.ts';
 import { findUser, requireFree, requireNoPolicies, userOrCaller } from '../find.ts';
 import { operation } from '../operation.ts';
-import { pageOf, pageParameters } from '../pages.ts';
+import { pageFrom, pageParameters } from '../pages.ts';
 import { anyName, demanded, nameUpTo, optional, path, pathPrefix, required, tags, withDefault } from '../parameters.ts';
 
 const newName = nameUpTo(64);
@@ -41,8 +41,8 @@ export const users = [
     subject: 'list',
     parameters: { PathPrefix: withDefault(pathPrefix, '/'), ...pageParameters },
     run: ({ PathPrefix, ...page }, { identities, account }) => {
-      const found = identities.users.filter((user) => user.path.startsWith(PathPrefix));
-      const { members, end } = pageOf(found, page, { nameOf: ({ name }) => name, show: (user) => userContent(account, user) });
+      const found = (from: string) => listEntities(identities, 'users', { from, pathPrefix: PathPrefix });
+      const { members, end } = pageFrom(found, page, { nameOf: ({ name }) => name, show: (user) => userContent(account, user) });
       return { result: { Users: members, ...end } };
     },
   }),

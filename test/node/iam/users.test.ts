@@ -120,7 +120,7 @@ test('lists come in pages, whatever happens to their members in between', async 
   await call('DeleteUser', { UserName: 'a' });
   const [second, next] = await page({ Marker: marker });
   const [third] = await page({ Marker: next });
-  assert.deepEqual([first, second, third], ['Da', 'bc', 'e']);
+  assert.deepEqual([first, second, third], ['ab', 'cD', 'e']);
 });
 
 test('tools find that somebody has none of what only AWS has, before they delete him', async () => {

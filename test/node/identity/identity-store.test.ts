@@ -8,10 +8,9 @@ import fc from 'fast-check';
 import { makeAccessKeys, randomLetters } from '../../../node/config/access-keys.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
-import type { Identities, User } from '../../../node/identity/identities.ts';
-import { decodeDocument, encodeDocument, noDocument } from '../../../node/identity/identity-document.ts';
+import { type Identities, nobody, type User, withEntity } from '../../../node/identity/identities.ts';
+import { decodeDocument, encodeDocument, noDocument, signersOf } from '../../../node/identity/identity-document.ts';
 import { IdentitiesFullError, IdentityStore } from '../../../node/identity/identity-store.ts';
-import { signersOf } from '../../../node/identity/signers.ts';
 import { type MemoryBucket, memoryPrimitives } from '../s3/memory-primitives.ts';
 import { anyBursts, anyLife, NodesByTurns } from './nodes-by-turns.ts';
 import { anyChanges, apply, type Change, firstChanges } from './random-changes.ts';
@@ -19,6 +18,8 @@ import { anyChanges, apply, type Change, firstChanges } from './random-changes.t
 type Buckets = Map<string, MemoryBucket>;
 
 const HIDDEN = '.openlake.';
+
+const only = (users: readonly User[]): Identities => users.reduce((known, user) => withEntity(known, 'users', user), nobody);
 
 /** Texts of the records that give rights, by name, without the line that says when they were written. */
 function rightsIn(buckets: Buckets): ReadonlyMap<string, string> {
@@ -86,19 +87,20 @@ test('the records follow from the identities, whoever changes them at once and d
 });
 
 test('there is room for 5,000 users with a key each', async () => {
-  const users = Array.from({ length: 5000 }, (_, number): User => {
+  const anyUser = (_: unknown, number: number): User => {
     const { accessKey, secretKey } = makeAccessKeys();
     const createdMs = 1_767_000_000_000 + number * 1_234_567;
     const keys = [{ id: accessKey, secret: secretKey, isActive: true, createdMs }];
     const entity = { id: `AIDA${randomLetters(17)}`, name: `user-${randomLetters(5)}`, path: '/', createdMs };
     return { ...entity, inline: [], attached: [], tags: [], keys, groups: [] };
-  });
-  const bytes = encodeDocument({ ...noDocument, users }).length;
+  };
+  const users = Array.from({ length: 5000 }, anyUser);
+  const bytes = encodeDocument({ ...noDocument, ...only(users) }).length;
   assert.ok(bytes < 1 << 20, `they take ${bytes} bytes`);
   const store = new IdentityStore(memoryPrimitives());
-  const tooMany = store.change((identities) => ({ identities: { ...identities, users: [...users, ...users, ...users] } }));
+  const tooMany = store.change(() => ({ identities: only(Array.from({ length: 15_000 }, anyUser)) }));
   await assert.rejects(tooMany, IdentitiesFullError);
-  assert.deepEqual((await store.read()).users, []);
+  assert.equal((await store.read()).users.byId.size, 0);
 });
 
 test('records that an older node wrote are written again', async () => {
@@ -106,7 +108,7 @@ test('records that an older node wrote are written again', async () => {
   const primitives = memoryPrimitives(buckets);
   const keys = [{ id: 'AKIAOLD', secret: 's', isActive: true, createdMs: 0 }];
   const alice: User = { id: 'AIDA1', name: 'alice', path: '/', createdMs: 0, inline: [], attached: [], tags: [], keys, groups: [] };
-  await new IdentityStore(primitives).change((identities) => ({ identities: { ...identities, users: [alice] } }));
+  await new IdentityStore(primitives).change(() => ({ identities: only([alice]) }));
   const setting = (name: string): Promise<{ readonly text: string } | undefined> =>
     primitives.readBucketSettings(HIDDEN + name, name === 'identities' ? name : 'signer');
   const now = await setting('key.AKIAOLD');
@@ -115,7 +117,7 @@ test('records that an older node wrote are written again', async () => {
   const { change } = document;
   await primitives.writeBucketSettings(`${HIDDEN}identities`, 'identities', encodeDocument({ ...document, change: change + 1 }));
   await primitives.writeBucketSettings(`${HIDDEN}key.AKIAOLD`, 'signer', `as-of ${change + 1}\nuser alice\nsecret s\n`);
-  assert.deepEqual((await new IdentityStore(primitives).read()).users, [alice]);
+  assert.deepEqual([...(await new IdentityStore(primitives).read()).users.byId.values()], [alice]);
   assert.equal((await setting('key.AKIAOLD'))?.text, now?.text.replace(/^as-of \d+/, `as-of ${change + 1}`));
 });
 
@@ -124,8 +126,8 @@ test('a deleted key is revoked even if the bucket of its record cannot be delete
   const store = new IdentityStore({ ...memoryPrimitives(buckets), deleteBucket: async () => false });
   const keys = [{ id: 'AKIAONE', secret: 'secret', isActive: true, createdMs: 0 }];
   const user: User = { id: 'AIDAONE', name: 'alice', path: '/', createdMs: 0, inline: [], attached: [], tags: [], groups: [], keys };
-  await store.change((identities) => ({ identities: { ...identities, users: [user] } }));
+  await store.change(() => ({ identities: only([user]) }));
   assert.equal(rightsIn(buckets).size, 1);
-  await store.change((identities) => ({ identities: { ...identities, users: [] } }));
+  await store.change(() => ({ identities: nobody }));
   assert.equal(rightsIn(buckets).size, 0);
 });

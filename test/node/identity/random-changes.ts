@@ -1,10 +1,13 @@
 /** Random changes of identities, for tests. Names and numbers come from small sets, so that changes meet each other. */
 import fc from 'fast-check';
 import {
+  type EntityOf,
+  entitiesOf,
   findNamed,
   type Holder,
   type HolderKind,
   type Identities,
+  listEntities,
   type PolicyText,
   withEntity,
   withoutEntity,
@@ -24,14 +27,14 @@ const policyText = (fresh: number): PolicyText => ({ document: '{}', statements:
 function edit<K extends HolderKind>(
   { identities, who }: Place,
   kind: K,
-  change: (entity: Identities[K][number]) => Partial<Identities[K][number]>,
+  change: (entity: EntityOf<K>) => Partial<EntityOf<K>>,
 ): Identities {
-  const found: Identities[K][number] | undefined = findNamed(identities[kind], `${kind}${who}`);
+  const found: EntityOf<K> | undefined = findNamed(entitiesOf(identities, kind), `${kind}${who}`);
   return found === undefined ? identities : withEntity(identities, kind, { ...found, ...change(found) });
 }
 
 function remove({ identities, who }: Place, kind: HolderKind): Identities {
-  const found: Holder | undefined = findNamed(identities[kind], `${kind}${who}`);
+  const found: Holder | undefined = findNamed<Holder>(identities[kind], `${kind}${who}`);
   return found === undefined ? identities : withoutEntity(identities, kind, found);
 }
 
@@ -63,7 +66,8 @@ const changes = {
     })),
   switchKeys: (place: Place) => edit(place, 'users', ({ keys }) => ({ keys: keys.map((key) => ({ ...key, isActive: !key.isActive })) })),
   dropKey: (place: Place) => edit(place, 'users', ({ keys }) => ({ keys: keys.slice(1) })),
-  join: (place: Place) => edit(place, 'users', () => ({ groups: place.identities.groups.slice(0, place.whom).map(({ id }) => id) })),
+  join: (place: Place) =>
+    edit(place, 'users', () => ({ groups: [...listEntities(place.identities, 'groups')].slice(0, place.whom).map(({ id }) => id) })),
   attach: (place: Place) => edit(place, 'groups', () => ({ attached: [`policy${place.whom}`] })),
   userPolicy: (place: Place) => ownPolicy(place, 'users'),
   groupPolicy: (place: Place) => ownPolicy(place, 'groups'),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { test } from 'node:test';
-import type { Provider } from '../../../node/identity/identities.ts';
+import { nobody, type Provider, withEntity } from '../../../node/identity/identities.ts';
 import { claimValues, WebTokenError, WebTokens } from '../../../node/identity/web-tokens.ts';
 
 const ISSUER = 'https://id.example.com';
@@ -43,7 +43,7 @@ class Node {
 
   async outcome(token: string, nowMs = 0): Promise<string> {
     try {
-      await this.tokens.read(token, { providers: [this.provider] }, nowMs);
+      await this.tokens.read(token, withEntity(nobody, 'providers', this.provider), nowMs);
       return 'valid';
     } catch (error) {
       assert.ok(error instanceof WebTokenError, String(error));
@@ -61,7 +61,7 @@ test('a claim that identifies the caller has one value', async () => {
 
 test('claim names are case-sensitive', async () => {
   const claims = { sub: 'you', Sub: 'me', team: 'a', Team: 'b', ROLE: 'admin' };
-  const token = await new Node().tokens.read(tokenOf(first, claims), { providers: [registered] }, 0);
+  const token = await new Node().tokens.read(tokenOf(first, claims), withEntity(nobody, 'providers', registered), 0);
   const values = ['sub', 'SUB', 'team', 'Team', 'role', 'oaud'].map((name) => claimValues(token, `ID.example.com:${name}`).join());
   assert.deepEqual(values, ['you', 'you', 'a', 'b', '', 'openlake']);
   assert.deepEqual(claimValues(token, 'other.example.com:sub'), []);

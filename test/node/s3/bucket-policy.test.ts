@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
-import { nobody } from '../../../node/identity/identities.ts';
+import { nobody, withEntity } from '../../../node/identity/identities.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { ACCOUNT, policyWith } from '../policy/policies.ts';
 import { emptyBucket, type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
@@ -63,7 +63,7 @@ test('a policy can name the users and roles that there are, by ARN and id', asyn
   const entity = { id: 'AIDAALICE', name: 'Alice', path: '/staff/', createdMs: 0, inline: [], attached: [], tags: [] };
   const keys = [{ id: 'AKIAALICE', secret: '', isActive: true, createdMs: 0 }];
   const role = { ...entity, id: 'AROACI', name: 'ci', description: '', trust: '', sessionSeconds: 0 };
-  const identities = { ...nobody, users: [{ ...entity, keys, groups: [] }], roles: [role] };
+  const identities = withEntity(withEntity(nobody, 'users', { ...entity, keys, groups: [] }), 'roles', role);
   await new IdentityStore(memoryPrimitives(buckets)).change(() => ({ identities }));
   const put = async (name: string, sender: Partial<ControlRequest> = {}): Promise<string | undefined> => {
     const { status } = await send({ ...controlRequest('PUT', '/b?policy', { body: policyWith({ Principal: { AWS: name } }) }), ...sender });
