@@ -19,9 +19,10 @@ type Presentation<One> = {
   readonly isWanted?: (one: One) => boolean;
 };
 
+const compare = (left: string, right: string): number => (left < right ? -1 : Number(left > right));
+
 /** IAM orders names ignoring case. Only the names of inline policies can differ by case alone. */
 function compareNames(left: string, right: string): number {
-  const compare = (one: string, other: string): number => (one < other ? -1 : Number(one > other));
   return compare(left.toLowerCase(), right.toLowerCase()) || compare(left, right);
 }
 

@@ -29,7 +29,7 @@ export class SortedMap<Value> {
   }
 
   get size(): number {
-    return this.#root?.size ?? 0;
+    return sizeOf(this.#root);
   }
 
   get(key: string): Value | undefined {
@@ -78,8 +78,8 @@ export class SortedMap<Value> {
     for (;;) {
       const [before, after] = [olds.at(-1), news.at(-1)];
       if (before === undefined && after === undefined) return;
-      if (before !== after && Math.max(before?.size ?? 0, after?.size ?? 0) > 1) {
-        expand((before?.size ?? 0) > (after?.size ?? 0) ? olds : news);
+      if (before !== after && Math.max(sizeOf(before), sizeOf(after)) > 1) {
+        expand(sizeOf(before) > sizeOf(after) ? olds : news);
       } else if (before?.key === after?.key) {
         olds.pop();
         news.pop();
@@ -103,8 +103,12 @@ function expand<Value>(stack: Node<Value>[]): void {
   if (node !== undefined) stack.push(...stackOf(node.right, join(undefined, node, undefined), node.left));
 }
 
+function sizeOf<Value>(tree: Tree<Value>): number {
+  return tree?.size ?? 0;
+}
+
 function weight<Value>(tree: Tree<Value>): number {
-  return (tree?.size ?? 0) + 1;
+  return sizeOf(tree) + 1;
 }
 
 function join<Value>(left: Tree<Value>, { key, value }: Entry<Value>, right: Tree<Value>): Node<Value> {
