@@ -31,6 +31,9 @@ for (const [expected, operator, key, ...values] of [
   [true, 'ForAllValues:StringEquals', 'aws:PrincipalArn', PERSON],
   [false, 'StringEquals', 'aws:PrincipalAccount', ACCOUNT],
   [true, 'StringNotEquals', 'aws:PrincipalAccount', ACCOUNT],
+  [true, 'StringEquals', 'aws:PrincipalAccount', ACCOUNT, 'anonymous'],
+  [true, 'StringEqualsIgnoreCase', 'aws:userid', 'Anonymous'],
+  [false, 'ArnEquals', 'aws:SourceArn', 'arn:aws:s3:::other'],
   [true, 'StringEquals', 'aws:userid', '${aws:userid}'],
 ] as const) {
   test(`${expected ? 'public' : 'not public'}: everyone if ${operator} ${key} ${values.join(' ')}`, () => {
@@ -39,5 +42,23 @@ for (const [expected, operator, key, ...values] of [
       { operator, key, values },
     ];
     assert.equal(isPublic(statementsOf(policyWith({})).map((statement) => ({ ...statement, conditions }))), expected);
+  });
+}
+
+const numbered = (count: number, range: (index: number) => string): readonly string[] =>
+  Array.from({ length: count }, (_, at) => range(at));
+
+for (const [expected, what, ranges] of [
+  [true, 'all 256 ranges of /8', numbered(256, (index) => `${index}.0.0.0/8`)],
+  [true, 'four ranges of /9', ['20.0.0.0/9', '20.128.0.0/9', '30.0.0.0/9', '40.0.0.0/9']],
+  [true, 'two ranges of /32 in IPv6', ['2001:db8::/32', '2001:db9::/32']],
+  [true, 'ranges that only begin at private addresses', ['192.168.0.0/8', '172.16.0.0/8']],
+  [false, 'one range many times', numbered(9, (index) => `20.${index}.0.0/${8 + (index % 2)}`)],
+  [false, 'all private networks', ['10.0.0.0/8', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fd00:1::/32', 'fd00:2::/32']],
+  [false, '256 offices', numbered(256, (index) => `198.51.${index}.0/24`)],
+] as const) {
+  test(`${expected ? 'public' : 'not public'}, in one statement or in many: ${what}`, () => {
+    const from = (values: readonly string[]) => statementsOf(policyWith({ Condition: { IpAddress: { 'aws:SourceIp': values } } }));
+    assert.deepEqual([isPublic(from(ranges)), isPublic(ranges.flatMap((range) => from([range])))], [expected, expected]);
   });
 }
