@@ -5,6 +5,9 @@ import path from 'node:path';
 /** Where all programs in pods look for them. */
 export const SERVICE_ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
 
+/** In that folder: a token with Vault's audience, which the API server does not accept. */
+export const VAULT_TOKEN_FILE = 'vault-token';
+
 export type ApiServer = { readonly url: string; readonly token: string; readonly authority: string };
 
 /** Undefined outside of Kubernetes. Read anew each time, as the token is replaced every hour. */

@@ -15,24 +15,60 @@ type Reply = { readonly status: number; readonly headers: Readonly<Record<string
 
 const NONE = 'This cluster has no key management service, so objects can be encrypted with AES256 only';
 
-/** `config`: as it is in force now. When it changes, no key of the last one stays in memory. */
-export function keyAnswers(
-  config: () => KmsConfig | undefined,
-  nowMs: () => number,
-): (headers: ReadonlyMap<string, string>) => Promise<Reply> {
+/** Clients can cause failures at any rate, so each kind is logged once in this time. */
+const LOG_PERIOD_MS = 60_000;
+
+export type KeyAnswers = {
+  readonly answer: (headers: ReadonlyMap<string, string>) => Promise<Reply>;
+  /** Renews Vault's token if that is due. To be called every second, also on a node without requests. Never rejects. */
+  readonly renewToken: () => Promise<void>;
+};
+
+export type KeyAnswersOptions = {
+  /** The current configuration. When it changes, no key of the previous one stays in memory. */
+  readonly config: () => KmsConfig | undefined;
+  readonly nowMs: () => number;
+  readonly warn: (event: string, facts: { readonly reason: string }) => void;
+};
+
+export function keyAnswers({ config, nowMs, warn }: KeyAnswersOptions): KeyAnswers {
   let last: { readonly text: string; readonly service: KeyService } | undefined;
-  return async (headers) => {
+  const currentService = (): KeyService | undefined => {
     const kms = config();
-    if (kms === undefined) return { status: 501, headers: { code: 'NotImplemented' }, body: NONE };
     const text = JSON.stringify(kms);
-    if (last?.text !== text) last = { text, service: new KeyService(kms, nowMs) };
-    const [name = '', asked] = [headers.get('name'), headers.get('sealed')];
-    try {
-      const key = asked === undefined ? await last.service.newKey(name) : await last.service.openKey(name, asked);
-      return { status: 200, headers: { name: key.name, sealed: key.sealed }, body: key.secret.toString('hex') };
-    } catch (error) {
-      const code = error instanceof KmsError ? error.code : 'ServiceUnavailable';
-      return { status: 503, headers: { code }, body: messageOf(error) };
-    }
+    if (last?.text !== text) last = kms === undefined ? undefined : { text, service: new KeyService(kms, nowMs) };
+    return last?.service;
   };
+  const loggedMs = new Map<string, number>();
+  const log = (event: string, reason: string | undefined): void => {
+    if (reason === undefined || nowMs() - (loggedMs.get(event) ?? Number.NEGATIVE_INFINITY) < LOG_PERIOD_MS) return;
+    loggedMs.set(event, nowMs());
+    warn(event, { reason });
+  };
+  return {
+    answer: async (headers) => {
+      const service = currentService();
+      if (service === undefined) return { status: 501, headers: { code: 'NotImplemented' }, body: NONE };
+      const [name = '', asked] = [headers.get('name'), headers.get('sealed')];
+      try {
+        const key = asked === undefined ? await service.newKey(name) : await service.openKey(name, asked);
+        return { status: 200, headers: { name: key.name, sealed: key.sealed }, body: key.secret.toString('hex') };
+      } catch (error) {
+        const { code, message, detail } = toKmsError(error);
+        log(message, detail);
+        return { status: 503, headers: { code }, body: message };
+      }
+    },
+    renewToken: async () => {
+      const warning = await currentService()
+        ?.renewToken()
+        .catch((error: unknown) => toKmsError(error).detail);
+      log('the token for Vault cannot be renewed', warning);
+    },
+  };
+}
+
+function toKmsError(error: unknown): KmsError {
+  if (error instanceof KmsError) return error;
+  return new KmsError('ServiceUnavailable', 'The key management service is unavailable', messageOf(error));
 }

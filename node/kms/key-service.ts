@@ -21,7 +21,8 @@ export type ServiceKey = {
 export const KEPT_MS: number = 5 * 60_000;
 /** Each for one key of the last minutes; many nodes times many names. */
 const MAXIMUM_KEPT = 10_000;
-const NAME = /^[A-Za-z0-9_.-]{1,128}$/;
+/** As Vault's own routes have it. */
+const NAME = /^\w([\w.-]{0,126}\w)?$/;
 
 type Kept = { readonly key: Promise<ServiceKey>; readonly untilMs: number };
 
@@ -58,6 +59,11 @@ export class KeyService {
     });
   }
 
+  /** See VaultClient. */
+  renewToken(): Promise<string | undefined> {
+    return this.#vault.renewToken();
+  }
+
   #path(operation: string, name: string): string {
     return `${this.#config.mount ?? 'transit'}/${operation}/${name}`;
   }
@@ -83,13 +89,16 @@ function nameOf(asked: string): string {
   const name = asked.replace(/^arn:aws:kms:[^:]*:[^:]*:(key|alias)\//, '').replace(/^alias\//, '');
   if (name === '') throw new KmsError('KMS.NotFoundException', 'The request names no key, and encryption.kms.key is not set');
   if (!NAME.test(name))
-    throw new KmsError('KMS.NotFoundException', `There is no key ${JSON.stringify(asked)}: expected letters, digits, "_", "." or "-"`);
+    throw new KmsError(
+      'KMS.NotFoundException',
+      `There is no key ${JSON.stringify(asked)}: expected letters, digits, "_", and between them "." or "-"`,
+    );
   return name;
 }
 
 function readKey(name: string, { plaintext, sealed }: { readonly plaintext: unknown; readonly sealed: unknown }): ServiceKey {
   const secret = Buffer.from(typeof plaintext === 'string' ? plaintext : '', 'base64');
   if (secret.length !== 32 || typeof sealed !== 'string' || !/^[!-~]+$/.test(sealed))
-    throw new KmsError('ServiceUnavailable', `Vault answers no key of 32 bytes for ${name}`);
+    throw new KmsError('ServiceUnavailable', 'The key management service answers no key of 32 bytes', `key ${name}`);
   return { name, sealed, secret };
 }

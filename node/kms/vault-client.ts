@@ -1,20 +1,19 @@
 /** Requests to a Vault server (or OpenBao, which has the same API), with the token that the configuration gives or that a login brings. */
-import { once } from 'node:events';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
+import { existsSync } from 'node:fs';
 import { messageOf } from '../config/message-of.ts';
 import type { KmsConfig } from '../config/schema.ts';
-import { SERVICE_ACCOUNT_FOLDER } from '../config/service-account.ts';
+import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../config/service-account.ts';
 import { readTextFile } from '../config/text-file.ts';
 import { KmsError } from './kms-error.ts';
+import { postToVault, type VaultReply } from './vault-request.ts';
 
-const TIMEOUT_MS = 5_000;
-/** An answer with one key has some hundred bytes. */
-const MAXIMUM_BYTES = 64 * 1024;
-/** A login is made anew after this part of its time. */
+/** A login is repeated after this part of its TTL. */
 const USED_PART = 2 / 3;
+/** A configured token is renewed after this part of its TTL, which leaves time for an outage of Vault. */
+const RENEWED_PART = 1 / 3;
+const LONGEST_RENEWAL_PERIOD_MS = 3_600_000;
+const RENEWAL_RETRY_MS = 5_000;
 
-type Reply = { readonly status: number; readonly data: Readonly<Record<string, unknown>>; readonly errors: string };
 type Login = { readonly token: string; readonly untilMs: number };
 
 export class VaultClient {
@@ -22,38 +21,63 @@ export class VaultClient {
   readonly #nowMs: () => number;
   readonly #account: string;
   #login: Promise<Login> | undefined;
+  #renewal: { readonly token: string; readonly dueMs: number; readonly ttlSeconds: number } | undefined;
 
-  /** `account`: the folder with what a pod proves itself by. */
+  /** `account`: the folder with the tokens of the pod's ServiceAccount. */
   constructor(config: KmsConfig, nowMs: () => number, account: string = SERVICE_ACCOUNT_FOLDER) {
     this.#config = config;
     this.#account = account;
     this.#nowMs = nowMs;
   }
 
-  /** The `data` of the answer. Throws KmsError with what somebody can do about it. */
+  /** The `data` of the answer. Throws KmsError. */
   async post(path: string, body: object): Promise<Readonly<Record<string, unknown>>> {
-    let reply = await this.#send(path, body, await this.#token());
+    const send = async (): Promise<VaultReply> => await postToVault(this.#config, { path, body, token: await this.#token() });
+    let reply = await send();
     if (reply.status === 403 && this.#login !== undefined) {
       // The token of a login can be revoked at any time.
       this.#login = undefined;
-      reply = await this.#send(path, body, await this.#token());
+      reply = await send();
     }
     if (reply.status === 200) return reply.data;
-    throw refusal(reply, `${this.#config.address}/v1/${path}`);
+    throw refusal(reply);
+  }
+
+  /** Renews the configured token if that is due. Returns a warning if the token may expire. Throws KmsError if it cannot be read. */
+  async renewToken(): Promise<string | undefined> {
+    const token = this.#configuredToken();
+    const last = this.#renewal?.token === token ? this.#renewal : undefined;
+    const nowMs = this.#nowMs();
+    if (token === undefined || (last !== undefined && last.dueMs > nowMs)) return undefined;
+    const retry = { token, dueMs: nowMs + RENEWAL_RETRY_MS, ttlSeconds: last?.ttlSeconds ?? 0 };
+    this.#renewal = retry;
+    const reply = await postToVault(this.#config, { path: 'auth/token/renew-self', body: {}, token });
+    const { lease_duration: ttlSeconds } = reply.data;
+    if (reply.status === 200 && typeof ttlSeconds === 'number' && ttlSeconds > 0) {
+      this.#renewal = { token, ttlSeconds, dueMs: nowMs + Math.min(ttlSeconds * 1000 * RENEWED_PART, LONGEST_RENEWAL_PERIOD_MS) };
+      return ttlSeconds < retry.ttlSeconds ? `it reaches its maximum TTL in ${ttlSeconds} s: replace it with a periodic token` : undefined;
+    }
+    // Vault answers 400 for a token that is not renewable, also for one that never expires.
+    if (reply.status === 400) this.#renewal = { ...retry, dueMs: nowMs + LONGEST_RENEWAL_PERIOD_MS };
+    return reply.summary;
+  }
+
+  #configuredToken(): string | undefined {
+    const { token, token_file: file } = this.#config;
+    return file === undefined ? token : readSecretFile(file);
   }
 
   async #token(): Promise<string> {
-    const { token, token_file: file, kubernetes_role: role } = this.#config;
-    if (token !== undefined) return token;
-    if (file !== undefined) return readSecretFile(file);
+    const configured = this.#configuredToken();
+    if (configured !== undefined) return configured;
     const known = this.#login;
     if (known !== undefined) {
       const { token: last, untilMs } = await known;
       if (untilMs > this.#nowMs()) return last;
-      // Somebody else may have logged in meanwhile.
+      // Another request may have logged in meanwhile.
       if (this.#login !== known) return await this.#token();
     }
-    const login = this.#logIn(role ?? '');
+    const login = this.#logIn(this.#config.kubernetes_role ?? '');
     this.#login = login;
     try {
       return (await login).token;
@@ -63,81 +87,43 @@ export class VaultClient {
     }
   }
 
-  /** By the token of the pod's ServiceAccount, which Kubernetes replaces every hour. */
+  /** With a token of the pod's ServiceAccount, which the kubelet rotates: the one for Vault's audience if the pod has it. */
   async #logIn(role: string): Promise<Login> {
-    const mount = this.#config.kubernetes_mount ?? 'kubernetes';
-    const path = `auth/${mount}/login`;
-    const jwt = readSecretFile(`${this.#account}/token`);
-    const reply = await this.#send(path, { role, jwt }, '');
+    const path = `auth/${this.#config.kubernetes_mount ?? 'kubernetes'}/login`;
+    const projected = `${this.#account}/${VAULT_TOKEN_FILE}`;
+    const jwt = readSecretFile(existsSync(projected) ? projected : `${this.#account}/token`);
+    const reply = await postToVault(this.#config, { path, body: { role, jwt }, token: '' });
     const { client_token: token, lease_duration: seconds } = reply.data;
-    if (reply.status !== 200 || typeof token !== 'string') throw refusal(reply, `${this.#config.address}/v1/${path}, role ${role}`);
+    if (reply.status !== 200 || typeof token !== 'string') {
+      const code = isPermanent(reply) ? 'AccessDenied' : 'ServiceUnavailable';
+      throw new KmsError(code, 'This node cannot log in to the key management service', `role ${role}: ${reply.summary}`);
+    }
     const lasts = typeof seconds === 'number' && seconds > 0 ? seconds * 1000 * USED_PART : Number.POSITIVE_INFINITY;
     return { token, untilMs: this.#nowMs() + lasts };
   }
-
-  async #send(path: string, body: object, token: string): Promise<Reply> {
-    const url = `${this.#config.address.replace(/\/+$/, '')}/v1/${path}`;
-    const headers = { 'content-type': 'application/json', 'x-vault-request': 'true', ...(token === '' ? {} : { 'x-vault-token': token }) };
-    const options = { method: 'POST', headers, signal: AbortSignal.timeout(TIMEOUT_MS), agent: false } as const;
-    const { ca_file: file, ca } = this.#config;
-    try {
-      const authority = file === undefined ? ca : readTextFile(file);
-      const request = url.startsWith('https:')
-        ? https.request(url, { ...options, ...(authority === undefined ? {} : { ca: authority }) })
-        : http.request(url, options);
-      // Once the reply has begun, it tells of errors, too.
-      request.on('error', () => undefined);
-      request.end(JSON.stringify(body));
-      const [reply] = (await once(request, 'response')) as [IncomingMessage];
-      return { status: reply.statusCode ?? 0, ...readReply(await readText(reply)) };
-    } catch (error) {
-      throw new KmsError('ServiceUnavailable', `Vault at ${this.#config.address} gives no answer: ${messageOf(error)}`);
-    }
-  }
 }
 
-async function readText(reply: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  let length = 0;
-  for await (const piece of reply as AsyncIterable<Buffer>) {
-    pieces.push(piece);
-    length += piece.length;
-    if (length > MAXIMUM_BYTES) throw new Error(`the answer has more than ${MAXIMUM_BYTES} bytes`);
-  }
-  return Buffer.concat(pieces).toString();
+/** Whether a retry would get the same answer. 412, 429, 472 and 473 come from a server that lags, limits the rate, or is not active. */
+function isPermanent({ status }: VaultReply): boolean {
+  return status >= 400 && status <= 405;
 }
 
-/** A login answers under `auth`, everything else under `data`. */
-function readReply(text: string): Pick<Reply, 'data' | 'errors'> {
-  try {
-    const {
-      data,
-      auth,
-      errors = [],
-    } = JSON.parse(text) as {
-      readonly data?: Reply['data'] | null;
-      readonly auth?: Reply['data'] | null;
-      readonly errors?: readonly string[];
-    };
-    return { data: auth ?? data ?? {}, errors: errors.join('; ').trim() };
-  } catch {
-    return { data: {}, errors: 'the answer is no JSON' };
-  }
-}
-
-function refusal({ status, errors }: Reply, place: string): KmsError {
-  const said = `${place} answers ${status}${errors === '' ? '' : `: ${errors}`}`;
-  if (status === 403) return new KmsError('AccessDenied', `Vault does not let this node use the key: ${said}`);
-  if (status === 503) return new KmsError('ServiceUnavailable', `Vault is sealed, or in maintenance: ${said}`);
-  if (status === 404) return new KmsError('KMS.NotFoundException', `Vault has no transit engine there: ${said}`);
-  if (status === 400 && /not found/.test(errors)) return new KmsError('KMS.NotFoundException', `Vault has no such key: ${said}`);
-  return new KmsError('ServiceUnavailable', `Vault gives no key: ${said}`);
+function refusal(reply: VaultReply): KmsError {
+  const { status, errors, summary } = reply;
+  const because = (code: KmsError['code'], reason: string): KmsError => new KmsError(code, `The key management service ${reason}`, summary);
+  if (status === 403) return because('AccessDenied', 'does not let this node use the key');
+  if (status === 404) return because('KMS.NotFoundException', 'has no transit engine at the configured path');
+  if (status === 400 && /not found/.test(errors)) return because('KMS.NotFoundException', 'has no such key');
+  if (status === 400 && /too old/.test(errors))
+    return because('AccessDenied', "has disabled the key version of this object: it is below the key's min_decryption_version");
+  if (isPermanent(reply)) return because('AccessDenied', 'cannot use the key for this object: the key was replaced, or has another type');
+  return because('ServiceUnavailable', status === 503 ? 'is sealed, or in maintenance' : 'is unavailable');
 }
 
 function readSecretFile(file: string): string {
   try {
     return readTextFile(file).trim();
   } catch (error) {
-    throw new KmsError('ServiceUnavailable', `The token for Vault cannot be read: ${messageOf(error)}`);
+    throw new KmsError('ServiceUnavailable', 'The token for the key management service cannot be read', messageOf(error));
   }
 }

@@ -1,7 +1,7 @@
 /** Which API a control request is for: S3, or IAM with STS. */
 import type { KmsConfig, NodeConfig } from '../config/schema.ts';
 import { ownApiServer } from '../config/service-account.ts';
-import { wallMs } from '../engine/clock.ts';
+import { every, wallMs } from '../engine/clock.ts';
 import type { Primitives } from '../engine/primitives.ts';
 import type { ControlRequest, RequestHandler } from '../engine/requests.ts';
 import type { IamService } from '../iam/calls.ts';
@@ -13,6 +13,7 @@ import { WebTokens } from '../identity/web-tokens.ts';
 import { KEY_METHOD, keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
 import { s3Router } from '../s3/router.ts';
+import type { Log } from './log.ts';
 
 type Cluster = {
   readonly primitives: Primitives;
@@ -21,24 +22,26 @@ type Cluster = {
   readonly credentials: () => NodeConfig['credentials'];
   /** The key management service as it is configured now. */
   readonly kms: () => KmsConfig | undefined;
+  readonly log: Pick<Log, 'warn'>;
 };
 
 /** `observe` hears of every request. `iam` is for the admin port. */
 export function controlRouter(
-  { primitives, cluster, credentials, kms }: Cluster,
+  { primitives, cluster, credentials, kms, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
 ): { readonly answer: RequestHandler; readonly iam: IamService } {
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService: () => kms() !== undefined }, observe);
-  const answerKeys = keyAnswers(kms, wallMs);
+  const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, facts) => log.warn(event, facts) });
+  every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));
   const ownerSecretKey = (): string => credentials()[0]?.secret_key ?? '';
   const uses = new KeyUses(primitives);
   const iam = { identities, uses, account: accountIdOf(cluster.id), webTokens, ownerSecretKey };
   const answerIam = iamRouter(iam, observe);
   const answer: RequestHandler = async (request) => {
-    if (request.method === KEY_METHOD) return await answerKeys(request.headers);
+    if (request.method === KEY_METHOD) return await keys.answer(request.headers);
     const use = readUse(request);
     if (use === undefined) return await (isQuery(request) ? answerIam(request) : answerS3(request));
     await uses.note(...use);

@@ -137,7 +137,13 @@ export class StorageNode {
       tables: nodeTables(config, this.#tablesVersion),
       handler: (primitives) => {
         const { answer, iam } = controlRouter(
-          { primitives, cluster: config.cluster, credentials: () => this.#config.credentials, kms: () => this.#config.encryption?.kms },
+          {
+            primitives,
+            cluster: config.cluster,
+            credentials: () => this.#config.credentials,
+            kms: () => this.#config.encryption?.kms,
+            log,
+          },
           (outcome, request) => {
             this.#counters.count(outcome);
             if (outcome.fault !== undefined)

@@ -12,6 +12,7 @@ import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './clust
 import { referencePage } from './reference-page.ts';
 import {
   drivesRules,
+  encryptionRules,
   ioRules,
   networkRules,
   networkTransitions,
@@ -41,6 +42,7 @@ const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: rea
   { at: ['network'], rules: [...networkRules, ...networkTransitions] },
   { at: ['io'], rules: ioRules },
   { at: ['service'], rules: serviceRules },
+  { at: ['encryption'], rules: encryptionRules },
   { at: ['pod'], rules: podRules },
   { at: ['tls', 'peer'], rules: peerTlsRules },
   { at: ['tls', 's3'], rules: s3TlsRules },

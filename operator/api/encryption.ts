@@ -12,6 +12,27 @@ const SecretField = (key: string, description: string) =>
     { ...closed, description },
   );
 
+const KubernetesAuth = Type.Object(
+  {
+    role: Type.String({ minLength: 1, maxLength: 256, description: "Role of Vault's Kubernetes auth method that nodes log in to." }),
+    mount: Type.Optional(
+      Type.String({
+        pattern: '^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$',
+        maxLength: 256,
+        expected: 'the path of an auth method',
+        description: 'Path of the auth method. If absent, `kubernetes`.',
+      }),
+    ),
+    audience: Type.String({
+      minLength: 1,
+      maxLength: 253,
+      default: 'vault',
+      description: 'Audience of the ServiceAccount token that nodes log in with. Setting or changing it restarts the pods.',
+    }),
+  },
+  closed,
+);
+
 const Kms = Type.Object(
   {
     address: Type.String({
@@ -36,7 +57,10 @@ const Kms = Type.Object(
         description: 'Key for objects whose request or bucket names none.',
       }),
     ),
-    tokenSecretRef: SecretField('token', 'Secret with a token that may use the keys.'),
+    tokenSecretRef: Type.Optional(
+      SecretField('token', 'Secret with a token that may use the keys. Nodes renew it. It takes precedence over `kubernetesAuth`.'),
+    ),
+    kubernetesAuth: Type.Optional(KubernetesAuth),
     caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the authorities of the server, if they are not well known.')),
   },
   closed,

@@ -141,6 +141,15 @@ export const podRules: readonly Rule<ClusterSpec['pod']>[] = [
   },
 ];
 
+export const encryptionRules: readonly Rule<ClusterSpec['encryption']>[] = [
+  {
+    cel: '!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)',
+    expected: 'kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault',
+    broken: ({ kms }) =>
+      kms !== undefined && kms.tokenSecretRef === undefined && kms.kubernetesAuth === undefined ? { field: 'kms', value: kms } : undefined,
+  },
+];
+
 export const s3TlsRules: readonly Rule<S3TlsSpec>[] = [
   {
     cel: '!(has(self.secretRef) && has(self.issuerRef))',

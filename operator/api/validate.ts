@@ -7,6 +7,7 @@ import { check, type Problem } from '../../node/config/check.ts';
 import { ClusterSchema, type OpenLakeCluster } from './cluster.ts';
 import {
   drivesRules,
+  encryptionRules,
   ioRules,
   networkRules,
   networkTransitions,
@@ -50,6 +51,7 @@ function checkRules(cluster: OpenLakeCluster): Problem[] {
     ...apply(networkRules, { self: network, path: 'spec.network' }),
     ...apply(ioRules, { self: io, path: 'spec.io' }),
     ...apply(serviceRules, { self: service, path: 'spec.service' }),
+    ...apply(encryptionRules, { self: cluster.spec.encryption, path: 'spec.encryption' }),
     ...apply(podRules, { self: pod, path: 'spec.pod' }),
     ...apply(peerTlsRules, { self: tls.peer, path: 'spec.tls.peer' }),
     ...apply(s3TlsRules, { self: tls.s3, path: 'spec.tls.s3' }),

@@ -23,7 +23,7 @@ type Fields = ReadonlyMap<string, string>;
 const HASH_LENGTH = 8;
 
 /** Names that stand for several fields. All others are names of fields. */
-const COMBINED = ['image', 'transport.rdma', 'pools.drives'] as const;
+const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth'] as const;
 
 /** The fields that pods of the pool run with, as text for an annotation. All fields of `pod`, `io` and `network` are among them. */
 export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpec; readonly device: string | undefined }): string {
@@ -32,6 +32,7 @@ export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpe
     image: imageOf(spec),
     'transport.rdma': from.device === undefined ? undefined : [from.device, transport.rdma.count],
     'pools.drives': withoutDefaults(from.pool.drives, Pool.properties.drives),
+    'encryption.kms.kubernetesAuth': spec.encryption.kms?.kubernetesAuth?.audience,
   };
   const values = [
     ...Object.entries(combined),

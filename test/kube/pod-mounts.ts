@@ -34,7 +34,7 @@ export type VolumeSources = {
   /** The content of a Secret or ConfigMap in the pod's namespace; undefined if it does not exist. */
   readonly read: (kind: 'secrets' | 'configmaps', name: string) => Promise<ReadonlyMap<string, Buffer> | undefined>;
   /** A token for the pod's ServiceAccount. */
-  readonly token: () => Promise<string>;
+  readonly token: (audience: string | undefined) => Promise<string>;
 };
 
 /** A volume can't be mounted yet. A kubelet reports that only in an Event with this message, and tries again. */
@@ -94,7 +94,8 @@ async function filesOf(pod: V1Pod, volume: V1Volume, sources: VolumeSources): Pr
   if (volume.projected !== undefined) {
     const files = new Map<string, Buffer>();
     for (const source of volume.projected.sources ?? []) {
-      if (source.serviceAccountToken !== undefined) files.set(source.serviceAccountToken.path, Buffer.from(await sources.token()));
+      if (source.serviceAccountToken !== undefined)
+        files.set(source.serviceAccountToken.path, Buffer.from(await sources.token(source.serviceAccountToken.audience)));
       if (source.configMap !== undefined)
         for (const [name, bytes] of pick(
           await content('configmaps', source.configMap.name, source.configMap.optional),

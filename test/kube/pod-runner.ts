@@ -130,9 +130,13 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
       const data = Object.entries(answer.body.data ?? {});
       return new Map(data.map(([key, value]) => [key, Buffer.from(value, kind === 'secrets' ? 'base64' : 'utf8')]));
     },
-    token: async () => {
+    token: async (audience) => {
       const account = `/api/v1/namespaces/${pod.metadata?.namespace}/serviceaccounts/${pod.spec?.serviceAccountName ?? 'default'}/token`;
-      const request = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: { expirationSeconds: 7200 } };
+      const request = {
+        apiVersion: 'authentication.k8s.io/v1',
+        kind: 'TokenRequest',
+        spec: { expirationSeconds: 7200, audiences: audience === undefined ? [] : [audience] },
+      };
       return (await admin.must<{ status: { token: string } }>('POST', account, { body: request })).status.token;
     },
   });

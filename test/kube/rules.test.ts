@@ -67,6 +67,9 @@ const breaking: Readonly<Record<string, Change>> = {
   'secretRef with the name of the Secret that holds the certificate, where mode is Accept or Require': {
     tls: { peer: { mode: 'Accept' } },
   },
+  'kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault': {
+    encryption: { kms: { address: 'https://vault.example.com' } },
+  },
   'secretRef or issuerRef, not both': { tls: { s3: { secretRef: { name: 'a' }, issuerRef: { name: 'b' } } } },
   'no change: nodes find each other at peerPort, and cannot move there one by one': { network: { peerPort: 9101 } },
   'no change: region is immutable': { region: 'eu-west-1' },

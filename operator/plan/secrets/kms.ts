@@ -13,9 +13,9 @@ type Reference = { readonly name: string; readonly key: string };
 /** The settings, or what is wrong with a Secret. No message shows a value. */
 export function planKms({ spec, metadata }: OpenLakeCluster, { secrets }: Pick<Snapshot, 'secrets'>): KmsPlan {
   if (spec.encryption.kms === undefined) return { kind: 'known', kms: undefined };
-  const { tokenSecretRef, caSecretRef, ...settings } = spec.encryption.kms;
+  const { tokenSecretRef, caSecretRef, kubernetesAuth, ...settings } = spec.encryption.kms;
   const read = ({ name, key }: Reference): string | undefined => secrets.find((secret) => secret.name === name)?.data[key]?.trim();
-  for (const reference of [tokenSecretRef, ...(caSecretRef === undefined ? [] : [caSecretRef])]) {
+  for (const reference of [tokenSecretRef, caSecretRef].filter((named) => named !== undefined)) {
     const place = `Secret ${metadata.namespace}/${reference.name}`;
     if (!secrets.some(({ name }) => name === reference.name))
       return { kind: 'blocked', reason: 'SecretMissing', message: `${place} does not exist` };
@@ -26,5 +26,11 @@ export function planKms({ spec, metadata }: OpenLakeCluster, { secrets }: Pick<S
       return { kind: 'blocked', reason: 'SecretInvalid', message: `${place}: key ${reference.key} is not ${expected}` };
   }
   const ca = caSecretRef === undefined ? undefined : read(caSecretRef);
-  return { kind: 'known', kms: { ...settings, token: read(tokenSecretRef) ?? '', ...(ca === undefined ? {} : { ca }) } };
+  const credentials = tokenSecretRef === undefined ? loginKeys(kubernetesAuth) : { token: read(tokenSecretRef) ?? '' };
+  return { kind: 'known', kms: { ...settings, ...credentials, ...(ca === undefined ? {} : { ca }) } };
+}
+
+function loginKeys(auth: { readonly role: string; readonly mount?: string } | undefined): Partial<KmsConfig> {
+  if (auth === undefined) return {};
+  return { kubernetes_role: auth.role, ...(auth.mount === undefined ? {} : { kubernetes_mount: auth.mount }) };
 }

@@ -44,7 +44,7 @@ test('a pod logs in by its ServiceAccount', async () => {
     nowMs += 400_000;
     await assert.rejects(
       client.post('e', {}),
-      (error) => error instanceof KmsError && error.message.startsWith('The token for Vault cannot be read'),
+      (error) => error instanceof KmsError && error.message.startsWith('The token for the key management service cannot be read'),
     );
   } finally {
     server.close();

@@ -176,3 +176,16 @@ test('nodes get the address and token of a Vault, or the resource says what its 
   const later = filesOf(given({ token: 'hvs.secret\n' }))[LATER_FILE] ?? '';
   assert.match(later, /\[encryption\.kms\]\naddress = "https:\/\/vault\.example"\nkey = "models"\ntoken = "hvs\.secret"/);
 });
+
+const withKms = (kms: object): Pass =>
+  planPass(
+    withSpec(runningWithKey(), (spec) => Object.assign(spec, { encryption: { kms: { address: 'https://vault.example', ...kms } } })),
+  );
+
+test("nodes log in to Vault with the role that the resource names, and their pods restart for a token with Vault's audience", () => {
+  const pass = withKms({ kubernetesAuth: { role: 'storage', mount: 'k8s' } });
+  assert.match(filesOf(pass)[LATER_FILE] ?? '', /kubernetes_mount = "k8s"\nkubernetes_role = "storage"/);
+  assert.match(JSON.stringify(pass.actions), /"serviceAccountToken":\{"path":"vault-token","audience":"vault"/);
+  assert.match(JSON.stringify(pass.actions), /encryption\.kms\.kubernetesAuth=/);
+  assert.match(JSON.stringify(withKms({}).status.conditions), /expected kms with tokenSecretRef or kubernetesAuth/);
+});

@@ -680,9 +680,30 @@ spec:
                               minLength: 1
                               maxLength: 253
                               default: token
-                          description: Secret with a token that may use the keys.
+                          description: Secret with a token that may use the keys. Nodes renew it. It takes precedence over `kubernetesAuth`.
                           required:
                             - name
+                        kubernetesAuth:
+                          type: object
+                          properties:
+                            role:
+                              type: string
+                              minLength: 1
+                              maxLength: 256
+                              description: Role of Vault's Kubernetes auth method that nodes log in to.
+                            mount:
+                              type: string
+                              pattern: ^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$
+                              maxLength: 256
+                              description: Path of the auth method. If absent, `kubernetes`.
+                            audience:
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                              default: vault
+                              description: Audience of the ServiceAccount token that nodes log in with. Setting or changing it restarts the pods.
+                          required:
+                            - role
                         caSecretRef:
                           type: object
                           properties:
@@ -700,8 +721,10 @@ spec:
                             - name
                       required:
                         - address
-                        - tokenSecretRef
                   default: {}
+                  x-kubernetes-validations:
+                    - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
+                      message: expected kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault
                 service:
                   type: object
                   properties:

@@ -1,0 +1,92 @@
+/** One POST to a Vault server, or to the active server that a standby redirects it to. */
+import { once } from 'node:events';
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { messageOf } from '../config/message-of.ts';
+import type { KmsConfig } from '../config/schema.ts';
+import { readTextFile } from '../config/text-file.ts';
+import { KmsError } from './kms-error.ts';
+
+/** For the request with all its redirects. */
+const TIMEOUT_MS = 5_000;
+/** An answer with one key has some hundred bytes. */
+const MAXIMUM_BYTES = 64 * 1024;
+/** One is the rule. A second one follows if the active server changes meanwhile. */
+const MAXIMUM_REDIRECTS = 2;
+
+export type VaultReply = {
+  readonly status: number;
+  readonly data: Readonly<Record<string, unknown>>;
+  readonly errors: string;
+  /** URL, status and errors, for the node's log. */
+  readonly summary: string;
+};
+
+/** An empty token sends none. Throws KmsError if there is no answer. */
+export async function postToVault(
+  { address, ca, ca_file: caFile }: KmsConfig,
+  { path, body, token }: { readonly path: string; readonly body: object; readonly token: string },
+): Promise<VaultReply> {
+  const headers = { 'content-type': 'application/json', 'x-vault-request': 'true', ...(token === '' ? {} : { 'x-vault-token': token }) };
+  const options = { method: 'POST', headers, signal: AbortSignal.timeout(TIMEOUT_MS), agent: false } as const;
+  let url = `${address.replace(/\/+$/, '')}/v1/${path}`;
+  try {
+    // A URL resolves these segments, which would send the token to another endpoint.
+    if (path.split('/').some((segment) => segment === '.' || segment === '..')) throw new Error('the path has a segment "." or ".."');
+    const certificates = caFile === undefined ? ca : readTextFile(caFile);
+    for (let redirects = 0; redirects <= MAXIMUM_REDIRECTS; redirects += 1) {
+      const request = url.startsWith('https:')
+        ? https.request(url, { ...options, ...(certificates === undefined ? {} : { ca: certificates }) })
+        : http.request(url, options);
+      // Once the reply has begun, it reports errors too.
+      request.on('error', () => undefined);
+      request.end(JSON.stringify(body));
+      const [reply] = (await once(request, 'response')) as [IncomingMessage];
+      const [status, text, { location }] = [reply.statusCode ?? 0, await readText(reply), reply.headers];
+      if ((status !== 307 && status !== 308) || location === undefined) {
+        const { data, errors } = readReply(text);
+        return { status, data, errors, summary: `${url} answers ${status}${errors === '' ? '' : `: ${errors}`}` };
+      }
+      url = redirectTarget(url, location);
+    }
+    throw new Error(`more than ${MAXIMUM_REDIRECTS} redirects`);
+  } catch (error) {
+    throw new KmsError('ServiceUnavailable', 'The key management service does not answer', `${url}: ${messageOf(error)}`);
+  }
+}
+
+/** The token and the key never travel unencrypted if the configured address has TLS. */
+function redirectTarget(url: string, location: string): string {
+  const target = new URL(location, url);
+  if (target.protocol === 'https:' || target.protocol === new URL(url).protocol) return target.href;
+  throw new Error(`redirected to ${target.href}, expected https: check api_addr of the active Vault server`);
+}
+
+async function readText(reply: IncomingMessage): Promise<string> {
+  const pieces: Buffer[] = [];
+  let length = 0;
+  for await (const piece of reply as AsyncIterable<Buffer>) {
+    pieces.push(piece);
+    length += piece.length;
+    if (length > MAXIMUM_BYTES) throw new Error(`the answer has more than ${MAXIMUM_BYTES} bytes`);
+  }
+  return Buffer.concat(pieces).toString();
+}
+
+/** A login or renewal answers under `auth`, everything else under `data`. */
+function readReply(text: string): Pick<VaultReply, 'data' | 'errors'> {
+  try {
+    const {
+      data,
+      auth,
+      errors = [],
+    } = JSON.parse(text) as {
+      readonly data?: VaultReply['data'] | null;
+      readonly auth?: VaultReply['data'] | null;
+      readonly errors?: readonly string[];
+    };
+    return { data: auth ?? data ?? {}, errors: errors.join('; ').trim() };
+  } catch {
+    return { data: {}, errors: 'the answer is no JSON' };
+  }
+}
