@@ -127,6 +127,7 @@ export type RawCompletion = {
   /** With a failure: what is there in place of an object. */
   readonly marker?: { readonly version: string; readonly lastModifiedMs: number } | null;
   readonly flag?: boolean | null;
+  readonly clusterVersion?: number | null;
   readonly bucketId?: string | null;
   readonly page?: Buffer | null;
   readonly head?: RawHead | null;
@@ -297,6 +298,7 @@ export type NativeEngine = {
   createBucket(call: number, bucket: string): void;
   deleteBucket(call: number, bucket: string): void;
   listBuckets(call: number): void;
+  clusterVersion(call: number): void;
   usage(call: number, bucket: string | undefined): void;
   readBucketSettings(call: number, bucket: string, name: string): void;
   writeBucketSettings(call: number, bucket: string, name: string, text: string | undefined, condition: RawCondition): void;

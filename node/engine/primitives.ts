@@ -104,6 +104,8 @@ export type Condition =
   | { readonly kind: 'matches' | 'differs'; readonly etag: string };
 
 export type Primitives = {
+  /** The newest protocol version that every node understands (protocol.md, "Cluster version"). */
+  clusterVersion(): Promise<number>;
   listObjects(query: ListQuery): Promise<ListPage>;
   /** Without a version, the newest one. */
   headObject(bucket: string, key: string, version?: string): Promise<ObjectHead>;
@@ -240,6 +242,10 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
     async headBucket(bucket) {
       const end = await calls.run((id) => native.headBucket(id, bucket));
       return present(end.bucketId, 'id of the bucket');
+    },
+    async clusterVersion() {
+      const end = await calls.run((id) => native.clusterVersion(id));
+      return present(end.clusterVersion, 'clusterVersion');
     },
     async createBucket(bucket) {
       await calls.run((id) => native.createBucket(id, bucket));

@@ -49,6 +49,7 @@ pub struct CompletionObject {
     /// With a failure: what is there in place of an object.
     pub marker: Option<MarkerObject>,
     pub flag: Option<bool>,
+    pub cluster_version: Option<u8>,
     /// In decimal digits.
     pub bucket_id: Option<String>,
     pub page: Option<Buffer>,
@@ -212,6 +213,10 @@ fn completion_object(completed: Completed) -> CompletionObject {
         },
         Ok(Payload::Nothing) => empty,
         Ok(Payload::Flag(flag)) => CompletionObject { flag: Some(flag), ..empty },
+        Ok(Payload::ClusterVersion(version)) => CompletionObject {
+            cluster_version: Some(version),
+            ..empty
+        },
         Ok(Payload::BucketId(id)) => CompletionObject {
             bucket_id: Some(id.to_string()),
             ..empty

@@ -9,6 +9,7 @@
 mod access;
 mod admin_request;
 mod certificates;
+mod cluster_version;
 mod config;
 mod convert;
 mod hex;

@@ -24,6 +24,7 @@ pub enum Payload {
     Nothing,
     Flag(bool),
     BucketId(u64),
+    ClusterVersion(u8),
     /// Name and creation time (ms) of every bucket.
     Buckets(Vec<(String, u64)>),
     /// A packed page of a list, see `list_page.rs`.

@@ -42,6 +42,10 @@ impl Storage {
             Storage::Folder(_) => Ok(()),
         }
     }
+    /// A folder has one node, which runs this release.
+    pub fn cluster_version(&self) -> u8 {
+        self.store().map_or(openlake_object::NEWEST_CLUSTER_VERSION, Store::cluster_version)
+    }
     pub async fn bucket(&self, name: &str) -> Result<BucketView, StoreError> {
         either!(self, bucket(name))
     }

@@ -3,3 +3,4 @@
 pub(crate) mod join;
 pub(crate) mod node_state;
 pub(crate) mod registration;
+pub(crate) mod version_record;

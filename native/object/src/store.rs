@@ -2,6 +2,7 @@
 
 mod bucket_settings;
 pub(crate) mod change_metadata;
+mod cluster;
 pub(crate) mod encryption;
 pub(crate) mod get;
 mod late_drives;
@@ -24,9 +25,9 @@ use crate::bucket::quota::Amount;
 use crate::bucket::quotas::Quotas;
 use crate::bucket::record::{BucketRecord, BucketState, HIDDEN};
 use crate::bucket::remembered::RememberedSettings;
-use crate::cluster::join;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
+use crate::cluster::version_record::follow_upgrade;
 use crate::error::StoreError;
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
@@ -133,6 +134,7 @@ impl Store {
                 body_bytes: options.body_bytes,
                 ballots: state.ballots.clone(),
                 keys: state.keys.clone(),
+                cluster_version: state.cluster_version.clone(),
             },
         );
         let buckets = Buckets::new(&coordinator, state.buckets.clone(), state.fences.clone());
@@ -329,14 +331,6 @@ impl Store {
     pub fn delete_bucket<'a>(&'a self, name: &'a str) -> Pending<'a, bool> {
         Box::pin(async move { delete::delete(&self.buckets, name).await })
     }
-    /// Joins the cluster: checks or creates its record, registers this node's slots, and loads all buckets. Tries until that is done.
-    pub fn join(&self, cluster: [u8; 16], bootstrap: bool) -> Pending<'_, ()> {
-        Box::pin(async move { join::join(&self.buckets, &self.state, &self.slots, cluster, bootstrap).await })
-    }
-    /// How far `join` has come, and what it waits for.
-    pub fn join_status(&self) -> String {
-        self.state.join_status()
-    }
     /// Resolves a key (protocol.md, "Resolving a key").
     pub fn resolve(&self, key: Key) -> Pending<'_, ()> {
         Box::pin(async move { resolve::resolve(&Operation::new(&self.coordinator, key, None)?).await.map(drop) })
@@ -347,7 +341,12 @@ impl Store {
         Box::pin(async move {
             // Side by side: keys must be resolved while a sweep takes its time.
             let sweeping = sweep_loop(&self.healing, &self.buckets, &self.replaced_uploads);
-            future::join(resolve_loop(&self.healing), sweeping).await;
+            future::join3(
+                resolve_loop(&self.healing),
+                sweeping,
+                follow_upgrade(&self.coordinator, &self.state),
+            )
+            .await;
         })
     }
     /// Heals the drives of this core, and sends hints to others. Runs as long as the node.

@@ -171,6 +171,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       if (buckets.has(bucket)) throw new EngineError('PreconditionFailed', '');
       buckets.set(bucket, emptyBucket());
     },
+    clusterVersion: async () => 3,
     async deleteBucket(bucket) {
       if (find(bucket).objects.size > 0) return false;
       return buckets.delete(bucket);

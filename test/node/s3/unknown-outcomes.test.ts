@@ -129,6 +129,7 @@ const changesNothing: ReadonlySet<string> = new Set<OperationName>([
 ]);
 
 const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
+  clusterVersion: false,
   listObjects: false,
   headObject: false,
   objectParts: false,

@@ -18,7 +18,7 @@ pub(crate) const OBJECT_LOCK: &str = "object-lock";
 /// whose versions can be locked keeps them for ever.
 pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versioning) -> Result<(), StoreError> {
     let mut old = live_record(buckets, name).await?;
-    if versioning != Versioning::Off && !buckets.coordinator.slots.all_speak(KEPT_SINCE) {
+    if versioning != Versioning::Off && buckets.coordinator.cluster_version() < KEPT_SINCE {
         let reason = "a node runs a release that does not know versions of objects, or was not reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }

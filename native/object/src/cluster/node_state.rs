@@ -4,6 +4,7 @@ use crate::bucket::quota::QuotaLedger;
 use crate::bucket::table::BucketTable;
 use crate::bucket::usage::LastUsage;
 use crate::set::ballots::Ballots;
+use crate::set::cluster_version::RecordedVersion;
 use openlake_encryption::KeyRing;
 use openlake_peer::{Clock, Fences};
 use std::sync::{Arc, Mutex};
@@ -17,6 +18,7 @@ pub struct NodeState {
     pub(crate) usage: Arc<LastUsage>,
     pub(crate) quotas: Arc<QuotaLedger>,
     pub(crate) keys: Arc<KeyRing>,
+    pub(crate) cluster_version: Arc<RecordedVersion>,
     join_status: Mutex<String>,
 }
 
@@ -30,6 +32,7 @@ impl NodeState {
             usage: Arc::default(),
             quotas: Arc::default(),
             keys: Arc::default(),
+            cluster_version: Arc::default(),
             join_status: Mutex::new("not started".to_owned()),
         })
     }

@@ -88,7 +88,7 @@ impl UploadId<'_> {
     ///
     /// A node of the first release would choose one of them even then. Beside such nodes they stay until the upload ends.
     async fn remove_copies(&self, number: u16, older: Vec<WriteId>) -> Result<(), StoreError> {
-        if !self.coordinator.slots.all_speak(LAST_COPY_COUNTS_SINCE) {
+        if self.coordinator.cluster_version() < LAST_COPY_COUNTS_SINCE {
             return Ok(());
         }
         let record = self.record()?;

@@ -5,6 +5,7 @@ use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
 use crate::set::ballots::Ballots;
 use crate::set::bucket_view::BucketView;
+use crate::set::cluster_version::RecordedVersion;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
 use crate::set::slot_health::SlotHealth;
@@ -39,6 +40,7 @@ pub(crate) struct CoordinatorOptions {
     pub body_bytes: usize,
     pub ballots: Arc<Ballots>,
     pub keys: Arc<KeyRing>,
+    pub cluster_version: Arc<RecordedVersion>,
 }
 
 /// The mean of the last values; those further back count less.
@@ -77,6 +79,7 @@ pub(crate) struct Coordinator {
     node: u32,
     boot: u32,
     ballots: Arc<Ballots>,
+    cluster_version: Arc<RecordedVersion>,
     codes: RefCell<HashMap<(u8, u8), Rc<Code>>>,
     buckets: OnceCell<Weak<dyn BucketRevisions>>,
 }
@@ -98,6 +101,7 @@ impl Coordinator {
             node: options.node,
             boot: options.boot,
             ballots: options.ballots,
+            cluster_version: options.cluster_version,
             codes: RefCell::default(),
             buckets: OnceCell::new(),
         })
@@ -113,6 +117,10 @@ impl Coordinator {
             Some(buckets) => buckets.renew(bucket).await,
             None => Err(StoreError::Unavailable("the node is shutting down".to_owned())),
         }
+    }
+    /// The newest protocol version that every node understands. What an older release would misread is written only from its version on.
+    pub fn cluster_version(&self) -> u8 {
+        self.cluster_version.current(&*self.slots)
     }
     pub fn after(&self, duration: Duration) -> Instant {
         Instant(self.runtime.now().0.saturating_add(duration.as_nanos() as u64))

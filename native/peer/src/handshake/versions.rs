@@ -14,7 +14,7 @@ pub struct Versions {
 
 impl Versions {
     /// What this code speaks.
-    pub const SPOKEN: Versions = Versions { oldest: 1, newest: 2 };
+    pub const SPOKEN: Versions = Versions { oldest: 1, newest: 3 };
 
     /// The version of a link between two nodes, if there is one that both speak.
     pub fn agree(self, other: Versions) -> Option<u8> {

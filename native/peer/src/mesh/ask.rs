@@ -131,7 +131,9 @@ impl Mesh {
 
     /// Whether every other node speaks this version of the protocol, or a newer one. Nodes that were never linked count as older.
     pub fn all_speak(&self, version: u8) -> bool {
-        self.links.borrow().values().all(|link| link.version() >= version)
+        let (layout, links) = (self.layout(), self.links.borrow());
+        let mut others = layout.nodes.iter().filter(|node| node.id != self.home.node);
+        others.all(|node| links.get(&node.id).is_some_and(|link| link.version() >= version))
     }
 
     /// Expected answer time of a slot (p95), to hedge by.

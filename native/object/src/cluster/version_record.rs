@@ -1,0 +1,53 @@
+//! Records the cluster version, so that a node knows it while other nodes are unavailable (protocol.md, "Cluster version").
+//!
+//! The record `cluster-version` of the reserved bucket has no payload and the metadata `version`: a decimal number that only grows.
+
+use crate::body::metadata::Metadata;
+use crate::cluster::node_state::NodeState;
+use crate::cluster::registration::write_record;
+use crate::error::StoreError;
+use crate::read::locate::head;
+use crate::set::bucket_view::reserved_key;
+use crate::set::cluster_version::NEWEST_CLUSTER_VERSION;
+use crate::set::coordinator::Coordinator;
+use crate::set::operation::Operation;
+use crate::write::condition::Condition;
+use std::rc::Rc;
+use std::time::Duration;
+
+const RECORD: &str = "cluster-version";
+const FIELD: &str = "version";
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reads the record, and raises it if all nodes speak the newest version.
+pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState) -> Result<(), StoreError> {
+    if state.cluster_version.get() >= NEWEST_CLUSTER_VERSION {
+        return Ok(());
+    }
+    let operation = Operation::new(coordinator, reserved_key(RECORD.to_owned()), None)?;
+    let unchanged = match head(&operation).await {
+        Ok(head) => {
+            let recorded = Metadata::decode(&head.metadata).get(FIELD).and_then(|text| text.parse().ok());
+            state.cluster_version.raise(recorded.unwrap_or(0));
+            Condition::Matches { etag: head.etag, parts: 0 }
+        }
+        Err(StoreError::NoSuchKey) => Condition::Absent,
+        Err(error) => return Err(error),
+    };
+    if state.cluster_version.get() < NEWEST_CLUSTER_VERSION && coordinator.slots.all_speak(NEWEST_CLUSTER_VERSION) {
+        write_record(coordinator, &operation, &[(FIELD, NEWEST_CLUSTER_VERSION.to_string())], &unchanged).await?;
+        state.cluster_version.raise(NEWEST_CLUSTER_VERSION);
+    }
+    Ok(())
+}
+
+/// Returns when the newest version is recorded.
+pub(crate) async fn follow_upgrade(coordinator: &Rc<Coordinator>, state: &NodeState) {
+    while state.cluster_version.get() < NEWEST_CLUSTER_VERSION {
+        coordinator.runtime.sleep(POLL_INTERVAL).await;
+        if state.fences.is_loaded() {
+            // A failure is retried in the next round.
+            let _ = synchronize(coordinator, state).await;
+        }
+    }
+}
