@@ -7,8 +7,8 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../config/message-of.ts';
 import { type DriveBenchReport, runDriveBench } from '../engine/bench.ts';
-import { quantity, SIZE_UNITS, whole } from './bench-options.ts';
 import { formatBytes, formatLatency, formatTable } from './bench-report.ts';
+import { numberOption, sizeOption } from './option-values.ts';
 
 const HELP = `openlake bench drive DIR [options]: measures a drive made in a new folder of DIR, or on a blank block device
 
@@ -46,7 +46,7 @@ type DriveRequest = {
 };
 
 function bytes(option: string, text: string): number {
-  return quantity(option, { text, units: SIZE_UNITS });
+  return sizeOption(option, text);
 }
 
 function parse(words: readonly string[]): DriveRequest {
@@ -75,10 +75,10 @@ function parse(words: readonly string[]): DriveRequest {
   }
   return {
     place,
-    count: whole('--n', { text: values.n, least: 1 }),
+    count: numberOption('--n', values.n, 1),
     sizeBytes,
-    concurrency: whole('--concurrency', { text: values.concurrency, least: 1 }),
-    bulkCount: whole('--bulk', { text: values.bulk, least: 0 }),
+    concurrency: numberOption('--concurrency', values.concurrency, 1),
+    bulkCount: numberOption('--bulk', values.bulk),
     cacheBytes: bytes('--cache', values.cache),
     indexBytes: bytes('--index', values.index),
     capacityBytes: values.capacity === undefined ? undefined : bytes('--capacity', values.capacity),

@@ -1,6 +1,8 @@
 /** The command line of `openlake bench`: parsing and its errors. Pure. */
+
 import { isIP } from 'node:net';
 import { parseArgs } from 'node:util';
+import { durationOption, numberOption, sizeOption } from './option-values.ts';
 
 export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare'];
 
@@ -61,37 +63,6 @@ Keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; '. .openlake/env' se
   --json             print one JSON document
 Exit codes: 0; 1 when an operation failed or a check did not hold; 2 for wrong usage.`;
 
-export const SIZE_UNITS: Readonly<Record<string, number>> = {
-  '': 1,
-  B: 1,
-  KiB: 1024,
-  MiB: 1024 ** 2,
-  GiB: 1024 ** 3,
-  KB: 1e3,
-  MB: 1e6,
-  GB: 1e9,
-};
-const TIME_UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
-/** A number with a unit; the error names option, value and expectation. */
-export function quantity(option: string, options: { readonly text: string; readonly units: Readonly<Record<string, number>> }): number {
-  const match = /^(\d+(?:\.\d+)?)\s*([A-Za-z]*)$/.exec(options.text);
-  const unit = match === null ? undefined : options.units[match[2] as string];
-  if (match === null || unit === undefined) {
-    const names = Object.keys(options.units).filter((name) => name !== '');
-    throw new Error(`${option} is '${options.text}': expected a number with one of ${names.join(', ')}`);
-  }
-  return Math.round(Number(match[1]) * unit);
-}
-
-export function whole(option: string, options: { readonly text: string; readonly least: number }): number {
-  const value = Number(options.text);
-  if (!Number.isSafeInteger(value) || value < options.least) {
-    throw new Error(`${option} is '${options.text}': expected a whole number from ${options.least}`);
-  }
-  return value;
-}
-
 function endpoint(text: string): URL {
   const url = URL.parse(text);
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.pathname !== '/') {
@@ -147,7 +118,7 @@ export function parseBenchArguments(
   if (urls.length === 0) {
     throw new Error("no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL (try '. .openlake/env')");
   }
-  const count = values.count === undefined ? undefined : whole('--count', { text: values.count, least: 1 });
+  const count = values.count === undefined ? undefined : numberOption('--count', values.count, 1);
   const durationText = values.duration ?? (count === undefined ? '10s' : undefined);
   return {
     operation,
@@ -155,17 +126,17 @@ export function parseBenchArguments(
     region: values.region ?? environment['AWS_REGION'] ?? 'us-east-1',
     bucket: values.bucket,
     prefix: values.prefix,
-    keysPerFolder: whole('--folder-keys', { text: values['folder-keys'], least: 0 }),
-    sizeBytes: quantity('--size', { text: values.size, units: SIZE_UNITS }),
-    objects: whole('--objects', { text: values.objects, least: 1 }),
-    concurrency: whole('--concurrency', { text: values.concurrency, least: 1 }),
-    threads: whole('--threads', { text: values.threads, least: 1 }),
-    durationMs: durationText === undefined ? undefined : quantity('--duration', { text: durationText, units: TIME_UNITS }),
+    keysPerFolder: numberOption('--folder-keys', values['folder-keys']),
+    sizeBytes: sizeOption('--size', values.size),
+    objects: numberOption('--objects', values.objects, 1),
+    concurrency: numberOption('--concurrency', values.concurrency, 1),
+    threads: numberOption('--threads', values.threads, 1),
+    durationMs: durationText === undefined ? undefined : durationOption('--duration', durationText),
     count,
     prepared: values.prepared,
     verify: values.verify,
-    seed: values.seed === undefined ? options.randomSeed : whole('--seed', { text: values.seed, least: 0 }),
-    retries: whole('--retries', { text: values.retries ?? (values.verify ? '10' : '0'), least: 0 }),
+    seed: values.seed === undefined ? options.randomSeed : numberOption('--seed', values.seed),
+    retries: numberOption('--retries', values.retries ?? (values.verify ? '10' : '0')),
     cleanup: !values.keep,
     rdma: rdmaPlace(values.rdma),
     authorityFile: values.ca ?? environment['AWS_CA_BUNDLE'],

@@ -2,12 +2,14 @@
  * `openlake bench`: the quick smoke test and the load generator. Requests are made by native threads; this file only says what to do
  * and shows what came of it.
  */
+
 import { lookup } from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
 import { rootCertificates } from 'node:tls';
 import { prepareFabricEnvironment } from '../config/fabric-environment.ts';
 import { messageOf } from '../config/message-of.ts';
+import { readTextLossily } from '../config/text-file.ts';
 import { type BenchConfig, type BenchReport, runBench } from '../engine/bench.ts';
+import { awsEnvironment } from './aws-environment.ts';
 import { benchDrive } from './bench-drive.ts';
 import { BENCH_HELP, type BenchRequest, parseBenchArguments } from './bench-options.ts';
 import { formatBenchReport, formatBytes, measuredRate } from './bench-report.ts';
@@ -23,7 +25,7 @@ async function resolveEndpoint(url: URL): Promise<BenchConfig['endpoints'][numbe
 /** The authorities of servers with TLS; nothing where there are none. */
 function authoritiesFor({ endpoints, authorityFile }: BenchRequest): { readonly authorities?: string } {
   if (!endpoints.some(({ protocol }) => protocol === 'https:')) return {};
-  return { authorities: authorityFile === undefined ? rootCertificates.join('\n') : readFileSync(authorityFile, 'utf8') };
+  return { authorities: authorityFile === undefined ? rootCertificates.join('\n') : readTextLossily(authorityFile) };
 }
 
 async function measure(request: BenchRequest, keys: { readonly access: string; readonly secret: string }): Promise<BenchReport> {
@@ -72,11 +74,12 @@ async function main(): Promise<number> {
     console.log(BENCH_HELP);
     return words.length === 0 ? 2 : 0;
   }
-  const access = process.env['AWS_ACCESS_KEY_ID'];
-  const secret = process.env['AWS_SECRET_ACCESS_KEY'];
+  const environment = awsEnvironment(process.env);
+  const access = environment['AWS_ACCESS_KEY_ID'];
+  const secret = environment['AWS_SECRET_ACCESS_KEY'];
   let request: BenchRequest;
   try {
-    request = parseBenchArguments(words, { environment: process.env, randomSeed: Math.floor(Math.random() * 2 ** 32) });
+    request = parseBenchArguments(words, { environment, randomSeed: Math.floor(Math.random() * 2 ** 32) });
     if (access === undefined || secret === undefined) {
       throw new Error("no keys: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
     }

@@ -1,22 +1,22 @@
 /** `openlake bucket`: shows what buckets use, and sets their quotas, with nothing but an S3 endpoint and its keys. */
+
 import { parseArgs } from 'node:util';
-import { quantity, SIZE_UNITS, whole } from './bench-options.ts';
+import { readInteger } from '../config/read-number.ts';
 import { formatBytes } from './bench-report.ts';
 import { askAll, ENDPOINT_OPTIONS, oneName, runCommand } from './endpoint-command.ts';
+import { numberOption, sizeOption } from './option-values.ts';
 import { type S3Access, type S3Answer, s3Access, sendS3 } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
 const HELP = `openlake bucket [NAME]: shows what buckets use, and their quotas
-openlake bucket NAME --max-bytes SIZE --max-objects N: sets the quota of a bucket, one of them or both
-openlake bucket NAME --no-quota: removes it
+openlake bucket NAME --max-bytes SIZE --max-objects N: sets limits of its quota; a limit that is not named stays
+openlake bucket NAME --no-quota: removes the quota
 openlake bucket NAME --namespace NS: lets resources of this Kubernetes namespace manage the bucket
 
-  --max-bytes SIZE   what the bucket may hold: 4096, 500GB, 2TiB
-  --max-objects N    how many objects it may hold
+  --max-bytes SIZE   what the bucket may hold: 4096, 500GB, 2TiB, or none
+  --max-objects N    how many objects it may hold, or none
   --no-quota         no limits
   --namespace NS     a namespace of Kubernetes, or '' for none`;
-
-const UNITS: Readonly<Record<string, number>> = { ...SIZE_UNITS, TB: 1e12, PB: 1e15, TiB: 1024 ** 4, PiB: 1024 ** 5 };
 
 /** `null`: not known, or no limit. */
 type BucketFacts = {
@@ -34,20 +34,23 @@ function sender(access: S3Access): Send {
 }
 
 function numberIn(text: string | null | undefined): number | null {
-  return text === undefined || text === null || !/^\d+$/.test(text) ? null : Number(text);
+  return readInteger(text ?? '') ?? null;
+}
+
+async function readQuota(send: Send, name: string): Promise<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>> {
+  const quota = await send('GET', `/${name}`, { query: 'quota' });
+  const limit = (element: string): number | null => numberIn(new RegExp(`<${element}>(\\d+)</${element}>`).exec(quota.body)?.[1]);
+  return { maxObjects: limit('MaxObjects'), maxBytes: limit('MaxBytes') };
 }
 
 async function readBucket(send: Send, name: string): Promise<BucketFacts> {
   const head = await send('HEAD', `/${name}`);
   if (head.status === 404) throw new Error(`there is no bucket ${name}`);
-  const quota = await send('GET', `/${name}`, { query: 'quota' });
-  const limit = (element: string): number | null => numberIn(new RegExp(`<${element}>(\\d+)</${element}>`).exec(quota.body)?.[1]);
   return {
     name,
     objects: numberIn(head.headers.get('x-rgw-object-count')),
     bytes: numberIn(head.headers.get('x-rgw-bytes-used')),
-    maxObjects: limit('MaxObjects'),
-    maxBytes: limit('MaxBytes'),
+    ...(await readQuota(send, name)),
   };
 }
 
@@ -76,12 +79,14 @@ function describe(buckets: readonly BucketFacts[]): string {
 type Order = {
   readonly access: S3Access;
   readonly name: string | undefined;
-  /** A document; empty: none any more. */
-  readonly quota: string | undefined;
+  /** The limits to change. `null` removes one. */
+  readonly quota: Partial<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>>;
   /** Empty: none any more. */
   readonly namespace: string | undefined;
   readonly json: boolean;
 };
+
+const isNone = (text: string): boolean => /^(?:none|unlimited)$/i.test(text.trim());
 
 function parseOrder(words: readonly string[]): Order {
   const { values, positionals } = parseArgs({
@@ -103,15 +108,15 @@ function parseOrder(words: readonly string[]): Order {
   if (name === undefined && namespace !== undefined) throw new Error('no bucket: expected a name before the namespace');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
-  if (sets && removes) throw new Error('--no-quota stands beside a limit: expected one of them');
-  const limits = [
-    bytes === undefined ? '' : `<MaxBytes>${quantity('--max-bytes', { text: bytes, units: UNITS })}</MaxBytes>`,
-    objects === undefined ? '' : `<MaxObjects>${whole('--max-objects', { text: objects, least: 0 })}</MaxObjects>`,
-  ].join('');
+  if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
+  const limits = {
+    ...(bytes === undefined ? {} : { maxBytes: isNone(bytes) ? null : sizeOption('--max-bytes', bytes) }),
+    ...(objects === undefined ? {} : { maxObjects: isNone(objects) ? null : numberOption('--max-objects', objects) }),
+  };
   return {
     access: s3Access(process.env, { endpoint: values.endpoint, region: values.region }),
     name,
-    quota: removes ? '' : sets ? `<QuotaConfiguration>${limits}</QuotaConfiguration>` : undefined,
+    quota: removes ? { maxBytes: null, maxObjects: null } : limits,
     namespace,
     json: values.json,
   };
@@ -124,9 +129,18 @@ async function write(send: Send, name: string, setting: { readonly query: string
   if (answer.status === 404) throw new Error(`there is no bucket ${name}`);
 }
 
+/** PutBucketQuota replaces both limits, so the one that is not named is read first. */
+async function changeQuota(send: Send, name: string, change: Order['quota']): Promise<void> {
+  const { maxBytes = null, maxObjects = null } = Object.keys(change).length > 1 ? change : { ...(await readQuota(send, name)), ...change };
+  const limits = Object.entries({ MaxBytes: maxBytes, MaxObjects: maxObjects })
+    .map(([element, limit]) => (limit === null ? '' : `<${element}>${limit}</${element}>`))
+    .join('');
+  await write(send, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
+}
+
 async function carryOut({ access, name, quota, namespace, json }: Order): Promise<string> {
   const send = sender(access);
-  if (name !== undefined && quota !== undefined) await write(send, name, { query: 'quota', body: quota });
+  if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(send, name, quota);
   if (name !== undefined && namespace !== undefined) {
     const body = namespace === '' ? '' : `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`;
     await write(send, name, { query: 'namespace', body });

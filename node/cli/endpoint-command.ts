@@ -17,6 +17,8 @@ type EndpointCommand<Order> = {
   readonly name: string;
   /** Ends with the command's own options. */
   readonly help: string;
+  /** Options that name what to act on. If one were repeated, all but its last value would be skipped silently. */
+  readonly once?: readonly string[];
   /** Throws an Error that says what is wrong with the words. */
   readonly parse: (words: readonly string[]) => Order;
   /** Gives what is to be printed. */
@@ -24,11 +26,13 @@ type EndpointCommand<Order> = {
 };
 
 /** Runs the command with the words of this process, and sets its exit code. */
-export async function runCommand<Order>({ name, help, parse, carryOut }: EndpointCommand<Order>): Promise<void> {
+export async function runCommand<Order>({ name, help, once = [], parse, carryOut }: EndpointCommand<Order>): Promise<void> {
   const words = process.argv.slice(2);
   if (words.includes('--help') || words.includes('-h')) return console.log(`${help}\n${ENDPOINT_HELP}`);
   let order: Order;
   try {
+    const repeated = once.find((option) => words.filter((word) => word.split('=', 1)[0] === `--${option}`).length > 1);
+    if (repeated !== undefined) throw new Error(`--${repeated} is given several times: expected it once per command`);
     order = parse(words);
   } catch (error) {
     console.error(`openlake ${name}: ${messageOf(error)}\nTry 'openlake ${name} --help'.`);

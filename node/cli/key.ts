@@ -1,9 +1,11 @@
 /** `openlake key`: shows, makes, replaces and ends the access keys of users, with nothing but an S3 endpoint and its keys. */
+
 import { parseArgs } from 'node:util';
-import { readTime } from '../config/read-time.ts';
-import { quantity } from './bench-options.ts';
+import { readDuration } from '../config/read-duration.ts';
+import { readDateTime } from '../config/read-time.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText, type Words } from './iam-client.ts';
+import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
@@ -14,11 +16,10 @@ openlake key USER --disable KEY: has a key refused until it is enabled
 openlake key USER --enable KEY [--expires WHEN]: has it work again, or for another time
 openlake key USER --delete KEY: removes it
 
-  --expires WHEN     a time from now (90d, 12h, 30m), a day (2027-01-31, at its beginning in UTC),
+  --expires WHEN     a time from now (1y, 90d, 1h30m), a day (2027-01-31, at its beginning in UTC),
                      a time (2027-01-31T12:00:00Z), or never            (never; with --enable as it is)
   --grace TIME       how long the older key goes on working; 0s deletes it (1d)`;
 
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000 };
 /** Later times have no year of four digits. */
 const LATEST_MS = Date.UTC(9999, 11, 31);
 
@@ -90,10 +91,13 @@ function fromNow(spanMs: number): string {
 }
 
 function readExpiration(text: string): string {
-  if (text === 'never') return text;
-  if (/^[\d.]+\s*[a-z]+$/i.test(text)) return fromNow(quantity('--expires', { text, units: UNITS_MS }));
-  const timeMs = readTime(text) ?? readTime(`${text}T00:00:00Z`);
-  if (timeMs !== undefined) return new Date(timeMs).toISOString();
+  if (text.trim().toLowerCase() === 'never') return 'never';
+  // To some, 0 means at once, and to others never.
+  const spanMs = text.trim() === '0' ? undefined : readDuration(text);
+  if (spanMs !== undefined) return fromNow(spanMs);
+  const date = readDateTime(text);
+  if (date?.form === 'no zone') throw new Error(`--expires is '${text}': expected a time zone at its end, such as Z or +01:00`);
+  if (date !== undefined) return new Date(Math.floor(date.timeMs / 1000) * 1000).toISOString();
   throw new Error(`--expires is '${text}': expected something like 90d, 2027-01-31, 2027-01-31T12:00:00Z, or never`);
 }
 
@@ -117,10 +121,10 @@ function parse(words: readonly string[]): Order {
     kind,
     key: values.disable ?? values.enable ?? values.delete ?? '',
     expiration: expires === undefined ? {} : { Expiration: readExpiration(expires) },
-    graceMs: grace === '0' ? 0 : quantity('--grace', { text: grace ?? '1d', units: UNITS_MS }),
+    graceMs: durationOption('--grace', grace ?? '1d'),
     json: values.json,
     iam: new IamClient(s3Access(process.env, values)),
   };
 }
 
-await runCommand({ name: 'key', help: HELP, parse, carryOut });
+await runCommand({ name: 'key', help: HELP, once: ['disable', 'enable', 'delete'], parse, carryOut });

@@ -1,8 +1,8 @@
 /** `openlake policy`: shows, writes and removes policies, and gives them to users, groups and roles. It needs an S3 endpoint and its keys. */
 import { parseArgs } from 'node:util';
-import { readTextFile } from '../config/text-file.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient } from './iam-client.ts';
+import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
@@ -122,15 +122,17 @@ function parse(words: readonly string[]): Order {
   const asked = chosen(values, ['file', 'delete']) ?? chosen(values, ['attach']) ?? chosen(values, ['detach']);
   if (name === undefined && asked !== undefined) throw new Error('no policy: expected a name');
   if (values.delete && attach.length > 0) throw new Error('--attach stands beside --delete: expected one of them');
+  const both = attach.find((holder) => detach.some((other) => other.toLowerCase() === holder.toLowerCase()));
+  if (both !== undefined) throw new Error(`--attach and --detach both name ${both}: expected one of them`);
   return {
     name,
     attach: attach.map((text) => readHolder('--attach', text)),
     detach: detach.map((text) => readHolder('--detach', text)),
-    document: file === undefined ? undefined : readTextFile(file === '-' ? 0 : file),
+    document: file === undefined ? undefined : readPolicyFile(file),
     deletes: values.delete,
     json: values.json,
     iam: new IamClient(s3Access(process.env, values)),
   };
 }
 
-await runCommand({ name: 'policy', help: HELP, parse, carryOut });
+await runCommand({ name: 'policy', help: HELP, once: ['file'], parse, carryOut });

@@ -1,11 +1,13 @@
 /** Single requests to an S3 endpoint, for commands. */
+
 import http from 'node:http';
 import https from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
 import { messageOf } from '../config/message-of.ts';
 import { type Signer, signedHeaders } from '../config/sign-request.ts';
-import { readTextFile } from '../config/text-file.ts';
+import { readTextLossily } from '../config/text-file.ts';
 import { parseXml } from '../s3/xml-reader.ts';
+import { awsEnvironment, type Environment } from './aws-environment.ts';
 
 const TIMEOUT_MS = 120_000;
 
@@ -16,9 +18,10 @@ export type S3Answer = { readonly status: number; readonly headers: Headers; rea
 
 /** Reads endpoint and keys as all S3 tools do. Throws an Error that says what is missing. */
 export function s3Access(
-  environment: Readonly<Record<string, string | undefined>>,
+  variables: Environment,
   options: { readonly endpoint?: string | undefined; readonly region?: string | undefined },
 ): S3Access {
+  const environment = awsEnvironment(variables);
   const text = options.endpoint ?? environment['AWS_ENDPOINT_URL'];
   if (text === undefined) throw new Error("no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL (try '. .openlake/env')");
   const endpoint = URL.parse(text);
@@ -36,7 +39,7 @@ export function s3Access(
 
 function readAuthorities(file: string): string | undefined {
   try {
-    return file === '' ? undefined : readTextFile(file);
+    return file === '' ? undefined : readTextLossily(file);
   } catch (error) {
     throw new Error(`AWS_CA_BUNDLE is '${file}': expected a file with certificates (${messageOf(error)})`, { cause: error });
   }

@@ -3,6 +3,7 @@
  *
  * Exit codes: 0 after Ctrl-C, 1 when the folder cannot be served, 2 for wrong usage.
  */
+
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { joinEndpoint } from '../config/check.ts';
@@ -21,6 +22,7 @@ import { createLog } from '../main/log.ts';
 import { s3Tables } from '../main/node-tables.ts';
 import { checkPortIsFree } from '../main/ports.ts';
 import { s3Router } from '../s3/router.ts';
+import { awsEnvironment } from './aws-environment.ts';
 import { findKeys, type Keys } from './serve/keys.ts';
 import { readServeOptions, SERVE_HELP, type ServeOptions } from './serve/options.ts';
 import { servingText } from './serve/text.ts';
@@ -102,7 +104,7 @@ async function main(words: readonly string[]): Promise<number> {
     return 2;
   }
   const stopped = stopSignal();
-  const engine = await serve(options, findKeys(process.env));
+  const engine = await serve(options, findKeys(awsEnvironment(process.env)));
   await stopped;
   await within(DRAIN_TIMEOUT_MS, engine.drain());
   await within(DRAIN_TIMEOUT_MS, engine.stop());

@@ -1,9 +1,9 @@
 /** `openlake user`: shows, makes and removes users, with nothing but an S3 endpoint and its keys. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { readTextFile } from '../config/text-file.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
+import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
@@ -107,7 +107,22 @@ async function carryOut(order: Order): Promise<string> {
 
 function readPolicy(word: string): Policy {
   if (!/\.json$/i.test(word)) return { name: word, document: undefined };
-  return { name: path.parse(word).name, document: readTextFile(word) };
+  const name = path.parse(word).name.replaceAll(' ', '-');
+  if (!/^[\w+=,.@-]{1,128}$/.test(name)) {
+    throw new Error(`--policy is '${word}': the policy is named after the file, expected up to 128 ASCII letters, digits and +=,.@_-`);
+  }
+  return { name, document: readPolicyFile(word) };
+}
+
+/** Of two files with one name, the second would replace the first. */
+function readPolicies(words: readonly string[]): readonly Policy[] {
+  const policies = words.map(readPolicy);
+  const files = policies.filter(({ document }) => document !== undefined);
+  const twice = files.find((one) =>
+    files.some((other) => other.name.toLowerCase() === one.name.toLowerCase() && other.document !== one.document),
+  );
+  if (twice !== undefined) throw new Error(`--policy names two files for the policy ${twice.name}: expected files with different names`);
+  return policies;
 }
 
 function parse(words: readonly string[]): Order {
@@ -135,11 +150,11 @@ function parse(words: readonly string[]): Order {
     iam: new IamClient(s3Access(process.env, values)),
     name,
     kind,
-    policies: values.policy.map(readPolicy),
+    policies: readPolicies(values.policy),
     groups: values.group,
     other: values['delete-key'] ?? values['leave-group'] ?? '',
     json: values.json,
   };
 }
 
-await runCommand({ name: 'user', help: HELP, parse, carryOut });
+await runCommand({ name: 'user', help: HELP, once: ['leave-group', 'delete-key'], parse, carryOut });

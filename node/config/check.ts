@@ -8,8 +8,11 @@
  * Messages end in logs, and files hold secrets. So a value is shown only where the schema knows its key and marks nothing in it as
  * `sensitive`: what stands under a misspelt key, or where a whole table was expected, may be anything.
  */
+
 import { isIP } from 'node:net';
 import { expectedKey, shownKey } from './nearest-key.ts';
+import { readDuration } from './read-duration.ts';
+import { readSize } from './read-size.ts';
 
 /** One thing that is wrong: where, what was seen (undefined: nothing), what would be right. */
 export type Problem = { readonly path: string; readonly value: unknown; readonly expected: string };
@@ -26,7 +29,7 @@ export class Unshown {
 /** Who mistook the whole file needs no longer list; a file made to have a million problems must not take long. */
 const MAXIMUM_PROBLEMS = 100;
 
-/** The part of JSON Schema that the walk understands, plus `expected` and `sensitive` (see above). */
+/** The part of JSON Schema that the walk understands, plus `expected`, `sensitive` (see above) and `unit`. */
 type Schema = {
   readonly type?: string;
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -48,7 +51,15 @@ type Schema = {
   readonly default?: unknown;
   readonly expected?: string;
   readonly sensitive?: boolean;
+  /** Of an integer that may also be written as a string with a unit: "2TiB", "30s". */
+  readonly unit?: keyof typeof UNITS;
 };
+
+const UNITS = {
+  bytes: { read: readSize, example: '"2TiB"' },
+  ms: { read: readDuration, example: '"30s"' },
+  seconds: { read: (text: string) => (readDuration(text) ?? Number.NaN) / 1000, example: '"5m"' },
+} as const;
 
 /**
  * Checks `value` against `schema` (JSON Schema as TypeBox builds it).
@@ -78,9 +89,11 @@ function walk(schema: Schema, given: unknown, place: Place): unknown {
       return walkObject(schema, value, place);
     case 'array':
       return walkArray(schema, value, place);
-    default:
-      if (!leafFits(schema, value)) fail(schema, value, place);
-      return value;
+    default: {
+      const leaf = schema.unit !== undefined && typeof value === 'string' ? UNITS[schema.unit].read(value) : value;
+      if (!leafFits(schema, leaf)) fail(schema, value, place);
+      return leaf ?? value;
+    }
   }
 }
 
@@ -217,7 +230,7 @@ function expectation(schema: Schema): string {
   if (schema.enum !== undefined) return `one of ${schema.enum.map((option) => JSON.stringify(option)).join(', ')}`;
   switch (schema.type) {
     case 'integer':
-      return `an integer${between(schema.minimum, schema.maximum)}`;
+      return `an integer${between(schema.minimum, schema.maximum)}${withUnit(schema)}`;
     case 'number':
       return `a number${between(schema.minimum, schema.maximum)}`;
     case 'boolean':
@@ -229,6 +242,10 @@ function expectation(schema: Schema): string {
     default:
       return 'a table';
   }
+}
+
+function withUnit({ unit }: Schema): string {
+  return unit === undefined ? '' : ` (${unit}), or a string such as ${UNITS[unit].example}`;
 }
 
 function between(low: number | undefined, high: number | undefined): string {

@@ -4,6 +4,7 @@
  * Every host computes the same from the same `[[nodes]]`, in whatever order they stand, without asking anybody. What the short form
  * cannot say gets a value here that is safe: no blank disk is taken for a new cluster, or in place of a lost one, by this file alone.
  */
+
 import { createHash } from 'node:crypto';
 import { totalmem } from 'node:os';
 import path from 'node:path';
@@ -14,6 +15,7 @@ import { DEFAULT_MEMORY_BYTES, DEFAULT_WEIGHT, MINIMUM_MEMORY_BYTES } from './de
 import { adminPort, checkHostRules } from './host-rules.ts';
 import { type HostFile, HostFileSchema } from './host-schema.ts';
 import { deriveSecrets } from './host-secrets.ts';
+import { readWholeNumber } from './read-number.ts';
 import type { NodeConfig } from './schema.ts';
 
 type Table = Readonly<Record<string, unknown>>;
@@ -32,7 +34,7 @@ const ALIASES = { data_dir: 'data_dirs', replication: 'set_drive_count' } as con
 const MEANINGLESS: Readonly<Record<string, string>> = {
   s3_port: 'the port of s3_addr counts',
   kv_slab: 'there is no mode "kv"',
-  rdma: 'nodes talk over TCP',
+  rdma: 'nodes find their RDMA devices automatically',
 };
 
 const LONG_NAMES: readonly (readonly [RegExp, string])[] = [
@@ -63,6 +65,11 @@ export function expandHostFile(document: Table, cluster?: string): ExpandedFile 
   if (problems.length > 0) return { kind: 'invalid', problems };
   if (file.rpc_tls !== undefined && file.nodes.length === 1) warnings.push('rpc_tls is ignored: there is no other node to talk to');
   if (file.s3_tls?.client_ca !== undefined) warnings.push('s3_tls.client_ca is ignored: clients prove themselves by signatures');
+  for (const folder of file.data_dirs.filter((place) => /[,;:]\s*\.{0,2}\/|\s\/|\{\d+\.{2,3}\d+\}|\*/.test(place))) {
+    warnings.push(
+      `data_dirs has the single folder ${JSON.stringify(folder)}: for several disks, write a list such as ["/data/disk0", "/data/disk1"]`,
+    );
+  }
   return { kind: 'ok', document: longForm(file, cluster), warnings };
 }
 
@@ -100,7 +107,7 @@ function normalize(document: Table): { readonly given: Table; readonly warnings:
   }
   if (typeof given['data_dirs'] === 'string') given['data_dirs'] = [given['data_dirs']];
   const self = process.env['OPENLAKE_SELF_ID'];
-  if (self !== undefined) given['self_id'] = /^\d+$/.test(self) ? Number(self) : self;
+  if (self !== undefined) given['self_id'] = readWholeNumber(self) ?? self;
   for (const [key, reason] of Object.entries(MEANINGLESS)) {
     if (given[key] !== undefined) warnings.push(`${key} is ignored: ${reason}`);
     delete given[key];

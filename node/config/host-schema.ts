@@ -61,14 +61,14 @@ export const HostFileSchema = Type.Object(
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
     nodes: Type.Array(HostNode, { minItems: 1, maxItems: 128 }),
     /** Of each disk; absent: all there is. */
-    capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES })),
+    capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
     /** A blank plain folder replaces a lost disk. A blank filesystem that is mounted there does so without being told. */
     adopt_blank: Type.Optional(Type.Boolean()),
     mode: Type.Optional(Type.Enum(['storage'], { expected: '"storage": there is no mode "kv" here, keys and values are objects' })),
-    transport: Type.Optional(Type.Enum(['h2'], { expected: '"h2" or no such key: nodes talk over TCP, RDMA is not there yet' })),
+    transport: Type.Optional(Type.Enum(['h2'], { expected: '"h2" or no such key: nodes choose between TCP and RDMA automatically' })),
     rpc_tls: Type.Optional(RpcTls),
     s3_tls: Type.Optional(S3Tls),
-    memory_pool: Type.Optional(Type.Object({ size_bytes: Type.Optional(Type.Integer({ minimum: 0 })) })),
+    memory_pool: Type.Optional(Type.Object({ size_bytes: Type.Optional(Type.Integer({ minimum: 0, unit: 'bytes' })) })),
     cluster: Type.Optional(Type.Object({ id: Passed, name: Passed }, closed)),
     s3: Passed,
     secrets: Type.Optional(Type.Object({ peer_secrets: Passed, admin_token: Passed }, { ...closed, sensitive: true })),

@@ -1,6 +1,6 @@
 /** Files that a configuration names, such as certificates: read once, so that whoever judges and whoever uses them see the same. */
 import { messageOf } from './message-of.ts';
-import { readTextFile } from './text-file.ts';
+import { readTextLossily } from './text-file.ts';
 
 /** What was found at a path. */
 export type NamedFile = { readonly text: string } | { readonly problem: string };
@@ -15,7 +15,7 @@ export function readNamedFiles(paths: readonly string[]): NamedFiles {
 
 function readNamedFile(file: string): NamedFile {
   try {
-    return { text: readTextFile(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true }) };
+    return { text: readTextLossily(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true }) };
   } catch (error) {
     return { problem: messageOf(error) };
   }

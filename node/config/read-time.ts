@@ -1,11 +1,24 @@
-/** Reads points in time as RFC 3339 has them. `Date.parse` alone takes almost any text, and the 31st of February. */
+/** Reads dates and times as ISO 8601 and RFC 3339 write them. `Date.parse` alone takes almost any text, and the 31st of February. */
 
-const TIME = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/i;
+const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/;
+
+export type DateTime = {
+  /** Milliseconds since 1970. Without a time, the start of the day; without a zone, in UTC. */
+  readonly timeMs: number;
+  /** What the text has. Each caller decides whether a time without a zone is ambiguous. */
+  readonly form: 'date' | 'no zone' | 'complete';
+};
+
+/** Undefined: the text is no date, or the calendar has no such day. */
+export function readDateTime(text: string): DateTime | undefined {
+  const [, day, time, zone] = DATE_TIME.exec(text.trim().toUpperCase()) ?? [];
+  const timeMs = Date.parse(`${day}T${time ?? '00:00'}${zone === undefined || zone === 'UTC' ? 'Z' : zone}`);
+  if (day === undefined || Number.isNaN(timeMs) || !new Date(day).toISOString().startsWith(day)) return undefined;
+  return { timeMs, form: time === undefined ? 'date' : zone === undefined ? 'no zone' : 'complete' };
+}
 
 /** Milliseconds since 1970, of whole seconds. Undefined: it is no time, or has no zone. */
 export function readTime(text: string): number | undefined {
-  const day = TIME.exec(text)?.[1];
-  const timeMs = Date.parse(text.toUpperCase().replace(' ', 'T'));
-  if (day === undefined || Number.isNaN(timeMs)) return undefined;
-  return new Date(day).toISOString().startsWith(day) ? Math.floor(timeMs / 1000) * 1000 : undefined;
+  const read = readDateTime(text);
+  return read?.form === 'complete' ? Math.floor(read.timeMs / 1000) * 1000 : undefined;
 }

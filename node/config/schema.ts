@@ -45,12 +45,12 @@ export const Endpoint = Type.String({
   minLength: 4,
   maxLength: 260,
   format: 'ip-port',
-  expected: 'address:port, as 10.0.0.1:9000 or [fd00::1]:9000',
+  expected: 'an IP address and a port, as 10.0.0.1:9000 or [fd00::1]:9000; host names are not resolved',
 });
 export const Port = Type.Integer({ minimum: 1, maximum: 65535 });
 /** u32; node 0 is valid. */
 const NodeId = Type.Integer({ minimum: 0, maximum: 4294967295 });
-const TimeoutMs = (fallback: number) => Type.Integer({ minimum: 100, maximum: 3_600_000, default: fallback });
+const TimeoutMs = (fallback: number) => Type.Integer({ minimum: 100, maximum: 3_600_000, default: fallback, unit: 'ms' });
 
 export const Region = Type.String({
   pattern: '^[a-z0-9][-a-z0-9]{0,62}$',
@@ -230,7 +230,7 @@ const Drive = Type.Object(
      * false or absent: it is refused by name. */
     adopt_blank: Type.Optional(Type.Boolean()),
     /** Absent: all there is. */
-    capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES })),
+    capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
   },
   closed,
 );
@@ -273,7 +273,7 @@ const Io = Type.Object(
     cores: Type.Union([Type.Literal('auto'), Type.Integer({ minimum: 1, maximum: 256 })], { default: 'auto' }),
     /** Only where the process owns its cores: on shared ones pinning costs scheduler ticks. */
     pin: Type.Boolean({ default: false }),
-    memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES }),
+    memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES, unit: 'bytes' }),
   },
   closed,
 );
@@ -285,7 +285,7 @@ const Network = Type.Object(
     /** Devices or network interfaces by name. Absent: whichever leads to a client. */
     rdma_devices: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 63 }), { minItems: 1, maxItems: 64 })),
     /** What other nodes may have under way to this one. Absent: as much as keeps its port busy. */
-    receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4 })),
+    receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4, unit: 'bytes' })),
     /** Between nodes. auto: where there is a device, and no TLS. always: beside TLS too, although nothing is encrypted there. */
     rdma_links: Type.Optional(Type.Enum(['auto', 'off', 'always'])),
   },
@@ -299,7 +299,7 @@ const Limits = Type.Object(
     idle_timeout_ms: TimeoutMs(DEFAULT_IDLE_TIMEOUT_MS),
     body_timeout_ms: TimeoutMs(DEFAULT_BODY_TIMEOUT_MS),
     peer_timeout_ms: TimeoutMs(DEFAULT_PEER_TIMEOUT_MS),
-    drain_delay_ms: Type.Integer({ minimum: 0, maximum: 60_000, default: DEFAULT_DRAIN_DELAY_MS }),
+    drain_delay_ms: Type.Integer({ minimum: 0, maximum: 60_000, default: DEFAULT_DRAIN_DELAY_MS, unit: 'ms' }),
     drain_timeout_ms: TimeoutMs(DEFAULT_DRAIN_TIMEOUT_MS),
   },
   closed,
@@ -309,13 +309,13 @@ const Log = Type.Object(
   {
     level: Type.Enum(['error', 'warn', 'info', 'debug', 'trace'], { default: 'info' }),
     /** Requests that take longer get a line; 0: none does. Absent: DEFAULT_SLOW_REQUEST_MS, as the first release refuses the key. */
-    slow_request_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 3_600_000 })),
+    slow_request_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 3_600_000, unit: 'ms' })),
     /** Which S3 requests get a line of JSON on the standard output. Absent: off. */
     access_log: Type.Optional(Type.Enum(['off', 'changes', 'all'])),
     /** Where these lines are delivered too: `BUCKET`, or `BUCKET/PREFIX`. */
     access_log_bucket: Type.Optional(Type.String({ pattern: LOG_BUCKET_PATTERN, expected: 'BUCKET or BUCKET/PREFIX' })),
     /** How long lines wait for others that are delivered into the same bucket with them. Absent: DEFAULT_LOG_DELIVERY_SECONDS. */
-    delivery_seconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 86_400 })),
+    delivery_seconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 86_400, unit: 'seconds' })),
   },
   closed,
 );

@@ -2,8 +2,10 @@
  * Reads text files as people and their editors save them; every text file that the product is given goes through here.
  *
  * Windows editors begin a file with a byte-order mark, end lines with CR LF and may write UTF-16 (PowerShell's `>` does). None of that
- * changes what the file says, so nobody behind this function sees it. A file that is too long is refused before it is read.
+ * changes what the file says, so nobody behind this function sees it. A file in another encoding, such as Windows-1252,
+ * is refused, as its letters can only be guessed. A file that is too long is refused before it is read.
  */
+import { isUtf8 } from 'node:buffer';
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
 /** Far more than any file that a person or the operator writes. */
@@ -21,13 +23,50 @@ export function readTextFile(file: string | number, limits: TextLimits = { maxim
   return decodeText(readBytes(file, limits));
 }
 
-/** The text in the bytes of a file, lines ending with LF. Throws where the bytes are UTF-16 that is cut off. */
+/**
+ * The same, but bytes that are not UTF-8 pass as U+FFFD. Only for formats without free text, whose parsers report damage: PEM, beside whose
+ * blocks tools write in any encoding, and state files, which are rebuilt.
+ */
+export function readTextLossily(file: string, limits: TextLimits = { maximumBytes: MAXIMUM_TEXT_BYTES }): string {
+  return decodeLossily(readBytes(file, limits));
+}
+
+/** The text in the bytes of a file, lines ending with LF. Throws where they are neither UTF-8 nor UTF-16, except in comments. */
 export function decodeText(bytes: Uint8Array): string {
+  const line = encodingOf(bytes) === 'utf-8' && !isUtf8(bytes) ? findForeignLine(bytes) : undefined;
+  if (line !== undefined) throw new Error(`line ${line} is not UTF-8; save the file as UTF-8`);
+  return decodeLossily(bytes);
+}
+
+function decodeLossily(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   if (encoding !== 'utf-8' && bytes.length % 2 === 1) throw new Error('the file is UTF-16 that ends within a character; save it as UTF-8');
-  // The decoder drops the byte-order mark. Bytes that are no UTF-8 become U+FFFD: harmless in a comment, refused by the rules elsewhere.
+  // The decoder drops the byte-order mark. Bytes that are not UTF-8 become U+FFFD.
   return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
 }
+
+/** The number of the first line with bytes that are not UTF-8 outside of a comment. */
+function findForeignLine(bytes: Uint8Array): number | undefined {
+  const lines = Buffer.from(bytes).toString('latin1').split('\n');
+  const index = lines.findIndex((line) => /[\x80-\xff]/.test(line) && !isUtf8(Buffer.from(withoutComment(line), 'latin1')));
+  return index < 0 ? undefined : index + 1;
+}
+
+/** Comments of TOML and YAML begin with a # outside of quotes. In YAML, one within a word is part of it. */
+function withoutComment(line: string): string {
+  let quote = '';
+  for (let at = 0; at < line.length; at += 1) {
+    const character = line.charAt(at);
+    if (quote === '"' && character === '\\') at += 1;
+    else if (character === quote) quote = '';
+    else if (quote === '' && (character === '"' || character === "'")) quote = character;
+    else if (quote === '' && character === '#' && (/^[\s"'\]\xbf]?$/.test(line.charAt(at - 1)) || TOML_LINE.test(line)))
+      return line.slice(0, at);
+  }
+  return line;
+}
+
+const TOML_LINE = /^\s*[\w.-]+\s*=/;
 
 /** By the byte-order mark; without one, UTF-16 shows by the zero beside its first character, which YAML, TOML, JSON and PEM have in ASCII. */
 function encodingOf([first, second, third, fourth]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {

@@ -6,7 +6,7 @@ import { messageOf } from '../config/message-of.ts';
 import { decodeText } from '../config/text-file.ts';
 import type { AdminRequest } from '../engine/addon.ts';
 import { monotonicMs } from '../engine/clock.ts';
-import type { XmlContent } from '../s3/xml.ts';
+import { errorField, type XmlContent } from '../s3/xml.ts';
 import { aboutLines } from './audit.ts';
 import { carryOut, type IamService, type Sender, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';
@@ -60,7 +60,7 @@ async function answer(
     const known = toIamError(error);
     const { status, code, message, detail = '' } = known ?? internalError();
     tell({ about: aboutLines(form), status, error: code }, known === undefined ? error : undefined);
-    return { status, json: { error: `${message} ${detail}`.trim(), code } };
+    return { status, json: { error: errorField(`${message} ${detail}`.trim()), code } };
   }
   tell({ about: aboutLines(form, result), status: 200, error: '' });
   return { status: 200, json: jsonOfResult(result ?? {}) };

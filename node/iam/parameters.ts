@@ -1,4 +1,5 @@
 /** What the parameters of operations may be, and how they are read from the form of a request. */
+import { readInteger } from '../config/read-number.ts';
 import type { Tag } from '../identity/identities.ts';
 import { IamError, invalidValue } from './errors.ts';
 
@@ -15,7 +16,8 @@ export function required(check: Check): Parameter<string> {
     const value = form.get(name);
     if (value === undefined) throw invalidValue(fieldOf(name), 'Member must not be null');
     check(value, fieldOf(name));
-    return value;
+    // Here-documents and Python's triple quotes begin with a line feed, and a policy must begin with its brace.
+    return check === document ? value.trimStart() : value;
   };
 }
 
@@ -92,7 +94,8 @@ export const policyPath: Check = (value, field) => {
 export const document: Check = (value, field) => {
   checkLength(value, field, { most: 131_072 });
   if (/^[\t\n\r -\u00ff]+$/.test(value)) return;
-  throw new IamError('ValidationError', `The specified value for ${field} is invalid. It must contain only printable ASCII characters.`);
+  const message = `The specified value for ${field} is invalid. It must contain only printable ASCII characters.`;
+  throw new IamError('ValidationError', message, 'Write characters beyond U+00FF as JSON escapes, such as \\u65e5.');
 };
 
 export const description: Check = (value, field) => {
@@ -176,8 +179,8 @@ export function numberFrom(least: number, most: number, value: number): Paramete
   return (form, name) => {
     const text = form.get(name) ?? '';
     if (text === '') return value;
-    if (!/^-?\d{1,9}$/.test(text)) throw new IamError('MalformedInput', '', `${name} is "${text}", expected a whole number.`);
-    const number = Number(text);
+    const number = readInteger(text);
+    if (number === undefined) throw new IamError('MalformedInput', '', `${name} is "${text}", expected a whole number.`);
     if (number < least) throw invalidValue(fieldOf(name), `Member must have value greater than or equal to ${least}`);
     if (number > most) throw invalidValue(fieldOf(name), `Member must have value less than or equal to ${most}`);
     return number;

@@ -4,7 +4,7 @@
  */
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest, RequestHandler } from '../engine/requests.ts';
-import { buildDocument, replaceUnprintable, type XmlContent } from '../s3/xml.ts';
+import { buildDocument, errorField, type XmlContent } from '../s3/xml.ts';
 import { aboutLines } from './audit.ts';
 import { carryOut, type IamService, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';
@@ -80,7 +80,7 @@ function errorReply({ code, message, detail, status }: IamError, namespace: stri
     Message: message,
     ...(detail === undefined ? {} : { Detail: detail }),
   };
-  const elements = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, replaceUnprintable(text)]));
+  const elements = Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, errorField(text)]));
   const document = buildDocument('ErrorResponse', { '@xmlns': namespace, Error: elements, RequestId: request.requestId });
   const reply = documentReply(status, document, request);
   return status === 503 ? { ...reply, headers: { ...reply.headers, 'retry-after': '1' } } : reply;

@@ -4,7 +4,7 @@ import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { messageOf } from '../config/message-of.ts';
 import type { KmsConfig } from '../config/schema.ts';
-import { readTextFile } from '../config/text-file.ts';
+import { readTextLossily } from '../config/text-file.ts';
 import { KmsError } from './kms-error.ts';
 
 /** For the request with all its redirects. */
@@ -33,7 +33,7 @@ export async function postToVault(
   try {
     // A URL resolves these segments, which would send the token to another endpoint.
     if (path.split('/').some((segment) => segment === '.' || segment === '..')) throw new Error('the path has a segment "." or ".."');
-    const certificates = caFile === undefined ? ca : readTextFile(caFile);
+    const certificates = caFile === undefined ? ca : readTextLossily(caFile);
     for (let redirects = 0; redirects <= MAXIMUM_REDIRECTS; redirects += 1) {
       const request = url.startsWith('https:')
         ? https.request(url, { ...options, ...(certificates === undefined ? {} : { ca: certificates }) })

@@ -1,5 +1,7 @@
 /** The conditions of a statement: operators, keys and values. */
+
 import { isIP } from 'node:net';
+import { readDateTime } from '../config/read-time.ts';
 import { invalidSyntax, isObject, shown } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
@@ -94,12 +96,9 @@ const readers: Readonly<Record<Exclude<Kind, 'text'>, (value: string) => string 
 
 /** ISO 8601 as XML has it, down to a year alone, or seconds since 1970, which have more digits. */
 function readDate(value: string): string | undefined {
-  const [, day = ''] = /^(\d{4}(?:-\d\d(?:-\d\d)?)?)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? [];
-  const isSeconds = /^\d{5,11}(\.\d+)?$/.test(value);
-  const date = new Date(isSeconds ? Number(value) * 1000 : value);
-  // JavaScript makes March 2 of February 30.
-  const isDate = isSeconds || (day !== '' && !Number.isNaN(date.getTime()) && new Date(day).toISOString().startsWith(day));
-  return isDate ? date.toISOString() : undefined;
+  if (/^\d{5,11}(\.\d+)?$/.test(value)) return new Date(Number(value) * 1000).toISOString();
+  const date = readDateTime(/^\d{4}(?:-\d\d)?$/.test(value) ? `${value}-01-01`.slice(0, 10) : value);
+  return date === undefined || date.form === 'no zone' ? undefined : new Date(date.timeMs).toISOString();
 }
 
 /** The length of a range's prefix, and whether it is of IPv4; an address is the range of itself. */

@@ -8,8 +8,10 @@ import type { ControlRequest } from '../engine/requests.ts';
 import { type AccessList, CANNED_LISTS, GROUP_PREFIX, GROUPS, type Grant, PERMISSIONS, type Permission } from './access-control.ts';
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
-import { parseXml, type XmlElement } from './xml-reader.ts';
+import { parseDocument } from './xml-documents.ts';
+import type { XmlElement } from './xml-reader.ts';
 
+const GRANT_LIMIT = 100;
 const CANNED_HEADER = 'x-amz-acl';
 const GRANT_HEADERS: ReadonlyMap<string, Permission> = new Map([
   ['x-amz-grant-full-control', 'FULL_CONTROL'],
@@ -74,9 +76,11 @@ function readGrants(
 
 function readDocument(body: Buffer, ownerId: string): AccessList {
   try {
-    const policy = parseXml(body, 'AccessControlPolicy');
+    const policy = parseDocument(body, 'AccessControlPolicy');
     findGrantee({ kind: 'id', value: policy.only('Owner').only('ID').ownText(), argument: 'CanonicalUser/ID' }, ownerId);
     const grants = policy.only('AccessControlList').all('Grant');
+    if (grants.length > GRANT_LIMIT)
+      throw new S3Error('MalformedXML', `The list has ${grants.length} grants, expected at most ${GRANT_LIMIT}.`);
     return distinct(grants.map((grant) => readGrant(grant, ownerId)));
   } catch (error) {
     if (!(error instanceof S3Error) || error.code !== 'MalformedXML') throw error;

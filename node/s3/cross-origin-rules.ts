@@ -52,7 +52,6 @@ function ruleLines(rule: XmlElement): readonly string[] {
   for (const element of ['AllowedOrigin', 'AllowedMethod'] as const) {
     if (rule.all(element).length === 0) throw new S3Error('MalformedXML', `A CORSRule has no ${element}, expected at least one.`);
   }
-  for (const element of ['ID', 'MaxAgeSeconds'] as const) rule.text(element);
   return WORDS.flatMap(([element, word]) => rule.all(element).map((one) => `${word} ${checked(element, one.ownText())}\n`));
 }
 

@@ -5,7 +5,7 @@
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import type { XmlValue } from './xml.ts';
-import { allowOnly, type XmlElement } from './xml-reader.ts';
+import type { XmlElement } from './xml-reader.ts';
 
 /** The name under which it is stored. */
 export const ENCRYPTION_SETTING = 'encryption';
@@ -17,7 +17,6 @@ const KEY_LINE = 'key ';
 /** The text of a document. Throws for the first thing that is wrong, or is not there. `hasKeyService`: whether the cluster has a KMS. */
 export function encryptionText(configuration: XmlElement, hasKeyService: boolean): string {
   const rule = configuration.only('Rule');
-  allowOnly(rule, [DEFAULT, 'BucketKeyEnabled', 'BlockedEncryptionTypes']);
   refuseBlocking(rule);
   const byDefault = rule.only(DEFAULT);
   const algorithm = byDefault.text('SSEAlgorithm')?.trim();
@@ -38,17 +37,9 @@ export function encryptionText(configuration: XmlElement, hasKeyService: boolean
   const lines = [
     algorithm,
     ...(key === undefined || key === '' ? [] : [KEY_LINE + key]),
-    ...(isTrue(rule.text('BucketKeyEnabled')) ? [BUCKET_KEY] : []),
+    ...(rule.boolean('BucketKeyEnabled') === true ? [BUCKET_KEY] : []),
   ];
   return `${lines.join('\n')}\n`;
-}
-
-function isTrue(text: string | undefined): boolean {
-  const value = text?.trim().toLowerCase() ?? 'false';
-  if (value !== 'true' && value !== 'false') {
-    throw new S3Error('MalformedXML', `BucketKeyEnabled is ${JSON.stringify(text)}, expected true or false.`);
-  }
-  return value === 'true';
 }
 
 /** A bucket can't refuse customers' keys. */

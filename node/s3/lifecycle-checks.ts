@@ -1,8 +1,11 @@
 /** Reads filter and actions of a lifecycle rule, under the limits of S3. Errors have S3's words where it has any, as programs compare them. */
+
+import { readInteger } from '../config/read-number.ts';
+import { readDateTime } from '../config/read-time.ts';
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import { readTag } from './tag-set.ts';
-import { allowOnly, type XmlElement } from './xml-reader.ts';
+import type { XmlElement } from './xml-reader.ts';
 
 /** Words of the stored text, each with its values. */
 export type RuleLines = readonly (readonly [word: string, ...values: string[]])[];
@@ -25,16 +28,11 @@ export function filterLines(rule: XmlElement): RuleLines {
   if ((oldPrefix === undefined) === (filter === undefined)) throw malformed('A Rule needs either a Filter or a Prefix.');
   if (oldPrefix !== undefined) return [['old-prefix', checkedPrefix(oldPrefix)]];
   const inside = rule.only('Filter');
-  if (inside.all('And').length > 0) {
-    allowOnly(inside, ['And']);
-    return [...predicates(inside.only('And')), ['and', 'true']];
-  }
   if (inside.children.length > 1) throw malformed(`Filter has ${inside.children.length} elements, expected one, or all of them in And.`);
-  return predicates(inside);
+  return inside.all('And').length > 0 ? [...predicates(inside.only('And')), ['and', 'true']] : predicates(inside);
 }
 
 function predicates(filter: XmlElement): RuleLines {
-  allowOnly(filter, ['Prefix', 'Tag', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan']);
   const prefix = filter.text('Prefix');
   const tags = filter.all('Tag').map(readTag);
   if (new Set(tags.map(({ key }) => key)).size < tags.length) throw invalid('Duplicate Tag Keys are not allowed.');
@@ -76,11 +74,8 @@ export function actionLines(rule: XmlElement): RuleLines {
 function expirationLines(rule: XmlElement): RuleLines {
   if (rule.all('Expiration').length === 0) return [];
   const expiration = rule.only('Expiration');
-  allowOnly(expiration, ['Days', 'Date', 'ExpiredObjectDeleteMarker']);
-  const [days, date, markers] = ['Days', 'Date', 'ExpiredObjectDeleteMarker'].map((name) => expiration.text(name));
-  if (markers !== undefined && markers !== 'true' && markers !== 'false') {
-    throw malformed(`ExpiredObjectDeleteMarker is ${JSON.stringify(markers)}, expected true or false.`);
-  }
+  const [days, date] = [expiration.text('Days'), expiration.text('Date')];
+  const markers = expiration.boolean('ExpiredObjectDeleteMarker')?.toString();
   const others = [days, date, markers === 'true' ? markers : undefined].filter((value) => value !== undefined);
   if (others.length > 1 || expiration.children.length === 0) {
     throw malformed('Expiration needs one of Days, Date and ExpiredObjectDeleteMarker.');
@@ -97,7 +92,6 @@ function noncurrentLines(rule: XmlElement): RuleLines {
   const name = 'NoncurrentVersionExpiration';
   if (rule.all(name).length === 0) return [];
   const action = rule.only(name);
-  allowOnly(action, ['NoncurrentDays', 'NewerNoncurrentVersions']);
   const [days, newer] = [action.only('NoncurrentDays').ownText(), action.text('NewerNoncurrentVersions')];
   if (newer !== undefined && rule.all('Filter').length === 0)
     throw invalid('NewerNoncurrentVersions needs a Filter in the place of Prefix.');
@@ -113,7 +107,6 @@ function uploadLines(rule: XmlElement): RuleLines {
   const name = 'AbortIncompleteMultipartUpload';
   if (rule.all(name).length === 0) return [];
   const action = rule.only(name);
-  allowOnly(action, ['DaysAfterInitiation']);
   refuseFilter(rule, name);
   return [['upload-days', positive(name, ['DaysAfterInitiation', action.only('DaysAfterInitiation').ownText()])]];
 }
@@ -125,23 +118,22 @@ function refuseFilter(rule: XmlElement, action: string): void {
 }
 
 function positive(action: string, [name, text]: readonly [string, string]): string {
-  const days = /^\d+$/.test(text.trim()) ? Number(text) : 0;
+  const days = readInteger(text) ?? 0;
   if (days < 1 || days > LARGEST_NUMBER) throw invalidArgument(name, text, `'${name}' for ${action} action must be a positive integer`);
   return String(days);
 }
 
 function numberOf([name, text]: readonly [string, string], [least, most]: readonly [number, number]): number {
-  const number = /^\d+$/.test(text.trim()) ? Number(text) : Number.NaN;
+  const number = readInteger(text) ?? Number.NaN;
   if (number >= least && number <= most) return number;
   throw invalidArgument(name, text, `${name} is ${JSON.stringify(text)}, expected a whole number from ${least} to ${most}`);
 }
 
 /** Milliseconds since 1970 of a date, which has to be a midnight. */
 function midnight(text: string): number {
-  const [, date, time = 'T00:00', zone = 'Z'] =
-    /^\s*(\d{4}-\d\d-\d\d)(?:(T\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+-]\d\d:\d\d)?)?\s*$/.exec(text) ?? [];
-  const timeMs = date === undefined ? Number.NaN : Date.parse(`${date}${time}${zone}`);
-  if (Number.isNaN(timeMs)) throw malformed(`Date is ${JSON.stringify(text)}, expected one like 2026-12-31T00:00:00Z.`);
+  const timeMs = readDateTime(text)?.timeMs;
+  if (timeMs === undefined)
+    throw malformed(`Date is ${JSON.stringify(text)}, expected a day of the calendar, such as 2026-12-31T00:00:00Z.`);
   if (timeMs % DAY_MS !== 0 || timeMs < 0) throw invalidArgument('Date', text, "'Date' must be at midnight GMT");
   return timeMs;
 }

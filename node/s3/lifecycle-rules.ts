@@ -9,21 +9,10 @@ import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import { actionLines, filterLines, type RuleLines } from './lifecycle-checks.ts';
 import { buildXml, type XmlValue } from './xml.ts';
-import { allowOnly, type XmlElement } from './xml-reader.ts';
+import type { XmlElement } from './xml-reader.ts';
 
 const RULE_LIMIT = 1000;
 const ID_CHARACTERS = 255;
-const ELEMENTS = [
-  'ID',
-  'Status',
-  'Filter',
-  'Prefix',
-  'Expiration',
-  'NoncurrentVersionExpiration',
-  'AbortIncompleteMultipartUpload',
-  'Transition',
-  'NoncurrentVersionTransition',
-];
 
 /** Below which size objects change no storage class. Nothing does here, but clients read back what they set. */
 export const TRANSITION_MINIMUM = 'x-amz-transition-default-minimum-object-size';
@@ -32,7 +21,6 @@ const MINIMA: readonly string[] = ['all_storage_classes_128K', 'varies_by_storag
 /** The text of a document. Throws for the first thing that is wrong. `minimum`: the value of `TRANSITION_MINIMUM`. */
 export function rulesText(configuration: XmlElement, minimum: string = 'all_storage_classes_128K'): string {
   if (!MINIMA.includes(minimum)) throw invalidArgument(TRANSITION_MINIMUM, minimum, `Expected ${MINIMA.join(' or ')}.`);
-  allowOnly(configuration, ['Rule']);
   const rules = configuration.all('Rule');
   if (rules.length === 0 || rules.length > RULE_LIMIT) {
     throw new S3Error('MalformedXML', `The body has ${rules.length} elements Rule, expected 1 to ${RULE_LIMIT}.`);
@@ -58,7 +46,6 @@ export function rulesDocument(text: string): { readonly document: string; readon
 }
 
 function readId(rule: XmlElement): string | undefined {
-  allowOnly(rule, ELEMENTS);
   const id = rule.text('ID');
   if (id !== undefined && [...id].length > ID_CHARACTERS) {
     throw invalidArgument('ID', id, `ID length should not exceed allowed limit of ${ID_CHARACTERS}`);

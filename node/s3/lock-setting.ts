@@ -2,6 +2,7 @@
  * The setting of a bucket whose versions can be locked: S3's document, and the text that is stored. The data plane gives new versions their
  * default retention by that text; `native/object/src/bucket/object_lock.rs` describes it.
  */
+import { readInteger } from '../config/read-number.ts';
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import { buildXml } from './xml.ts';
@@ -51,8 +52,8 @@ export function lockText(configuration: XmlElement): string {
 
 function readCount(retention: XmlElement, { element, most }: (typeof PERIODS)[number]): number {
   const text = retention.text(element)?.trim() ?? '';
-  if (!/^[+-]?\d{1,10}$/.test(text)) throw new S3Error('MalformedXML', `${element} is ${JSON.stringify(text)}, expected a whole number.`);
-  const count = Number(text);
+  const count = readInteger(text);
+  if (count === undefined) throw new S3Error('MalformedXML', `${element} is ${JSON.stringify(text)}, expected a whole number.`);
   if (count <= 0) throw invalidArgument(element, text, 'Default retention period must be a positive integer value.');
   if (count > most) throw invalidArgument(element, text, 'Default retention period too large.');
   return count;

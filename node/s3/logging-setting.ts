@@ -5,7 +5,7 @@
 import { lineOf, textOf } from '../policy/statement.ts';
 import { S3Error } from './errors.ts';
 import type { XmlValue } from './xml.ts';
-import { allowOnly, type XmlElement } from './xml-reader.ts';
+import type { XmlElement } from './xml-reader.ts';
 
 /** The name under which it is stored. */
 export const LOGGING_SETTING = 'logging';
@@ -20,10 +20,8 @@ export type LogTarget = { readonly bucket: string; readonly prefix: string; read
 
 /** What a document asks for; undefined: no log. */
 export function readLogTarget(status: XmlElement): LogTarget | undefined {
-  allowOnly(status, ['LoggingEnabled']);
   if (status.all('LoggingEnabled').length === 0) return undefined;
   const enabled = status.only('LoggingEnabled');
-  allowOnly(enabled, ['TargetBucket', 'TargetPrefix', 'TargetGrants', FORMAT]);
   if (enabled.all('TargetGrants').some((grants) => grants.children.length > 0)) {
     throw new S3Error(
       'NotImplemented',
@@ -49,7 +47,7 @@ export function loggingText({ bucket, prefix, names }: LogTarget, id: string): s
 }
 
 function namesOf(format: XmlElement): string {
-  allowOnly(format, ['SimplePrefix', 'PartitionedPrefix']);
+  if (format.children.length > 1) throw new S3Error('MalformedXML', `${FORMAT} has both SimplePrefix and PartitionedPrefix, expected one.`);
   if (format.all('PartitionedPrefix').length === 0) return 'simple';
   const source = format.only('PartitionedPrefix').text('PartitionDateSource')?.trim() ?? 'DeliveryTime';
   if (!Object.hasOwn(DATE_SOURCES, source)) {

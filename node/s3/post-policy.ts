@@ -3,6 +3,7 @@
  *
  * The texts of its errors are S3's. Source: AWS, "POST Policy" and "HTML forms (AWS signature version 2)".
  */
+import { readDateTime } from '../config/read-time.ts';
 import { S3Error } from './errors.ts';
 
 type Range = { readonly least: number; readonly most: number };
@@ -29,7 +30,7 @@ export function readPolicy(encoded: string): Policy {
   if (expiration === undefined) throw invalid('Policy missing expiration.');
   if (conditions === undefined) throw invalid('Policy missing conditions.');
   if (typeof expiration !== 'string') throw invalidJson();
-  const expiresMs = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z$/.test(expiration) ? Date.parse(expiration) : Number.NaN;
+  const expiresMs = /T\d\d:\d\d:[\d.]+Z$/.test(expiration) ? (readDateTime(expiration)?.timeMs ?? Number.NaN) : Number.NaN;
   if (Number.isNaN(expiresMs)) throw invalid(`Invalid 'expiration' value: '${expiration}'`);
   if (!Array.isArray(conditions)) throw invalid("Invalid 'conditions' value: must be a List.");
   return { expiresMs, conditions: conditions.map((condition) => readCondition(condition, text)) };

@@ -3,7 +3,6 @@
  * option that is on. `native/policy` obeys those about requests, PutBucketPolicy and the operations on lists the others.
  */
 import type { Primitives } from '../engine/primitives.ts';
-import { S3Error } from './errors.ts';
 import type { XmlElement } from './xml-reader.ts';
 
 /** The name under which it is stored. */
@@ -18,18 +17,9 @@ const OPTIONS = [
 
 export type PublicAccessOption = (typeof OPTIONS)[number][1];
 
-/** The text of a document. Throws MalformedXML for an element that S3 does not have: a typing error would leave the bucket open. */
+/** The text of a document. */
 export function publicAccessText(document: XmlElement): string {
-  const odd = document.children.find(({ name }) => !OPTIONS.some(([element]) => element === name));
-  if (odd !== undefined) {
-    const names = OPTIONS.map(([element]) => element).join(', ');
-    throw new S3Error('MalformedXML', `${document.name} holds an element ${odd.name}, expected ${names}.`);
-  }
-  return OPTIONS.map(([element, line]) => {
-    const value = document.text(element)?.trim().toLowerCase() ?? 'false';
-    if (value !== 'true' && value !== 'false') throw new S3Error('MalformedXML', `${element} is "${value}", expected true or false.`);
-    return value === 'true' ? `${line}\n` : '';
-  }).join('');
+  return OPTIONS.map(([element, line]) => (document.boolean(element) === true ? `${line}\n` : '')).join('');
 }
 
 /** The content of the document for a text. */

@@ -7,7 +7,7 @@
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import { buildXml, type XmlValue } from './xml.ts';
-import { allowOnly, type XmlElement } from './xml-reader.ts';
+import type { XmlElement } from './xml-reader.ts';
 
 /** Elements in the order in which S3 writes them, and the word of each in the text. */
 type Words = readonly (readonly [element: string, word: string])[];
@@ -37,7 +37,6 @@ const malformed = (message: string): S3Error => new S3Error('MalformedXML', mess
 
 /** The text of a document. Throws for the first thing that is wrong. */
 export function websiteText(website: XmlElement): string {
-  allowOnly(website, ['RedirectAllRequestsTo', 'IndexDocument', 'ErrorDocument', 'RoutingRules']);
   if (website.all('RedirectAllRequestsTo').length > 0) return redirectAll(website);
   return [index(website), error(website), ...rules(website)].join('');
 }
@@ -73,7 +72,6 @@ function redirectAll(website: XmlElement): string {
   const other = website.children.find(({ name }) => name !== 'RedirectAllRequestsTo');
   if (other !== undefined) throw malformed(`${other.name} stands beside RedirectAllRequestsTo, expected one of them.`);
   const target = website.only('RedirectAllRequestsTo');
-  allowOnly(target, ['HostName', 'Protocol']);
   target.only('HostName');
   return linesOf(target, ALL_REQUESTS);
 }
@@ -99,7 +97,6 @@ const isKey = (text: string): boolean => text !== '' && Buffer.byteLength(text) 
 function rules(website: XmlElement): readonly string[] {
   if (website.all('RoutingRules').length === 0) return [];
   const list = website.only('RoutingRules');
-  allowOnly(list, ['RoutingRule']);
   const all = list.all('RoutingRule');
   if (all.length === 0) throw malformed('RoutingRules is empty, expected at least one RoutingRule.');
   if (all.length > RULE_LIMIT) {
@@ -111,7 +108,6 @@ function rules(website: XmlElement): readonly string[] {
 }
 
 function ruleText(rule: XmlElement): string {
-  allowOnly(rule, ['Condition', 'Redirect']);
   const condition = rule.all('Condition').length === 0 ? '' : linesOf(rule.only('Condition'), CONDITION);
   const redirect = rule.only('Redirect');
   if (redirect.all('ReplaceKeyWith').length > 0 && redirect.all('ReplaceKeyPrefixWith').length > 0) {
@@ -123,7 +119,6 @@ function ruleText(rule: XmlElement): string {
 /** An element with some of its children at least. */
 function linesOf(element: XmlElement, words: Words): string {
   const names = words.map(([name]) => name);
-  allowOnly(element, names);
   if (element.children.length === 0) throw malformed(`${element.name} is empty, expected one of ${names.join(', ')}.`);
   return words
     .map(([name, word]) => {
@@ -134,12 +129,23 @@ function linesOf(element: XmlElement, words: Words): string {
 }
 
 function checked(name: string, value: string): string {
+  // Most of these end up in the Location header of a redirect.
+  if (Buffer.byteLength(value) > KEY_BYTES) {
+    throw invalidArgument(name, value, `${name} has ${Buffer.byteLength(value)} bytes, expected at most ${KEY_BYTES}`);
+  }
   if (name === 'Protocol' && value !== 'http' && value !== 'https') {
     throw invalid('Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.');
   }
   // Some tools put a path behind the name, which S3 takes.
   if (name === 'HostName' && !/^[\x21-\x7e]+$/.test(value)) {
     throw invalidArgument(name, value, `HostName is ${JSON.stringify(value)}, expected the name of a host`);
+  }
+  if (name === 'HostName' && /^(?:[a-z][a-z\d+.-]*:)?\/\//i.test(value)) {
+    throw invalidArgument(
+      name,
+      value,
+      `HostName is ${JSON.stringify(value)}, expected a host name without a scheme, which goes in Protocol`,
+    );
   }
   if (name === 'HttpRedirectCode' && !REDIRECTS.includes(status(name, value))) {
     throw invalid(`The provided HTTP redirect code (${Number(value)}) is not valid. Valid codes are 3XX except 300.`);

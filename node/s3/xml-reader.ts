@@ -31,6 +31,11 @@ export class XmlElement {
     return found === undefined ? undefined : decodeText(found[2] ?? found[3] ?? '');
   }
 
+  /** With their namespace prefixes. */
+  get attributeNames(): readonly string[] {
+    return this.#attributes === '' ? [] : Array.from(this.#attributes.matchAll(ATTRIBUTE), ([, name = '']) => name);
+  }
+
   /** Takes what stands inside, in order. */
   append(inside: XmlElement | string): void {
     if (typeof inside === 'string') this.#text += inside;
@@ -58,6 +63,23 @@ export class XmlElement {
     return this.all(name).length === 0 ? undefined : this.only(name).ownText();
   }
 
+  /** The value of the only child of this name; undefined if there is none. Throws MalformedXML unless it is a boolean. */
+  boolean(name: string): boolean | undefined {
+    const text = this.text(name)?.trim();
+    if (text === undefined) return undefined;
+    if (!/^(?:true|false|1|0)$/i.test(text)) throw malformed(`${name} is ${JSON.stringify(text)}, expected true or false.`);
+    return /^(?:true|1)$/i.test(text);
+  }
+
+  /** Throws MalformedXML for text beside elements. No document of S3 has that, and neither accessor would return it. */
+  refuseMixedContent(): void {
+    const [child] = this.#children;
+    if (child === undefined || this.#text.trim() === '') return;
+    throw malformed(
+      `${this.name} has the text ${JSON.stringify(this.#text.trim())} beside an element ${child.name}, expected one of them.`,
+    );
+  }
+
   /** The text inside. Throws MalformedXML where there are elements. */
   ownText(): string {
     const [child] = this.#children;
@@ -73,13 +95,7 @@ export class XmlElement {
   }
 }
 
-/** Throws MalformedXML for a child that has no meaning there: it may say what matters. */
-export function allowOnly(element: XmlElement, names: readonly string[]): void {
-  const other = element.children.find(({ name }) => !names.includes(name));
-  if (other !== undefined) throw malformed(`${element.name} has an element ${other.name}, expected only ${names.join(', ')}.`);
-}
-
-/** Parses a request body whose root must be `root`. Throws MalformedXML for anything else. */
+/** Parses a body whose root must be `root`. Throws MalformedXML for anything else. Requests go through `parseDocument`, which validates them. */
 export function parseXml(body: Buffer, root: string): XmlElement {
   const tree = new Tree();
   readMarkup(decodeBytes(body), tree);
@@ -117,6 +133,7 @@ class Tree {
     const ended = this.#open.pop();
     const outside = this.#open.at(-1);
     if (tag !== ended?.tag || outside === undefined) throw malformed(`</${tag}> stands where ${ended?.tag ?? ''} is open.`);
+    ended.element.refuseMixedContent();
     this.#inside = outside.element;
   }
 

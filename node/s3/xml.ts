@@ -37,7 +37,18 @@ export function buildErrorXml(error: {
     RequestId: error.requestId,
     HostId: error.requestId,
   };
-  return buildDocument('Error', Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, replaceUnprintable(text)])));
+  return buildDocument('Error', Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, errorField(text)])));
+}
+
+/** Twice the longest key. */
+const ERROR_FIELD_CHARACTERS = 2048;
+
+/** A text of an error, which may quote any value of the request. A long one loses its middle, as its end says what was expected. */
+export function errorField(text: string): string {
+  if (text.length <= ERROR_FIELD_CHARACTERS) return replaceUnprintable(text);
+  const kept = ERROR_FIELD_CHARACTERS / 8;
+  const shortened = `${text.slice(0, kept)}... (${text.length - 2 * kept} characters omitted) ...${text.slice(-kept)}`;
+  return replaceUnprintable(shortened.toWellFormed());
 }
 
 /** What the client of a form gets, with `{etag}` where the ETag will stand. This document has no namespace. */

@@ -1,7 +1,9 @@
 /** The OpenLakeBucket resource: a bucket, and those of its settings that the resource names. */
+
 import { Type } from 'typebox';
 import { GROUP } from './cluster.ts';
 import { Strings } from './pod.ts';
+import { SIZE_PATTERN } from './quantity.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
 
 export const BUCKET_KIND = 'OpenLakeBucket';
@@ -123,7 +125,7 @@ export const BucketSpecSchema = Type.Object(
             Type.Unsafe<string | number>({
               anyOf: [
                 { type: 'integer', minimum: 0 },
-                { type: 'string', maxLength: 32, pattern: '^[0-9]+([.][0-9]+)? ?([kKMGTP]i?)?B?$' },
+                { type: 'string', maxLength: 32, pattern: SIZE_PATTERN },
               ],
               expected: 'bytes such as 500Gi, 2Ti or 1000000000',
               description: 'Bytes that it may hold, such as `500Gi`.',

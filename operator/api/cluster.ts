@@ -5,11 +5,13 @@
  * (crd.ts) and the checks (validate.ts) follow from it. Validation fills in defaults, so in the types a field with a default is never
  * absent.
  */
+
 import { Type } from 'typebox';
 import { Encryption } from './encryption.ts';
 import { LabelSelector } from './label-selector.ts';
 import { PodSettings } from './pod.ts';
 import { Pool } from './pool.ts';
+import { SIZE_PATTERN } from './quantity.ts';
 import { Network, Service } from './service.ts';
 import { StatusSchema } from './status.ts';
 import { Tls } from './tls.ts';
@@ -70,10 +72,10 @@ const Io = Type.Object(
       description: 'Data-plane threads of a node. `Auto`: two for each drive, from 4 to 32, and at most one for each core of the pod.',
     }),
     memory: Type.String({
-      pattern: '^[1-9][0-9]{0,14}(Ki|Mi|Gi|Ti)?$',
+      pattern: SIZE_PATTERN,
       maxLength: 20,
       default: '8Gi',
-      expected: 'bytes as 8Gi, 512Mi or a number in quotes',
+      expected: 'a size such as 8Gi, 512MiB, 8GB or a number in quotes',
       description: "Memory of a node's data plane, at least 64Mi.",
     }),
   },

@@ -1,18 +1,16 @@
-/** Amounts of bytes as Kubernetes writes them. */
+/** Sizes in resources. */
+import { readSize } from '../../node/config/read-size.ts';
 
-const UNITS: Readonly<Record<string, number>> = { '': 1, Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40 };
+/** The forms that `readSize` accepts, as far as a schema can check them: 4096, 8Gi, 8GiB, 500G, 1.5 TB. */
+export const SIZE_PATTERN = '^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$';
 
-/** The bytes of a quantity such as 8Gi. The schema has checked its form. */
+/** The bytes of a size whose form the schema has checked. NaN if it is too large to be exact. */
 export function parseBytes(quantity: string): number {
-  const [, digits, unit] = /^(\d+)(Ki|Mi|Gi|Ti)?$/.exec(quantity) ?? [];
-  return Number(digits) * (UNITS[unit ?? ''] ?? Number.NaN);
+  return readSize(quantity) ?? Number.NaN;
 }
 
-const LARGE: readonly string[] = ['', 'k', 'M', 'G', 'T', 'P', 'E'];
-
-/** The bytes of an amount in any form that people use: 500Gi, 500GiB, 2T, 1.5TB, 1000000. Undefined if it is none. */
-export function parseQuantity(amount: string | number): number | undefined {
-  const [, digits, prefix = '', binary] = /^(\d+(?:\.\d+)?) ?([kKMGTPE]?)(i?)B?$/.exec(String(amount).trim()) ?? [];
-  const bytes = Math.round(Number(digits) * (binary === 'i' ? 1024 : 1000) ** LARGE.indexOf(prefix.replace('K', 'k')));
-  return digits !== undefined && Number.isSafeInteger(bytes) ? bytes : undefined;
+/** A CEL expression for the Kubernetes quantity of a field that matches `SIZE_PATTERN`. */
+export function celQuantity(field: string): string {
+  const suffixes = "replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')";
+  return `quantity(${field}.upperAscii().${suffixes})`;
 }

@@ -7,7 +7,7 @@
 import { MINIMUM_MEMORY_BYTES } from '../../node/config/defaults.ts';
 import type { ClusterSpec } from './cluster.ts';
 import type { PoolSpec } from './pool.ts';
-import { parseBytes } from './quantity.ts';
+import { celQuantity, parseBytes } from './quantity.ts';
 import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
 
 export type Violation = { readonly field: string; readonly value: unknown };
@@ -106,13 +106,19 @@ export const networkRules: readonly Rule<ClusterSpec['network']>[] = [
     broken: ({ s3Port, peerPort, adminPort }) =>
       new Set([s3Port, peerPort, adminPort]).size < 3 ? { field: '', value: { s3Port, peerPort, adminPort } } : undefined,
   },
+  {
+    cel: `!has(self.receiveWindow) || [${celQuantity('self.receiveWindow')}].all(window, window.compareTo(quantity('1M')) >= 0 && window.compareTo(quantity('1Ti')) <= 0)`,
+    expected: 'a receiveWindow from 1M to 1024Gi',
+    broken: ({ receiveWindow: value }) =>
+      value === undefined || (parseBytes(value) >= 1e6 && parseBytes(value) <= 2 ** 40) ? undefined : { field: 'receiveWindow', value },
+  },
 ];
 
 export const ioRules: readonly Rule<ClusterSpec['io']>[] = [
   {
-    cel: "quantity(self.memory).compareTo(quantity('64Mi')) >= 0",
+    cel: `${celQuantity('self.memory')}.compareTo(quantity('64Mi')) >= 0`,
     expected: 'at least 64Mi of memory',
-    broken: ({ memory }) => (parseBytes(memory) < MINIMUM_MEMORY_BYTES ? { field: 'memory', value: memory } : undefined),
+    broken: ({ memory }) => (parseBytes(memory) >= MINIMUM_MEMORY_BYTES ? undefined : { field: 'memory', value: memory }),
   },
 ];
 

@@ -1,7 +1,9 @@
 /** How clients and nodes reach a cluster: the ports of its nodes, and the Service for S3 clients. */
+
 import { Type } from 'typebox';
 import { LOG_BUCKET_PATTERN } from '../../node/config/defaults.ts';
 import { Strings } from './pod.ts';
+import { SIZE_PATTERN } from './quantity.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -35,9 +37,9 @@ export const Network = Type.Object(
     ),
     receiveWindow: Type.Optional(
       Type.String({
-        pattern: '^([1-9][0-9]{0,5}Mi|([1-9][0-9]{0,2}|10[01][0-9]|102[0-4])Gi)$',
-        maxLength: 8,
-        expected: 'bytes as 16Mi or 1Gi, at most 1024Gi',
+        pattern: SIZE_PATTERN,
+        maxLength: 20,
+        expected: 'a size such as 16Mi or 1GB',
         description: 'What other nodes may have under way to a node at once, such as `16Mi`. Without it, as much as keeps its port busy.',
       }),
     ),

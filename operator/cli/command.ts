@@ -48,7 +48,12 @@ function parse<const O extends Options>(
   options: O,
 ): ReturnType<typeof parseArgs<{ options: O; args: string[]; allowPositionals: true; strict: true }>> {
   try {
-    return parseArgs({ args: [...args], options, allowPositionals: true, strict: true });
+    const parsed = parseArgs({ args: [...args], options, allowPositionals: true, strict: true, tokens: true });
+    // kubectl reads all files that it is given; here all but the last would be skipped silently.
+    if (parsed.tokens.filter((token) => token.kind === 'option' && token.name === 'file').length > 1) {
+      throw new Error("--file is given several times: expected one file, with '---' between its documents");
+    }
+    return parsed;
   } catch (error) {
     throw new UsageError(messageOf(error));
   }

@@ -1,4 +1,5 @@
 /** `openlake plan`: prints the Kubernetes objects for a resource, without applying them. */
+
 import { availableParallelism, totalmem } from 'node:os';
 import { stringify } from 'yaml';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -11,6 +12,7 @@ import { readState } from '../local/directory/state-file.ts';
 import { forgetUnusedPools } from '../local/directory/unused-pools.ts';
 import { chooseResource } from '../local/resource/choose-resource.ts';
 import { localize } from '../local/resource/localize.ts';
+import { readOtherDocuments } from '../local/resource/other-documents.ts';
 import { readDocument } from '../local/resource/read-resource.ts';
 import { nodeNames, planLocally } from '../local/start/local-plan.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
@@ -24,6 +26,7 @@ export const plan: Command = {
   help: `Usage: openlake plan [--file FILE] [--data DIR] [--json]
 
 Prints members, layout with what it tolerates, and the Kubernetes objects (secrets as zeros) that \`openlake up\` would run.
+It validates and shows the buckets and users of the file too, and names each document that \`openlake up\` would skip.
 
   -f, --file FILE  the resource, YAML (default: the one that DIR was made for); - is standard input
   --data DIR       the data directory, whose members and layout are kept (default: .openlake; with --file: a new one)
@@ -45,7 +48,9 @@ Prints members, layout with what it tolerates, and the Kubernetes objects (secre
       : { state: undefined };
     if (values.file === undefined && state === undefined)
       throw new UsageError('no resource: expected --file, or --data with the directory of a cluster');
-    const chosen = chooseResource(state, values.file === undefined ? undefined : readDocument(values.file));
+    const source = values.file === undefined ? undefined : readDocument(values.file);
+    const chosen = chooseResource(state, source);
+    const others = readOtherDocuments(source);
     const { cluster, notes } = localize(chosen.cluster, { cores: availableParallelism(), memoryBytes: totalmem() });
     const names = nodeNames(cluster, state?.members ?? []);
     const result = planLocally({
@@ -66,8 +71,10 @@ Prints members, layout with what it tolerates, and the Kubernetes objects (secre
     const summary = {
       members: result.members,
       layout: result.layout,
+      buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
+      users: others.users.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
       warnings: result.warnings,
-      notes: [...repairs, ...chosen.notes, ...notes],
+      notes: [...repairs, ...chosen.notes, ...notes, ...others.notes],
     };
     if (values.json) print(JSON.stringify({ ...summary, objects }, null, 2));
     else

@@ -2,10 +2,10 @@
 import path from 'node:path';
 import { applicationRoot, installationRoot, programFile } from '../../node/config/installation.ts';
 import { runInBackground } from '../local/background.ts';
-import { readBuckets } from '../local/buckets.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readState } from '../local/directory/state-file.ts';
 import { explainSystemError } from '../local/local-error.ts';
+import { readOtherDocuments } from '../local/resource/other-documents.ts';
 import { readDocument } from '../local/resource/read-resource.ts';
 import { checkStart } from '../local/start/check-start.ts';
 import { runCluster } from '../local/supervisor.ts';
@@ -39,7 +39,8 @@ makes DIR with credentials, configuration and drives; later starts find the data
     const paths = dataPaths(values.data);
     const file = values.file ?? (readState(paths) === undefined ? minimal : undefined);
     const source = file === undefined ? undefined : readDocument(file);
-    const buckets = source === undefined ? [] : readBuckets(source);
+    const { buckets, notes } = readOtherDocuments(source);
+    for (const note of notes) print(`note: ${note}`);
     const start = {
       buckets,
       resource: source === undefined ? undefined : { ...source, name: values.named ?? source.name },
@@ -54,7 +55,7 @@ makes DIR with credentials, configuration and drives; later starts find the data
         const resource = source === undefined ? [] : ['--file', '-', '--named', source.name];
         await runInBackground(paths, {
           command: [process.execPath, main, 'up', '--background', '--data', paths.root, ...resource],
-          input: source === undefined ? '' : JSON.stringify({ kind: 'List', items: [source.document, ...(source.buckets ?? [])] }),
+          input: source === undefined ? '' : JSON.stringify({ kind: 'List', items: [source.document, ...buckets] }),
           check: () => checkStart(paths, start),
           print,
         });

@@ -4,7 +4,7 @@ import { messageOf } from '../../node/config/message-of.ts';
 import { lockHolder } from './directory/lock.ts';
 import type { DataPaths } from './directory/paths.ts';
 import { leftoverNodes } from './directory/running-nodes.ts';
-import { readState, readStoredState, writeState } from './directory/state-file.ts';
+import { noCluster, readState, readStoredState, writeState } from './directory/state-file.ts';
 import { LocalError } from './local-error.ts';
 import { endProcesses, signalProcess, waitForEnd } from './process/identity.ts';
 
@@ -22,8 +22,7 @@ export async function stopCluster(paths: DataPaths, print: (line: string) => voi
   }
   const state = readState(paths, print);
   const nodes = leftoverNodes(paths, state?.pods ?? []);
-  if (state === undefined && nodes.length === 0 && holder === undefined)
-    throw new LocalError(`There is no cluster in ${paths.root}: it has no state.json`);
+  if (state === undefined && nodes.length === 0 && holder === undefined) throw noCluster(paths);
   if (nodes.length > 0) {
     print(`stopping ${nodes.length} nodes whose supervisor is gone ...`);
     await endProcesses(

@@ -10,8 +10,7 @@ import type { ClusterPhase, LastExit, LocalState, PodPhase, PodState } from './d
 import { lockHolder } from './directory/lock.ts';
 import type { DataPaths } from './directory/paths.ts';
 import { readSecrets } from './directory/secrets.ts';
-import { readState } from './directory/state-file.ts';
-import { LocalError } from './local-error.ts';
+import { noCluster, readState } from './directory/state-file.ts';
 import { isAlive } from './process/identity.ts';
 
 export type DriveReport = {
@@ -73,7 +72,7 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   const warnings: string[] = [];
   const state = readState(paths, (line) => warnings.push(line));
   const secrets = readSecrets(paths, (line) => warnings.push(line));
-  if (state === undefined || secrets === undefined) throw new LocalError(`There is no cluster in ${paths.root}: it has no state.json`);
+  if (state === undefined || secrets === undefined) throw noCluster(paths);
   const supervisor = lockHolder(paths);
   const { network } = state.cluster.spec;
   const tls = readAdminTls(paths);

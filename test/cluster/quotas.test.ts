@@ -26,7 +26,8 @@ const program = join(import.meta.dirname, '../../node/cli/bucket.ts');
 async function command({ listen, credentials: [keys] }: NodeConfig, ...words: readonly string[]): Promise<Finished> {
   const env = {
     AWS_ENDPOINT_URL: `http://${listen.s3}`,
-    AWS_ACCESS_KEY_ID: keys?.access_key ?? '',
+    // As a shell reads it from a file that was saved on Windows.
+    AWS_ACCESS_KEY_ID: `${keys?.access_key}\r`,
     AWS_SECRET_ACCESS_KEY: keys?.secret_key ?? '',
   };
   return await runProgram(process.execPath, { args: [program, ...words], env });
@@ -109,17 +110,23 @@ test('everyone is told the same of a bucket, and nobody gets past its quota', as
   await restarted.ready();
   await uses(last, 20, 168_000);
 
-  assert.equal((await command(three, Bucket, '--no-quota')).code, 0);
+  const limitsAfter = async (...words: readonly string[]) => (await command(three, Bucket, '--json', ...words)).stdout;
+  assert.match(await limitsAfter('--max-bytes', '300 kb'), /"maxBytes":300000/);
+  assert.match(await limitsAfter('--max-objects', '50'), /"maxObjects":50,"maxBytes":300000/);
+  assert.match(await limitsAfter('--max-bytes', 'none'), /"maxObjects":50,"maxBytes":null/);
+  assert.match(await limitsAfter('--no-quota'), /"maxObjects":null,"maxBytes":null/);
   await put(first, 'huge', 500_000);
   const missing = await command(one, 'nothing-here');
   assert.deepEqual([missing.code, missing.stderr], [1, 'openlake bucket: there is no bucket nothing-here\n']);
 });
 
 for (const [words, reason] of [
-  [['photos', '--max-bytes', 'much'], /--max-bytes is 'much': expected a number/],
+  [['photos', '--max-bytes', 'much'], /--max-bytes is 'much': expected a size/],
+  [['photos', '--max-bytes', '1.000'], /--max-bytes is '1.000': expected a size/],
+  [['photos', '--max-objects', ''], /--max-objects is '': expected a whole number/],
   [['photos', '--max-objects', '1.5'], /--max-objects is '1.5': expected a whole number/],
   [['--max-objects', '5'], /no bucket: expected a name before the quota/],
-  [['photos', '--no-quota', '--max-objects', '5'], /expected one of them/],
+  [['photos', '--no-quota', '--max-objects', '5'], /--no-quota cannot be combined/],
   [['Photos'], /'Photos' is no name of a bucket/],
   [['photos'], /no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL/],
 ] as const) {

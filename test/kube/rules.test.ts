@@ -59,7 +59,8 @@ const breaking: Readonly<Record<string, Change>> = {
   'every path once': { 'pools.0.drives': { devices: { paths: ['/dev/nvme0n1', '/dev/nvme0n1'] } } },
   'three different ports': { network: { s3Port: 9000, peerPort: 9000 } },
   'true: nodes listen at their own addresses, which the pod network does not have': { network: { host: false } },
-  'at least 64Mi of memory': { io: { memory: '63Mi' } },
+  'at least 64Mi of memory': { io: { memory: '65535 kib' } },
+  'a receiveWindow from 1M to 1024Gi': { network: { receiveWindow: '1.1TB' } },
   'websiteDomains that are not in domains: a name is for S3 clients or for visitors': {
     service: { domains: ['a.example.com'], websiteDomains: ['a.example.com'] },
   },

@@ -26,6 +26,7 @@ for (const args of [
 const wrong: readonly (readonly [readonly string[], RegExp])[] = [
   [[], /no command\n/],
   [['upp'], /no command upp: expected one of up, down/],
+  [['plan', '-f', 'a.yaml', '--file=b.yaml'], /--file is given several times/],
   [['up', '--fiel', 'x'], /'--fiel'/],
   [['status', 'extra'], /1 arguments \(extra\): expected 0/],
   [['local', 'pause-node', 'p0-0'], /no command local pause-node: expected stop-node or start-node/],

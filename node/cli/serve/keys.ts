@@ -5,15 +5,16 @@
  *
  * Names that begin with `.openlake` are never served, so the keys stay hidden where somebody serves his home.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { makeAccessKeys } from '../../config/access-keys.ts';
 import { messageOf } from '../../config/message-of.ts';
+import { readTextFile } from '../../config/text-file.ts';
+import { type Environment } from '../aws-environment.ts';
 
 export type Keys = { readonly accessKey: string; readonly secretKey: string };
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Throws an Error that names what is wrong. */
 export function findKeys(environment: Environment): Keys {
@@ -42,7 +43,7 @@ export function findKeys(environment: Environment): Keys {
 
 function readKeys(file: string): Keys {
   try {
-    const { accessKey, secretKey } = JSON.parse(readFileSync(file, 'utf8')) as Partial<Keys>;
+    const { accessKey, secretKey } = JSON.parse(readTextFile(file)) as Partial<Keys>;
     if (typeof accessKey === 'string' && accessKey !== '' && typeof secretKey === 'string' && secretKey !== '')
       return { accessKey, secretKey };
   } catch {

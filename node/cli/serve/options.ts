@@ -1,10 +1,12 @@
 /** The words of `openlake serve`: what is served, where, and what is wrong with them. */
+
 import { realpathSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
+import { bucketNameProblem } from '../../config/bucket-name.ts';
 import { messageOf } from '../../config/message-of.ts';
-import { bucketNameProblem } from '../../s3/bucket-name.ts';
+import { readWholeNumber } from '../../config/read-number.ts';
 
 export const SERVE_HELP = `Usage: openlake serve DIR [--port PORT] [--bucket NAME] [--read-only]
 
@@ -50,8 +52,8 @@ export function readServeOptions(words: readonly string[]): ServeOptions {
   const path = findFolder(folder);
   const { address } = values;
   if (isIP(address) === 0) throw new Error(`--address ${address}: expected an IP address`);
-  const port = Number(values.port ?? DEFAULT_PORT);
-  if (!/^\d+$/.test(values.port ?? '0') || port > 65535) throw new Error(`--port ${values.port}: expected a number up to 65535`);
+  const port = values.port === undefined ? DEFAULT_PORT : readWholeNumber(values.port);
+  if (port === undefined || port > 65535) throw new Error(`--port ${values.port}: expected a number up to 65535`);
   const bucket = values.bucket ?? bucketOf(path);
   const problem = bucketNameProblem(bucket);
   if (problem !== undefined) throw new Error(`--bucket ${bucket}: ${problem}`);

@@ -8,7 +8,7 @@ import type { Operation } from '../operation.ts';
 import { isBlocked } from '../public-access.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const selector = { name: 'acl', value: '' } as const;
 
@@ -81,7 +81,7 @@ function refuseOtherLists({ headers, body }: ControlRequest, ownerId: string): v
     if (headers.has('x-amz-acl')) return;
     throw new S3Error('MissingSecurityHeader', 'The request needs the header x-amz-acl, or a list as its body.');
   }
-  const grants = parseXml(body, 'AccessControlPolicy').only('AccessControlList').all('Grant');
+  const grants = parseDocument(body, 'AccessControlPolicy').only('AccessControlList').all('Grant');
   const isOwners = grants.map((grant) => grant.only('Grantee').text('ID') === ownerId && grant.text('Permission') === 'FULL_CONTROL');
   if (isOwners.length > 0 && !isOwners.includes(false)) return;
   throw new S3Error('AccessControlListNotSupported', `The list ${NO_OBJECT_ACLS}`);

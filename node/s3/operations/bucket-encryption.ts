@@ -4,7 +4,7 @@ import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const ROOT = 'ServerSideEncryptionConfiguration';
 const selector = { name: 'encryption', value: '' } as const;
@@ -29,7 +29,7 @@ export const bucketEncryption = [
     selector,
     parameters: [],
     handler: async ({ bucket, body }, { primitives, hasKeyService }) => {
-      const text = encryptionText(parseXml(body, ROOT), hasKeyService?.() === true);
+      const text = encryptionText(parseDocument(body, ROOT), hasKeyService?.() === true);
       await primitives.writeBucketSettings(bucket, ENCRYPTION_SETTING, text);
       return emptyReply(200);
     },

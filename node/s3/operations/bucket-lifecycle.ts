@@ -4,7 +4,7 @@ import { rulesDocument, rulesText, TRANSITION_MINIMUM } from '../lifecycle-rules
 import type { Operation } from '../operation.ts';
 import { documentReply, emptyReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const SETTING = 'lifecycle';
 const selector = { name: SETTING, value: '' } as const;
@@ -31,7 +31,7 @@ export const bucketLifecycle = [
     parameters: [],
     needsDigest: true,
     handler: async ({ bucket, body, headers }, { primitives }) => {
-      const text = rulesText(parseXml(body, 'LifecycleConfiguration'), headers.get(TRANSITION_MINIMUM));
+      const text = rulesText(parseDocument(body, 'LifecycleConfiguration'), headers.get(TRANSITION_MINIMUM));
       await primitives.writeBucketSettings(bucket, SETTING, text);
       return emptyReply(200, { [TRANSITION_MINIMUM]: rulesDocument(text).minimum });
     },

@@ -7,7 +7,7 @@ import { S3Error, toS3Error } from '../errors.ts';
 import { LOGGING_SETTING, type LogTarget, loggingContent, loggingText, readLogTarget } from '../logging-setting.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const ROOT = 'BucketLoggingStatus';
 /** Like those of delivered objects. The right to write the prefix itself, as one object, is not enough. */
@@ -33,7 +33,7 @@ export const bucketLogging = [
     selector,
     parameters: [],
     handler: async (request, service) => {
-      const target = readLogTarget(parseXml(request.body, ROOT));
+      const target = readLogTarget(parseDocument(request.body, ROOT));
       const text = target === undefined ? undefined : loggingText(target, await findTarget(target, request, service));
       await service.primitives.writeBucketSettings(request.bucket, LOGGING_SETTING, text);
       return emptyReply(200);

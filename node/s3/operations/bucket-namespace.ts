@@ -5,7 +5,7 @@
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 import { afterCreation, makeBucket } from './create-bucket.ts';
 
 const ROOT = 'BucketNamespace';
@@ -67,7 +67,7 @@ function requireOwner(principal: string): void {
 
 /** `isNew`: the bucket is to be made, and must not be there yet. Throws MalformedXML or InvalidArgument. */
 function readNamespace(body: Buffer): { readonly name: string; readonly isNew: boolean } {
-  const document = parseXml(body, ROOT);
+  const document = parseDocument(body, ROOT);
   const name = document.text('Name')?.trim() ?? '';
   const create = document.text('Create')?.trim() ?? 'false';
   for (const [element, value, form, expected] of [

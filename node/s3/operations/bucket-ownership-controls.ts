@@ -4,7 +4,7 @@ import { changeBucketAccess, OWNERSHIPS, readBucketAccess } from '../bucket-acce
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const ROOT = 'OwnershipControls';
 const selector = { name: 'ownershipControls', value: '' } as const;
@@ -53,7 +53,7 @@ export const bucketOwnershipControls = [
 ] as const satisfies readonly Operation[];
 
 function readOwnership(body: Buffer): (typeof OWNERSHIPS)[number] {
-  const text = parseXml(body, ROOT).only('Rule').only('ObjectOwnership').ownText().trim();
+  const text = parseDocument(body, ROOT).only('Rule').only('ObjectOwnership').ownText().trim();
   const ownership = OWNERSHIPS.find((known) => known === text);
   if (ownership !== undefined) return ownership;
   throw new S3Error('MalformedXML', `ObjectOwnership is ${JSON.stringify(text)}, expected one of ${OWNERSHIPS.join(', ')}.`);

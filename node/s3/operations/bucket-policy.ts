@@ -72,7 +72,7 @@ async function readSetting(bucket: string, { primitives }: S3Service): Promise<s
 
 function readText(body: Buffer): string {
   try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body).replace(/^[ \t\r\n]+/, '');
   } catch {
     throw new S3Error('MalformedPolicy', 'This policy contains invalid Json', { Detail: 'The body is no valid UTF-8.' });
   }

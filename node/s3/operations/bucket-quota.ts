@@ -2,11 +2,13 @@
  * The three operations on the quota of a bucket. S3 has none, so they are of our own, in its style. The data plane goes by what is stored:
  * a line `bytes N`, a line `objects N`, or both (native/object, quota).
  */
+import { readInteger } from '../../config/read-number.ts';
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseXml, type XmlElement } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
+import type { XmlElement } from '../xml-reader.ts';
 
 const ROOT = 'QuotaConfiguration';
 /** Elements of the document, and how the lines of the setting call them. */
@@ -38,7 +40,7 @@ export const bucketQuota = [
     selector,
     parameters: [],
     handler: async ({ bucket, body }, { primitives }) => {
-      await primitives.writeBucketSettings(bucket, 'quota', quotaText(parseXml(body, ROOT)));
+      await primitives.writeBucketSettings(bucket, 'quota', quotaText(parseDocument(body, ROOT)));
       return emptyReply(200);
     },
   },
@@ -48,16 +50,15 @@ export const bucketQuota = [
 /** The setting for a document. Throws MalformedXML or InvalidArgument. */
 function quotaText(document: XmlElement): string {
   const names = LIMITS.map(([element]) => element);
-  const odd = document.children.find(({ name }) => !names.some((known) => known === name));
-  if (odd !== undefined) throw new S3Error('MalformedXML', `${ROOT} holds an element ${odd.name}, expected ${names.join(' and ')}.`);
   const lines = LIMITS.flatMap(([element, name]) => {
     const text = document.text(element)?.trim();
     if (text === undefined) return [];
-    if (!/^\d+$/.test(text) || !Number.isSafeInteger(Number(text))) {
+    const limit = readInteger(text) ?? -1;
+    if (limit < 0) {
       const message = `${element} is '${text}', expected a whole number`;
       throw new S3Error('InvalidArgument', message, { ArgumentName: element, ArgumentValue: text });
     }
-    return [`${name} ${Number(text)}\n`];
+    return [`${name} ${limit}\n`];
   });
   if (lines.length === 0) throw new S3Error('MalformedXML', `${ROOT} is empty, expected ${names.join(', ')} or both.`);
   return lines.join('');

@@ -4,7 +4,7 @@ import type { Operation } from '../operation.ts';
 import { documentReply, emptyReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
 import { websiteDocument, websiteText } from '../website-configuration.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const SETTING = 'website';
 const selector = { name: SETTING, value: '' } as const;
@@ -30,7 +30,7 @@ export const bucketWebsite = [
     parameters: [],
     bodyLimitBytes: 128 * 1024,
     handler: async ({ bucket, body }, { primitives }) => {
-      await primitives.writeBucketSettings(bucket, SETTING, websiteText(parseXml(body, 'WebsiteConfiguration')));
+      await primitives.writeBucketSettings(bucket, SETTING, websiteText(parseDocument(body, 'WebsiteConfiguration')));
       return emptyReply(200);
     },
   },

@@ -11,7 +11,8 @@ import { type S3Service, xmlReply } from '../service.ts';
 import { uploadOf } from '../upload-id.ts';
 import { versionHeader } from '../version-id.ts';
 import { replaceUnprintable } from '../xml.ts';
-import { parseXml, type XmlElement } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
+import type { XmlElement } from '../xml-reader.ts';
 
 const PART_LIMIT = 10_000;
 
@@ -25,7 +26,7 @@ export const completeMultipartUpload = {
     const { bucket, key } = request;
     const place = { bucket, key, upload: uploadOf(request) };
     const condition = readCondition(request.headers);
-    const elements = parseXml(request.body, 'CompleteMultipartUpload').all('Part');
+    const elements = parseDocument(request.body, 'CompleteMultipartUpload').all('Part');
     if (elements.length === 0 || elements.length > PART_LIMIT) throw new S3Error('MalformedXML');
     const parts = elements.map(readPart);
     if (parts.some((part, index) => part.number <= (parts[index - 1]?.number ?? 0))) throw new S3Error('InvalidPartOrder');

@@ -1,17 +1,19 @@
 /** CreateBucket: name rules, region, first tags, ACL, Object Lock, and what a bucket that is already there answers. */
+
+import { bucketNameProblem } from '../../config/bucket-name.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access-control.ts';
 import { LIST_HEADERS, readListHeaders } from '../asked-access-list.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../bucket-access.ts';
-import { bucketNameProblem } from '../bucket-name.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../lock-setting.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';
 import { buildTagSet, readTagSet } from '../tag-set.ts';
-import { parseXml, XmlElement } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
+import { XmlElement } from '../xml-reader.ts';
 
 /** The region in which creating one's own bucket again succeeds; AWS kept this for compatibility. */
 const LENIENT_REGION = 'us-east-1';
@@ -139,7 +141,7 @@ type Configuration = { readonly constraint: string | undefined; readonly tags: s
 
 function readConfiguration(body: Buffer): Configuration {
   if (body.length === 0) return { constraint: undefined, tags: undefined };
-  const configuration = parseXml(body, 'CreateBucketConfiguration');
+  const configuration = parseDocument(body, 'CreateBucketConfiguration');
   for (const name of ['Location', 'Bucket']) {
     if (configuration.all(name).length > 0)
       throw new S3Error('NotImplemented', `CreateBucketConfiguration with ${name} is not implemented.`);

@@ -10,7 +10,8 @@ import type { BucketRequest, Operation } from '../operation.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { checkVersion } from '../version-id.ts';
 import { replaceUnprintable, type XmlValue } from '../xml.ts';
-import { parseXml, type XmlElement } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
+import type { XmlElement } from '../xml-reader.ts';
 
 const KEY_LIMIT = 1000;
 const KEY_BYTES = 1024;
@@ -25,11 +26,11 @@ export const deleteObjects = {
   parameters: [],
   needsDigest: true,
   handler: async (request, service) => {
-    const document = parseXml(request.body, 'Delete');
+    const document = parseDocument(request.body, 'Delete');
     const objects = document.all('Object');
     if (objects.length === 0 || objects.length > KEY_LIMIT) throw new S3Error('MalformedXML');
     const keys = withoutForbidden(request, objects.map(readKey));
-    const isQuiet = document.text('Quiet')?.trim().toLowerCase() === 'true';
+    const isQuiet = document.boolean('Quiet') === true;
     await service.primitives.headBucket(request.bucket);
     const results = await deleteAll(keys, { bucket: request.bucket, service, bypassesGovernance: bypassesGovernance(request.headers) });
     const result = {

@@ -3,7 +3,7 @@ import { S3Error } from '../errors.ts';
 import { LOCK_SETTING, lockDocument, lockText } from '../lock-setting.ts';
 import type { Operation } from '../operation.ts';
 import { documentReply, emptyReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const selector = { name: 'object-lock', value: '' } as const;
 
@@ -29,7 +29,7 @@ export const objectLockConfiguration = [
     needsDigest: true,
     handler: async ({ bucket, body }, { primitives }) => {
       if (body.length === 0) throw new S3Error('MissingRequestBodyError');
-      await primitives.writeObjectLock(bucket, lockText(parseXml(body, 'ObjectLockConfiguration')));
+      await primitives.writeObjectLock(bucket, lockText(parseDocument(body, 'ObjectLockConfiguration')));
       return emptyReply(200);
     },
   },

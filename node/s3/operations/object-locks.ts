@@ -5,7 +5,8 @@ import { bypassesGovernance, LOCK_SETTING, readMode } from '../lock-setting.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { VERSION_PARAMETER, versionOf } from '../version-id.ts';
-import { parseXml, type XmlElement } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
+import type { XmlElement } from '../xml-reader.ts';
 
 const parameters = [VERSION_PARAMETER] as const;
 const retentionSelector = { name: 'retention', value: '' } as const;
@@ -58,7 +59,7 @@ export const objectLocks = [
     selector: retentionSelector,
     parameters,
     handler: async (request, { primitives }) => {
-      const retention = readRetention(parseXml(request.body, 'Retention'));
+      const retention = readRetention(parseDocument(request.body, 'Retention'));
       await mustBeLockable(request, primitives);
       await primitives.changeRetention(placeOf(request), { retention, bypassesGovernance: bypassesGovernance(request.headers) });
       return emptyReply(200);
@@ -83,7 +84,7 @@ export const objectLocks = [
     selector: holdSelector,
     parameters,
     handler: async (request, { primitives }) => {
-      const status = parseXml(request.body, 'LegalHold').text('Status')?.trim();
+      const status = parseDocument(request.body, 'LegalHold').text('Status')?.trim();
       if (status !== 'ON' && status !== 'OFF') {
         throw new S3Error('MalformedXML', `Status is ${JSON.stringify(status ?? '')}, expected ON or OFF.`);
       }

@@ -6,7 +6,7 @@ import type { ObjectRequest, Operation } from '../operation.ts';
 import { documentReply, emptyReply, type S3Service } from '../service.ts';
 import { buildTagSet, readTagSet } from '../tag-set.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const selector = { name: 'tagging', value: '' } as const;
 
@@ -29,7 +29,7 @@ export const objectTagging = [
     selector,
     parameters: [VERSION_PARAMETER],
     handler: async (request, service) => {
-      const head = await replaceTags(request, service, readTagSet(parseXml(request.body, 'Tagging'), 'object'));
+      const head = await replaceTags(request, service, readTagSet(parseDocument(request.body, 'Tagging'), 'object'));
       return emptyReply(200, versionHeader(head));
     },
   },

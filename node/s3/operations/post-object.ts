@@ -13,7 +13,7 @@ import { judgeForm, readPolicy } from '../post-policy.ts';
 import { emptyReply } from '../service.ts';
 import { readTagSet } from '../tag-set.ts';
 import { buildPostResponse } from '../xml.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const FIELD = 'field-';
 
@@ -37,7 +37,7 @@ export const postObject = {
 /** Tags as the header of PutObject has them. */
 function readTags(document: string | undefined): string {
   if (document === undefined || document === '') return '';
-  const tags = readTagSet(parseXml(Buffer.from(document), 'Tagging'), 'object');
+  const tags = readTagSet(parseDocument(Buffer.from(document), 'Tagging'), 'object');
   return new URLSearchParams(tags.map(({ key, value }): [string, string] => [key, value])).toString();
 }
 

@@ -4,7 +4,7 @@ import type { Operation } from '../operation.ts';
 import { PUBLIC_ACCESS_SETTING, publicAccessContent, publicAccessText } from '../public-access.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 const ROOT = 'PublicAccessBlockConfiguration';
 const selector = { name: 'publicAccessBlock', value: '' } as const;
@@ -29,7 +29,7 @@ export const publicAccessBlock = [
     selector,
     parameters: [],
     handler: async ({ bucket, body }, { primitives }) => {
-      await primitives.writeBucketSettings(bucket, PUBLIC_ACCESS_SETTING, publicAccessText(parseXml(body, ROOT)));
+      await primitives.writeBucketSettings(bucket, PUBLIC_ACCESS_SETTING, publicAccessText(parseDocument(body, ROOT)));
       return emptyReply(200);
     },
   },

@@ -2,7 +2,7 @@
 import { rulesText } from '../cross-origin-rules.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 export const putBucketCors = {
   name: 'PutBucketCors',
@@ -11,8 +11,9 @@ export const putBucketCors = {
   selector: { name: 'cors', value: '' },
   parameters: [],
   needsDigest: true,
+  bodyLimitBytes: 64 * 1024,
   handler: async ({ bucket, body }, { primitives }) => {
-    await primitives.writeBucketSettings(bucket, 'cors', rulesText(parseXml(body, 'CORSConfiguration')));
+    await primitives.writeBucketSettings(bucket, 'cors', rulesText(parseDocument(body, 'CORSConfiguration')));
     return emptyReply(200);
   },
 } as const satisfies Operation;

@@ -2,7 +2,7 @@
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';
 import { buildTagSet, readTagSet } from '../tag-set.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 export const putBucketTagging = {
   name: 'PutBucketTagging',
@@ -12,7 +12,7 @@ export const putBucketTagging = {
   parameters: [],
   needsDigest: true,
   handler: async ({ bucket, body }, { primitives }) => {
-    const tags = readTagSet(parseXml(body, 'Tagging'), 'bucket');
+    const tags = readTagSet(parseDocument(body, 'Tagging'), 'bucket');
     // In S3 a bucket with an empty tag set has none.
     await primitives.writeBucketSettings(bucket, 'tagging', tags.length === 0 ? undefined : buildTagSet(tags));
     return emptyReply(204);

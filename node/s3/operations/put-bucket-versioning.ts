@@ -2,7 +2,7 @@
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';
-import { parseXml } from '../xml-reader.ts';
+import { parseDocument } from '../xml-documents.ts';
 
 export const putBucketVersioning = {
   name: 'PutBucketVersioning',
@@ -11,13 +11,16 @@ export const putBucketVersioning = {
   selector: { name: 'versioning', value: '' },
   parameters: [],
   handler: async ({ bucket, body }, { primitives }) => {
-    const configuration = parseXml(body, 'VersioningConfiguration');
+    const configuration = parseDocument(body, 'VersioningConfiguration');
     const status = configuration.text('Status')?.trim();
     if (status !== 'Enabled' && status !== 'Suspended') {
       throw new S3Error('MalformedXML', `Status is ${JSON.stringify(status ?? '')}, expected Enabled or Suspended.`);
     }
+    const mfaDelete = ['MfaDelete', 'MFADelete'].map((name) => configuration.text(name)?.trim() ?? '');
+    const other = mfaDelete.find((value) => !['', 'Enabled', 'Disabled'].includes(value));
+    if (other !== undefined) throw new S3Error('MalformedXML', `MfaDelete is ${JSON.stringify(other)}, expected Enabled or Disabled.`);
     // Who asks for it relies on it: without a second factor, nobody could delete a version.
-    if (configuration.text('MfaDelete')?.trim() === 'Enabled') {
+    if (mfaDelete.includes('Enabled')) {
       throw new S3Error('NotImplemented', 'MfaDelete is not implemented here. Object Lock protects versions from being deleted.');
     }
     await primitives.writeVersioning(bucket, status);

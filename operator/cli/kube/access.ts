@@ -1,9 +1,11 @@
 /** Chooses API server and namespace as kubectl does. */
+
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import { messageOf } from '../../../node/config/message-of.ts';
+import { readTextFile } from '../../../node/config/text-file.ts';
 import { createClient, type KubeClient } from '../../kube/client.ts';
 import { LocalError } from '../../local/local-error.ts';
 
@@ -22,7 +24,10 @@ export function connect(options: {
     throw new LocalError('There is no kubeconfig: expected ~/.kube/config, KUBECONFIG or --kubeconfig FILE');
   try {
     if (options.kubeconfig === undefined) config.loadFromDefault();
-    else config.loadFromFile(options.kubeconfig);
+    else {
+      config.loadFromString(readTextFile(options.kubeconfig));
+      config.makePathsAbsolute(path.dirname(options.kubeconfig));
+    }
   } catch (error) {
     throw new LocalError(`Cannot read the kubeconfig${named === undefined ? '' : ` ${named}`}: ${messageOf(error)}`);
   }

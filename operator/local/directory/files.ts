@@ -1,7 +1,7 @@
 /** Reads and writes small files of the data directory. They may be damaged, as people edit and copy them. */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { messageOf } from '../../../node/config/message-of.ts';
-import { readTextFile } from '../../../node/config/text-file.ts';
+import { readTextLossily } from '../../../node/config/text-file.ts';
 import { LocalError } from '../local-error.ts';
 
 /** The content of a file. `reason` says what is wrong with it, and never shows any of the content. */
@@ -30,7 +30,7 @@ export function replaceFile(file: string, content: { readonly text: string; read
 /** The text of a file; undefined if it does not exist. Throws LocalError if it can't be read. */
 export function readIfPresent(file: string): string | undefined {
   try {
-    return readTextFile(file);
+    return readTextLossily(file);
   } catch (error) {
     if (error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR')) return undefined;
     throw new LocalError(`Cannot read ${file}: ${messageOf(error)}`);

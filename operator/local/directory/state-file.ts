@@ -30,6 +30,14 @@ export function readStoredState(paths: DataPaths): LocalState | undefined {
   return stored.kind === 'ok' ? stored.value : undefined;
 }
 
+/** The error for a directory without a usable state. */
+export function noCluster(paths: DataPaths): LocalError {
+  const stored = readStored(paths);
+  const damage = stored.kind === 'damaged' ? `its state.json is damaged (${stored.reason})` : 'its secrets are lost';
+  const reason = stored.kind === 'absent' ? 'it has no state.json' : `${damage}, and there is no node configuration to rebuild from`;
+  return new LocalError(`There is no cluster in ${paths.root}: ${reason}`);
+}
+
 function readStored(paths: DataPaths): Stored<LocalState> {
   const file = readJsonFile(paths.state);
   if (file.kind !== 'ok') return file;

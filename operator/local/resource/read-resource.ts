@@ -2,7 +2,6 @@
 import { describeProblem, type Problem } from '../../../node/config/check.ts';
 import { messageOf } from '../../../node/config/message-of.ts';
 import { readTextFile } from '../../../node/config/text-file.ts';
-import { BUCKET_KIND } from '../../api/bucket.ts';
 import { KIND, type OpenLakeCluster } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { LocalError } from '../local-error.ts';
@@ -12,8 +11,8 @@ import { readYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 export type ResourceSource = {
   readonly name: string;
   readonly document: unknown;
-  /** Each OpenLakeBucket beside it. */
-  readonly buckets?: readonly unknown[];
+  /** All other documents of the file. */
+  readonly others?: readonly YamlDocument[];
 };
 
 /** Three times the size of the largest resource with its status. */
@@ -37,8 +36,8 @@ export function readDocument(file: string): ResourceSource {
   }
   try {
     const documents = readYamlDocuments(text).flatMap(itemsOf);
-    const buckets = documents.map(({ value }) => value).filter((value) => fieldsOf(value)['kind'] === BUCKET_KIND);
-    return { name, document: chooseDocument(documents), buckets };
+    const chosen = chooseDocument(documents);
+    return { name, document: chosen.value, others: documents.filter((document) => document !== chosen) };
   } catch (error) {
     throw new LocalError(`Cannot use ${name}: expected YAML with one ${KIND}: ${messageOf(error)}`);
   }
@@ -66,22 +65,24 @@ function itemsOf(document: YamlDocument): YamlDocument[] {
   return items.map((value: unknown) => ({ line: document.line, value }));
 }
 
-function chooseDocument(documents: readonly YamlDocument[]): unknown {
+function chooseDocument(documents: readonly YamlDocument[]): YamlDocument {
   const [first] = documents;
   if (first === undefined) throw new Error('there is nothing in it');
-  if (documents.length === 1) return first.value;
+  if (documents.length === 1) return first;
   const clusters = documents.filter(({ value }) => fieldsOf(value)['kind'] === KIND);
-  if (clusters.length === 1) return clusters[0]?.value;
+  const [cluster, another] = clusters;
+  if (cluster !== undefined && another === undefined) return cluster;
   const found = (clusters.length === 0 ? documents : clusters).slice(0, SHOWN_PROBLEMS).map(describeDocument);
   throw new Error(`it holds ${clusters.length === 0 ? 'none' : clusters.length}, but ${found.join(', ')}`);
 }
 
-function describeDocument({ line, value }: YamlDocument): string {
+/** Its kind, name and line. */
+export function describeDocument({ line, value }: YamlDocument): string {
   const { kind, metadata } = fieldsOf(value);
   const { name } = fieldsOf(metadata);
   return `${typeof kind === 'string' ? kind : 'something else'}${typeof name === 'string' ? ` ${name}` : ''} (line ${line})`;
 }
 
-function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {};
 }

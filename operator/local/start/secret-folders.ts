@@ -1,7 +1,7 @@
 /** Folders that take the place of Secrets on this machine, DIR/secrets/NAME, with a file for each key. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { readTextFile } from '../../../node/config/text-file.ts';
+import { readTextLossily } from '../../../node/config/text-file.ts';
 import type { ObservedSecret } from '../../plan/snapshot.ts';
 import type { DataPaths } from '../directory/paths.ts';
 
@@ -39,7 +39,7 @@ function readNames(folder: string): string[] {
 
 function readIfReadable(file: string): string | undefined {
   try {
-    return readTextFile(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true });
+    return readTextLossily(file, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true });
   } catch {
     return undefined;
   }

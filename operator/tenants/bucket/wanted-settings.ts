@@ -3,8 +3,8 @@
  *
  * What it does not name is not here, and stays as it is. An empty value names a setting too: the bucket is to have none.
  */
+import { readSize } from '../../../node/config/read-size.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
-import { parseQuantity } from '../../api/quantity.ts';
 import { policyText } from '../policy-text.ts';
 import { type XmlContent, xmlElement } from './xml.ts';
 
@@ -31,7 +31,7 @@ export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
   if (quota !== undefined) {
     const { maxBytes, maxObjects } = quota;
     // The cluster says what is wrong with an amount that is too large.
-    const limits = { MaxBytes: maxBytes && (parseQuantity(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
+    const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
     want('quota', 'quota', maxBytes === undefined && maxObjects === undefined ? '' : xmlElement('QuotaConfiguration', limits));
   }
   if (lifecycle !== undefined)
@@ -47,7 +47,8 @@ export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
 }
 
 function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock']>): string {
-  const rule = mode === undefined ? undefined : { DefaultRetention: { Mode: mode, Days: days, Years: years } };
+  // A period without a mode is sent too, so that the cluster refuses it.
+  const rule = (mode ?? days ?? years) === undefined ? undefined : { DefaultRetention: { Mode: mode, Days: days, Years: years } };
   return xmlElement('ObjectLockConfiguration', { ObjectLockEnabled: 'Enabled', Rule: rule });
 }
 

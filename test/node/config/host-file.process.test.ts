@@ -99,7 +99,7 @@ test('what has no meaning here is named and ignored; what would break a promise 
   assert.deepEqual(ignored.hostWarnings, [
     's3_port is ignored: the port of s3_addr counts',
     'kv_slab is ignored: there is no mode "kv"',
-    'rdma is ignored: nodes talk over TCP',
+    'rdma is ignored: nodes find their RDMA devices automatically',
     'memory_pool is ignored but for its size_bytes',
   ]);
   const refused = problemsOf(
@@ -110,7 +110,7 @@ test('what has no meaning here is named and ignored; what would break a promise 
   );
   assert.deepEqual(refused, [
     'mode = "kv": expected "storage": there is no mode "kv" here, keys and values are objects',
-    'transport = "rdma": expected "h2" or no such key: nodes talk over TCP, RDMA is not there yet',
+    'transport = "rdma": expected "h2" or no such key: nodes choose between TCP and RDMA automatically',
     'rpc_tls.key_path is missing: expected the path of a file, with a "/" in front or an ending',
     's3_tls.key_path is missing: expected the path of a file, with a "/" in front or an ending',
   ]);
@@ -202,7 +202,11 @@ const mistakes: readonly (readonly [string, HostText, string])[] = [
     'default_parity_count = 4: expected fewer than set_drive_count, 4: the others hold data',
   ],
   ['a node listed twice', { order: [0, 1, 2, 3, 3] }, 'nodes[4].id = 3: expected an id that nodes[3] does not have'],
-  ['a host name', { top: { s3_addr: '"host:9000"' } }, 's3_addr = "host:9000": expected address:port, as 10.0.0.1:9000 or [fd00::1]:9000'],
+  [
+    'a host name',
+    { top: { s3_addr: '"host:9000"' } },
+    's3_addr = "host:9000": expected an IP address and a port, as 10.0.0.1:9000 or [fd00::1]:9000; host names are not resolved',
+  ],
   [
     'the admin port taken',
     { top: { s3_addr: '"10.0.0.1:9101"' } },

@@ -77,7 +77,7 @@ test('all problems are reported at once, each with field, value and expectation'
   );
   assert.deepEqual(problems, [
     'cluster.name = "Sample!": expected a lower-case DNS name',
-    'listen.s3 = "localhost": expected address:port, as 10.0.0.1:9000 or [fd00::1]:9000',
+    'listen.s3 = "localhost": expected an IP address and a port, as 10.0.0.1:9000 or [fd00::1]:9000; host names are not resolved',
     'io.engine = "fast": expected one of "auto", "uring", "poll"',
     'limits.max_connections = 3: expected an integer from 16 to 1000000',
   ]);

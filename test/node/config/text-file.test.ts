@@ -46,3 +46,12 @@ test('a file is read whole up to its limit, and refused above it', () => {
     rmSync(folder, { recursive: true });
   }
 });
+
+test('Windows-1252 is refused by its line, except in comments', () => {
+  for (const line of ['prefix: büro/', 'dirs = ["/büro"] # x', 'prefix: "a #ü"', 'prefix: a#ü', '{"Sid": "\\" #ü"}', 'größe = 1']) {
+    assert.throws(() => decodeText(Buffer.from(`# Größe\r\n${line}\r\n`, 'latin1')), /line 2 is not UTF-8/, line);
+  }
+  for (const line of ['  # für', 'a: 1 # für', 'a = "#" # für', 'a = 1#für']) {
+    assert.equal(decodeText(Buffer.from(line, 'latin1')), line.replace('ü', '\ufffd'));
+  }
+});

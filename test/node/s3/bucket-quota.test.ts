@@ -25,10 +25,10 @@ test('a quota is put, read, replaced as a whole and removed', async () => {
 
 for (const [content, code, named] of [
   ['', 'MalformedXML', /is empty, expected MaxBytes, MaxObjects or both/],
-  ['<Bytes>5</Bytes>', 'MalformedXML', /an element Bytes, expected MaxBytes and MaxObjects/],
+  ['<Bytes>5</Bytes>', 'MalformedXML', /an element Bytes, expected only MaxBytes, MaxObjects/],
   ['<MaxBytes>5 GB</MaxBytes>', 'InvalidArgument', /MaxBytes is &apos;5 GB&apos;|MaxBytes is '5 GB'/],
   ['<MaxObjects>-1</MaxObjects>', 'InvalidArgument', /expected a whole number/],
-  ['<MaxObjects>1</MaxObjects><MaxObjects>2</MaxObjects>', 'MalformedXML', /exactly one element MaxObjects/],
+  ['<MaxObjects>1</MaxObjects><MaxObjects>2</MaxObjects>', 'MalformedXML', /several elements MaxObjects/],
 ] as const) {
   test(`a quota of "${content}" is refused`, async () => {
     const bucket = emptyBucket();

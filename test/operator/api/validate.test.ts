@@ -58,7 +58,7 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'a receive window that nodes take',
     ({ spec }) => Object.assign(spec, { network: { receiveWindow: '1025Gi' } }),
-    'spec.network.receiveWindow = "1025Gi": expected bytes as 16Mi or 1Gi, at most 1024Gi',
+    'spec.network.receiveWindow = "1025Gi": expected a receiveWindow from 1M to 1024Gi',
   ],
   [
     'a name for both S3 clients and visitors',
@@ -168,8 +168,8 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   ['cores', ({ spec }) => Object.assign(spec, { io: { cores: 0 } }), 'spec.io.cores = 0: expected "Auto" or an integer from 1 to 256'],
   [
     'memory',
-    ({ spec }) => Object.assign(spec, { io: { memory: '8GB' } }),
-    'spec.io.memory = "8GB": expected bytes as 8Gi, 512Mi or a number in quotes',
+    ({ spec }) => Object.assign(spec, { io: { memory: '8,5GB' } }),
+    'spec.io.memory = "8,5GB": expected a size such as 8Gi, 512MiB, 8GB or a number in quotes',
   ],
 ];
 

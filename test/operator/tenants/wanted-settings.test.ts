@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { parse } from 'yaml';
 import { check, describeProblem } from '../../../node/config/check.ts';
 import { BucketSchema, type BucketSpec } from '../../../operator/api/bucket.ts';
-import { parseQuantity } from '../../../operator/api/quantity.ts';
 import { wantedSettings } from '../../../operator/tenants/bucket/wanted-settings.ts';
 import { emptyBucket } from '../../node/s3/memory-primitives.ts';
 import { controlRequest, memoryRouter } from '../../node/s3/s3-fixture.ts';
@@ -80,19 +79,3 @@ for (const [text, named] of [
 ] as const) {
   test(`${text} is refused`, () => assert.deepEqual(specOf(text).problems, [named]));
 }
-
-test('amounts are read in every form that people use', () => {
-  const known: readonly (readonly [string | number, number | undefined])[] = [
-    [5, 5],
-    ['5', 5],
-    ['500Gi', 500 * 2 ** 30],
-    ['500GiB', 500 * 2 ** 30],
-    ['1.5 TB', 1.5e12],
-    ['2k', 2000],
-    ['2KB', 2000],
-    ['2Ki', 2048],
-    ['Gi', undefined],
-    ['9999P', undefined],
-  ];
-  for (const [text, bytes] of known) assert.equal(parseQuantity(text), bytes, String(text));
-});

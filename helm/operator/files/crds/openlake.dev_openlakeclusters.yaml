@@ -379,7 +379,7 @@ spec:
                           message: expected Auto or an integer from 1 to 256
                     memory:
                       type: string
-                      pattern: ^[1-9][0-9]{0,14}(Ki|Mi|Gi|Ti)?$
+                      pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
                       maxLength: 20
                       default: 8Gi
                       description: Memory of a node's data plane, at least 64Mi.
@@ -388,7 +388,7 @@ spec:
                     cores: Auto
                     memory: 8Gi
                   x-kubernetes-validations:
-                    - rule: quantity(self.memory).compareTo(quantity('64Mi')) >= 0
+                    - rule: quantity(self.memory.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('64Mi')) >= 0
                       message: expected at least 64Mi of memory
                 network:
                   type: object
@@ -434,8 +434,8 @@ spec:
                       description: Devices or network interfaces that may be used for that, such as `mlx5_0`. Without it, whichever leads to a client.
                     receiveWindow:
                       type: string
-                      pattern: ^([1-9][0-9]{0,5}Mi|([1-9][0-9]{0,2}|10[01][0-9]|102[0-4])Gi)$
-                      maxLength: 8
+                      pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
+                      maxLength: 20
                       description: What other nodes may have under way to a node at once, such as `16Mi`. Without it, as much as keeps its port busy.
                     rdmaLinks:
                       type: string
@@ -457,6 +457,8 @@ spec:
                       message: "expected true: nodes listen at their own addresses, which the pod network does not have"
                     - rule: self.s3Port != self.peerPort && self.s3Port != self.adminPort && self.peerPort != self.adminPort
                       message: expected three different ports
+                    - rule: "!has(self.receiveWindow) || [quantity(self.receiveWindow.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(window, window.compareTo(quantity('1M')) >= 0 && window.compareTo(quantity('1Ti')) <= 0)"
+                      message: expected a receiveWindow from 1M to 1024Gi
                     - rule: self.peerPort == oldSelf.peerPort
                       message: "expected no change: nodes find each other at peerPort, and cannot move there one by one"
                 tls:

@@ -1,0 +1,82 @@
+/** What the cluster would refuse in an OpenLakeBucket that fits its schema, so that a file can be checked before a cluster runs. */
+import { bucketNameProblem } from '../../node/config/bucket-name.ts';
+import type { Problem } from '../../node/config/check.ts';
+import { readSize, SIZE_FORMS } from '../../node/config/read-size.ts';
+import { readDateTime } from '../../node/config/read-time.ts';
+import type { BucketSpec } from './bucket.ts';
+
+type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];
+
+const DAY_MS = 86_400_000;
+const METHODS: readonly string[] = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
+
+/** `name` is that of the resource. */
+export function checkBucketRules(name: string, spec: BucketSpec): readonly Problem[] {
+  const { bucketName, quota, lifecycle = [], cors = [], policy } = spec;
+  const nameProblem = bucketNameProblem(bucketName ?? name);
+  return [
+    ...unless(nameProblem === undefined, {
+      path: bucketName === undefined ? 'metadata.name' : 'spec.bucketName',
+      value: bucketName ?? name,
+      expected: `a valid bucket name (${nameProblem})`,
+    }),
+    ...unless(readSize(quota?.maxBytes ?? 0) !== undefined, { path: 'spec.quota.maxBytes', value: quota?.maxBytes, expected: SIZE_FORMS }),
+    ...checkLock(spec),
+    ...lifecycle.flatMap((rule, index) => checkLifecycleRule(rule, `spec.lifecycle[${index}]`)),
+    ...cors.flatMap(({ allowedMethods: value }, index) =>
+      unless(
+        value.every((method) => METHODS.includes(method)),
+        { path: `spec.cors[${index}].allowedMethods`, value, expected: `only ${METHODS.join(', ')}` },
+      ),
+    ),
+    ...unless(isPolicy(policy), { path: 'spec.policy', value: policy, expected: 'a JSON object, as text or as YAML' }),
+  ];
+}
+
+function checkLock({ objectLock: value, versioning }: BucketSpec): readonly Problem[] {
+  if (value === undefined) return [];
+  return [
+    ...unless(countOf(value.days, value.years) === countOf(value.mode), {
+      path: 'spec.objectLock',
+      value,
+      expected: 'mode with either days or years, or none of them',
+    }),
+    ...unless(versioning !== 'Suspended', { path: 'spec.versioning', value: versioning, expected: 'Enabled, which objectLock requires' }),
+  ];
+}
+
+function checkLifecycleRule(rule: LifecycleRule, path: string): readonly Problem[] {
+  const { expiration, noncurrentVersionExpiration, abortIncompleteMultipartUpload } = rule;
+  const { days, date, expiredObjectDeleteMarker: markers } = expiration ?? {};
+  const count = countOf(days, date, markers === true ? markers : undefined);
+  const timeMs = date === undefined ? 0 : (readDateTime(date)?.timeMs ?? -1);
+  return [
+    ...unless(countOf(expiration, noncurrentVersionExpiration, abortIncompleteMultipartUpload) > 0, {
+      path,
+      value: rule,
+      expected: 'expiration, noncurrentVersionExpiration or abortIncompleteMultipartUpload',
+    }),
+    ...unless(expiration === undefined || count === 1 || (count === 0 && markers === false), {
+      path: `${path}.expiration`,
+      value: expiration,
+      expected: 'one of days, date and expiredObjectDeleteMarker',
+    }),
+    ...unless(timeMs >= 0 && timeMs % DAY_MS === 0, {
+      path: `${path}.expiration.date`,
+      value: date,
+      expected: 'midnight UTC of a calendar day, such as 2030-01-01T00:00:00Z',
+    }),
+  ];
+}
+
+function isPolicy(policy: unknown): boolean {
+  try {
+    const value: unknown = typeof policy === 'string' ? JSON.parse(policy.trim() || '{}') : (policy ?? {});
+    return typeof value === 'object' && !Array.isArray(value);
+  } catch {
+    return false;
+  }
+}
+
+const unless = (isValid: boolean, problem: Problem): readonly Problem[] => (isValid ? [] : [problem]);
+const countOf = (...values: readonly unknown[]): number => values.filter((value) => value !== undefined).length;
