@@ -2,6 +2,7 @@
 import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 
 const root = join(import.meta.dirname, '..');
 const bin = (name: string): string => join(root, 'node_modules', '.bin', name);
@@ -60,6 +61,12 @@ export const stages: readonly Stage[] = [
   { name: 'dead code', kind: 'check', lane: 'computing', commands: [[bin('knip')]] },
   { name: 'architecture', kind: 'check', lane: 'computing', commands: [nodeTests('test/architecture/*.test.ts')] },
   { name: 'unit', kind: 'check', lane: 'computing', commands: [unitTests()] },
+  {
+    name: 'python lint',
+    kind: 'test',
+    lane: 'computing',
+    commands: [[join(pythonEnvironment([RUFF]), 'bin/ruff'), 'check', '--no-cache', '.']],
+  },
   {
     name: 'clippy',
     kind: 'test',
@@ -123,6 +130,7 @@ export const stages: readonly Stage[] = [
     lane: 'waiting',
     commands: [[process.execPath, 'test/nodes/run.ts', 'start-page']],
   },
+  { name: 'upgrade', kind: 'asked', lane: 'waiting', commands: [nodeTests('test/upgrade/*.test.ts')] },
   { name: 'nodes', kind: 'asked', lane: 'waiting', commands: [[process.execPath, 'test/nodes/run.ts']] },
   { name: 'process', kind: 'test', lane: 'waiting', commands: [nodeTests('test/{native,node,operator}/**/*.process.test.ts')] },
 ];

@@ -1,7 +1,7 @@
 /** Four nodes as processes of a test's own, and `openlake` against them. */
 import assert from 'node:assert/strict';
 import type { NodeConfig } from '../../node/config/schema.ts';
-import { clusterConfigs, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
+import { type ClusterShape, clusterConfigs, type NodeOptions, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
 import { openlake } from './cluster.ts';
 import { awsSettings, type Keys } from './users-page.ts';
 
@@ -19,11 +19,11 @@ export type FourNodes = AsyncDisposable & {
 };
 
 /** `more`: keys for the configuration of each. */
-export async function fourNodes(more: Partial<NodeConfig> = {}): Promise<FourNodes> {
+export async function fourNodes(more: Partial<NodeConfig> = {}, options: Partial<ClusterShape> & NodeOptions = {}): Promise<FourNodes> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(temporaryFolder()).path;
-  const configs = (await clusterConfigs(folder, { nodes: 4, drivesPerNode: 1 })).map((config) => ({ ...config, ...more }));
-  const nodes = configs.map((config) => stack.use(new NodeProcess(folder, config)));
+  const configs = (await clusterConfigs(folder, { nodes: 4, drivesPerNode: 1, ...options })).map((config) => ({ ...config, ...more }));
+  const nodes = configs.map((config) => stack.use(new NodeProcess(folder, config, options)));
   await Promise.all(nodes.map((node) => node.ready()));
   const [config] = configs;
   const [root] = config?.credentials ?? [];

@@ -1,7 +1,7 @@
 /**
  * Drives that released versions wrote are opened whole by this one.
  *
- * test/fixtures/old-data holds, for each released on-disk format, the data directory of a local cluster whose processes were all killed
+ * test/fixtures/old-data holds, for each released version, the data directory of a local cluster whose processes were all killed
  * while it was in use (COMMIT.tar.zst, sparse files), and what a client must read from it ever after (COMMIT.json).
  */
 import assert from 'node:assert/strict';
@@ -13,6 +13,7 @@ import { test } from 'node:test';
 import {
   type CompletedPart,
   CompleteMultipartUploadCommand,
+  GetBucketVersioningCommand,
   GetObjectCommand,
   HeadObjectCommand,
   ListBucketsCommand,
@@ -54,6 +55,8 @@ type Wanted = {
     readonly parts: CompletedPart[];
     readonly sha256: string;
   }[];
+  /** Calls about versions, locks, encryption, settings and identities, with their replies. */
+  readonly answers?: readonly unknown[];
 };
 
 function clientOf({ env }: TestCluster): S3Client {
@@ -111,6 +114,8 @@ async function isAsItWas(client: S3Client, wanted: Wanted): Promise<void> {
 async function isCounted(client: S3Client, cluster: TestCluster, { buckets }: Wanted): Promise<void> {
   using raw = rawClient(cluster.env);
   for (const Bucket of buckets) {
+    // The counts of a versioned bucket include what a list of objects does not show.
+    if ((await client.send(new GetBucketVersioningCommand({ Bucket }))).Status !== undefined) continue;
     const sizes: number[] = [];
     for await (const page of paginateListObjectsV2({ client }, { Bucket }))
       sizes.push(...(page.Contents ?? []).map(({ Size }) => Size ?? 0));
@@ -140,6 +145,11 @@ async function finishUploads(client: S3Client, wanted: Wanted): Promise<void> {
   }
 }
 
+async function checkRecords(cluster: TestCluster, commit: string, step: 'read' | 'change'): Promise<void> {
+  const { code, stdout, stderr } = await cluster.python('old_records.py', step, join(fixtures, `${commit}.json`));
+  assert.equal(code, 0, stdout + stderr);
+}
+
 const commits = readdirSync(fixtures).flatMap((name) => (name.endsWith('.json') ? [basename(name, '.json')] : []));
 
 test('there are drives of every released format', () => {
@@ -158,10 +168,12 @@ for (const commit of commits) {
     try {
       await isAsItWas(client, wanted);
       await isCounted(client, cluster, wanted);
+      if (wanted.answers !== undefined) await checkRecords(cluster, commit, 'read');
       await cluster.down();
       await cluster.up();
       await isAsItWas(client, wanted);
       await finishUploads(client, wanted);
+      if (wanted.answers !== undefined) await checkRecords(cluster, commit, 'change');
     } finally {
       client.destroy();
     }

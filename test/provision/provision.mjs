@@ -7,6 +7,7 @@
  *   node test/provision/provision.mjs clients  for `npm run test:clients`: large S3 clients too
  *   node test/provision/provision.mjs conformance   for `npm run test:conformance`: the S3 conformance suite
  *   node test/provision/provision.mjs rdma     for `npm run test:rdma`: a kernel with RDMA for a virtual machine
+ *   node test/provision/provision.mjs upgrade  for `npm run test:upgrade`: the previous release
  *   node test/provision/provision.mjs bench    for `npm run bench`: with MinIO, where there is Go to build it
  *   node test/provision/provision.mjs bench-drive   for `npm run bench:drive`
  *
@@ -49,6 +50,7 @@ const WAYS = {
     parts: ['core', 'clients', 'drive', 'rdma'],
     programs: ['../../native/build.mjs', 's3-clients.mjs', 'virtual-machine.mjs kernel-rdma'],
   },
+  upgrade: { parts: ['core', 'clients'], programs: ['../../native/build.mjs', 'python-clients.mjs', 'previous-release.mjs'] },
   bench: { parts: ['core', 'bench'], programs: ['../../native/build.mjs', 'bench-peer.mjs'] },
   'bench-drive': { parts: ['core', 'bench'], programs: ['../../native/build.mjs'] },
 };

@@ -14,6 +14,9 @@ import { run } from '../../operator/local/prepare.mjs';
 export const AWS_CLI = 'awscli==1.46.2';
 export const BOTO3 = 'boto3==1.44.5';
 
+/** The linter of Python. */
+export const RUFF = 'ruff==0.17.8';
+
 /** A client of S3 over RDMA. */
 export const WINDOW_CLIENT = ['multi-storage-client[boto3]==1.7.0'];
 

@@ -27,6 +27,8 @@ export type ClusterShape = {
   readonly drivesPerNode: number;
   readonly engine?: 'auto' | 'uring' | 'poll';
   readonly cores?: number;
+  /** Of each drive. */
+  readonly capacityBytes?: number;
 };
 
 /** Configurations of a whole 2+2 cluster on 127.0.0.1, below `folder`. */
@@ -56,7 +58,7 @@ export async function clusterConfigs(folder: string, shape: ClusterShape): Promi
     drives: Array.from({ length: shape.drivesPerNode }, (_, drive) => {
       const place = path.join(folder, `node${id}`, `d${drive}`);
       mkdirSync(place, { recursive: true });
-      return { path: place, mount_check: 'directory' as const, capacity_bytes: 1024 ** 3 };
+      return { path: place, mount_check: 'directory' as const, capacity_bytes: shape.capacityBytes ?? 1024 ** 3 };
     }),
     io: { ...base.io, engine: shape.engine ?? 'auto', cores: shape.cores ?? 1 },
   }));
@@ -101,6 +103,15 @@ export function clientOf(config: NodeConfig, options: S3ClientConfig = {}): S3Cl
   });
 }
 
+export type NodeOptions = {
+  /** The caller has written the configuration file. */
+  readonly written?: boolean;
+  /** A command that runs the node. */
+  readonly under?: readonly string[];
+  /** The `node/main.ts` of another release. */
+  readonly main?: string;
+};
+
 /** One node's process. Disposing kills it. */
 export class NodeProcess implements AsyncDisposable {
   readonly config: NodeConfig;
@@ -108,12 +119,11 @@ export class NodeProcess implements AsyncDisposable {
   readonly #child: ChildProcess;
   #log = '';
 
-  /** Writes the configuration, unless the caller has done so (`written`). `under`: a command that is to run the node. */
-  constructor(folder: string, config: NodeConfig, options: { readonly written?: boolean; readonly under?: readonly string[] } = {}) {
+  constructor(folder: string, config: NodeConfig, options: NodeOptions = {}) {
     this.config = config;
     this.file = path.join(folder, `${config.node.name}.toml`);
     if (options.written !== true) this.writeConfig(config);
-    const [program, ...words] = [...(options.under ?? []), process.execPath, MAIN, '--config', this.file];
+    const [program, ...words] = [...(options.under ?? []), process.execPath, options.main ?? MAIN, '--config', this.file];
     this.#child = spawn(program, words, { stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child.stderr?.on('data', (chunk: Buffer) => {
       this.#log += chunk.toString();
