@@ -8,6 +8,7 @@ pub mod floors;
 pub mod own_records;
 pub mod payload;
 pub mod prepare;
+pub mod reserve;
 pub mod stage;
 
 use crate::acceptor::contention_queue::ContentionQueue;
@@ -52,6 +53,8 @@ pub(crate) struct Acceptor {
     /// Of the records accepted or replayed in this run.
     highest_record: Cell<Ballot>,
     last_prepare_ms: Cell<u64>,
+    /// What additions have taken from the reserve since the drive last had room for data.
+    added_while_full_bytes: Cell<u64>,
     contention: ContentionQueue,
     pub gaps: Gaps,
 }
@@ -83,6 +86,7 @@ impl Acceptor {
             highest_promise: Cell::default(),
             highest_record: Cell::default(),
             last_prepare_ms: Cell::new(0),
+            added_while_full_bytes: Cell::new(0),
             contention: ContentionQueue::new(queues),
             gaps: Gaps::default(),
         }

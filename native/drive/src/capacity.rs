@@ -67,6 +67,7 @@ impl Capacity {
     pub fn supply(&self) -> Supply {
         Supply {
             ready: self.log.borrow().ready_segments() as u32,
+            head_segment: self.log.borrow().head().segment,
             index_bytes: self.index.bytes(),
         }
     }

@@ -25,6 +25,7 @@ mod pace;
 mod protocol;
 mod rebuilds;
 mod replaced_manifests;
+mod reserve;
 mod resting;
 mod runs;
 mod slot_ownership;

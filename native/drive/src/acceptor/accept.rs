@@ -1,7 +1,7 @@
 //! `Accept`: decided and appended in one step, answered when durable (protocol.md, "Accept").
 
 use crate::acceptor::Acceptor;
-use crate::acceptor::payload::{PayloadLookup, ShardPayload, claim_of, inline_bytes};
+use crate::acceptor::payload::{PayloadLookup, ShardPayload, inline_bytes};
 use crate::format::{Place, RecordParts, RecordType};
 use crate::health::background_impact::Foreground;
 use crate::mutation::{Mutation, is_on};
@@ -79,10 +79,7 @@ impl Acceptor {
                 }
             }
             let Some(bytes) = &shard else { return Answer::NotStaged };
-            let claim = match record.fits_full_drive(key.space) {
-                true => claim_of(bytes).min(Claim::Settling),
-                false => claim_of(bytes),
-            };
+            let claim = self.claim_for(&key, &record, bytes);
             if !self.capacity.has_room_for(claim) {
                 match self.capacity.await_room_for(claim).await {
                     Ok(()) => continue,

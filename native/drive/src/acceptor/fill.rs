@@ -8,7 +8,8 @@ use crate::acceptor::accept::{InsertPosition, unfit};
 use crate::acceptor::payload::{PayloadLookup, claim_of, inline_bytes};
 use crate::format::{Place, mark_bytes};
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Answer, Ballot, Key, Kind, Record};
+use crate::protocol::{Answer, Ballot, Key, Kind, RESERVED_BUCKET, Record};
+use crate::space::Claim;
 use crate::versions::{Entry, Repair};
 use openlake_io::Instant;
 use std::rc::Rc;
@@ -74,7 +75,10 @@ impl Acceptor {
                 Need::Replace(damaged) => InsertPosition::Instead(damaged),
                 Need::Nothing | Need::Mark | Need::Refuse => continue,
             };
-            let claim = claim_of(&bytes);
+            let claim = match key.bucket {
+                RESERVED_BUCKET => claim_of(&bytes).min(Claim::Growth),
+                _ => claim_of(&bytes),
+            };
             if !self.capacity.has_room_for(claim) {
                 match self.capacity.await_room_for(claim).await {
                     Ok(()) => continue,

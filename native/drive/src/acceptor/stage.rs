@@ -1,7 +1,7 @@
 //! `Stage`: bytes of a shard before its record; the answer tells the key's floor (protocol.md, "Staging").
 
 use crate::acceptor::Acceptor;
-use crate::protocol::{Answer, Key, Space};
+use crate::protocol::{Answer, Key, RESERVED_BUCKET, Space};
 use crate::volume::staged::StagePart;
 
 impl Acceptor {
@@ -20,7 +20,8 @@ impl Acceptor {
         if part.bytes.is_empty() {
             return Answer::Staged { floor };
         }
-        if let Err(answer) = self.stager.stage(part, key.space == Space::Upload).await {
+        let may_use_reserve = key.space == Space::Upload || key.bucket == RESERVED_BUCKET;
+        if let Err(answer) = self.stager.stage(part, may_use_reserve).await {
             return answer;
         }
         match self.index.load(&key).await {

@@ -37,6 +37,9 @@ impl Space {
     }
 }
 
+/// Bucket id of the cluster's own records: the cluster, slots, buckets and their settings.
+pub const RESERVED_BUCKET: u64 = 0;
+
 /// Bucket id of what a drive keeps for itself. No bucket has it or the one above.
 pub const LOCAL_BUCKET: u64 = u64::MAX - 1;
 

@@ -63,7 +63,14 @@ pub struct Record {
     pub shard: Shard,
 }
 
+/// Ends the metadata of a record in the reserved bucket that creates something, and so may use only a small part of the reserve.
+pub const ADDITION_MARK: &str = "openlake-addition";
+
 impl Record {
+    /// Whether its metadata ends with [`ADDITION_MARK`].
+    pub(crate) fn is_marked_as_addition(&self) -> bool {
+        self.metadata.ends_with(ADDITION_MARK.as_bytes())
+    }
     /// Whether it brings nothing new and only decides what its key holds, on top of what a prepare found: a version published again, or a
     /// tombstone. Once it is complete, all below it can go; so it has to find room where others do not.
     pub fn settles(&self) -> bool {

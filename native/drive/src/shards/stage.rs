@@ -6,6 +6,7 @@ use crate::format::block_count;
 use crate::health::Health;
 use crate::log::writer::LogWriter;
 use crate::protocol::Answer;
+use crate::space::Claim;
 use crate::volume::Volume;
 use crate::volume::staged::{StagePart, Staged};
 use openlake_io::Runtime;
@@ -42,10 +43,10 @@ impl ShardStager {
             capacity: capacity.clone(),
         }
     }
-    /// Writes part of a shard to space of its own; returns when the device has it (not yet durably). `is_manifest`: it names parts that are
+    /// Writes part of a shard to space of its own; returns when the device has it (not yet durably). `may_use_reserve`: it names parts that are
     /// stored already, so it is taken where there is no room for data.
-    pub async fn stage(&self, part: StagePart, is_manifest: bool) -> Result<(), Answer> {
-        let staged = self.staged_for(&part, is_manifest).await?;
+    pub async fn stage(&self, part: StagePart, may_use_reserve: bool) -> Result<(), Answer> {
+        let staged = self.staged_for(&part, may_use_reserve).await?;
         self.volume.write_staged(&staged, part).await.map_err(|error| {
             self.health.counters.errors.add(1);
             let text = format!("a write of bulk bytes failed: {error}");
@@ -70,7 +71,7 @@ impl ShardStager {
     }
 
     /// The shard that a part belongs to, with space for the part.
-    async fn staged_for(&self, part: &StagePart, is_manifest: bool) -> Result<Rc<Staged>, Answer> {
+    async fn staged_for(&self, part: &StagePart, may_use_reserve: bool) -> Result<Rc<Staged>, Answer> {
         let granule = u64::from(self.io.geometry().granule_bytes);
         let end = part.offset + part.bytes.len() as u64;
         loop {
@@ -99,7 +100,7 @@ impl ShardStager {
             let supply = self.capacity.supply();
             let found = self.volume.allocate(wanted - held, supply);
             let for_manifest = || self.volume.space_mut().allocate_for_manifest(wanted - held, supply);
-            let found = found.or_else(|| is_manifest.then(for_manifest).flatten());
+            let found = found.or_else(|| may_use_reserve.then(for_manifest).flatten());
             if let Some(extents) = found {
                 let staged = known.unwrap_or_else(|| self.volume.begin_staging(part));
                 staged.extents.extend(extents);
@@ -111,6 +112,10 @@ impl ShardStager {
                     Err(Answer::Full) => {}
                     Err(other) => return Err(other),
                 }
+            }
+            if may_use_reserve && !self.capacity.has_room_for(Claim::Settling) {
+                self.capacity.await_room_for(Claim::Settling).await?;
+                continue;
             }
             self.capacity.await_bulk(wanted - held).await?;
         }

@@ -149,6 +149,9 @@ impl Space {
         } else {
             self.kept_from_bulk(supply)
         };
+        if self.free <= kept && self.takes_last_gaps(bytes) {
+            return None;
+        }
         self.allocate_keeping(bytes, kept, None)
     }
     /// The same for the manifest of parts that are stored already, also where there is no room for data.

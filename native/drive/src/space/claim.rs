@@ -9,8 +9,10 @@ pub(crate) enum Claim {
     Move,
     /// A tombstone, or its collection: makes room in the end.
     Removal,
-    /// A record about bytes that have their space already.
+    /// A record about bytes that have their space already, or one of the cluster's own that hardly grows.
     Record,
+    /// One of the cluster's own records that grows, or an addition within its allowance.
+    Growth,
     /// A version published again: its older records go behind it. Also a manifest of parts that have their space already.
     Settling,
     /// New bytes.
@@ -22,6 +24,8 @@ pub(crate) enum Claim {
 pub(crate) struct Supply {
     /// Segments that the log has taken to go on in.
     pub ready: u32,
+    /// The segment that the log is written to.
+    pub head_segment: u32,
     /// Bytes of the index's runs, and of rows that the next ones will hold.
     pub index_bytes: u64,
 }

@@ -6,7 +6,7 @@
 //! ```text
 //!   data       all but the reserve, and but what the index takes once more
 //!   settling   versions published again, and manifests of parts that are stored: like records, but for the next line
-//!   records    about bulk that has its space: what is left of the reserve on larger drives
+//!   records    about bulk that has its space, and the cluster's own: what is left of the reserve on larger drives
 //!   removals   tombstones, collections:   REMOVAL  1 segment
 //!   moves      the cleaner's copies:      MOVES    2 segments, more than a victim's life takes
 //!   marks      marks, promises, closing:  MARKS    1 segment
@@ -20,6 +20,10 @@
 //! these write have segments that no line above can take; the cleaner empties one victim at a time and spends no more before it is
 //! given back, which is more than its copies took. A crash at any point gives back what was not named durably; a start on a drive that
 //! lacks segments goes on in the log's last segment, so that starts cost nothing however often they are cut short.
+//!
+//! Records and removals go on writing in the last segment that they may take, while little enough lives in it (`last_segment_percent`).
+//! When it ends they take one of the cleaner's, which is safe: the segment that they leave is worth cleaning. So records can be replaced any
+//! number of times, and only their growth is bounded.
 //!
 //! An index of a segment or more is another matter than a small one: a copy of a small record makes a checkpoint write the whole row again,
 //! with the metadata of all its versions, so that cleaning may take more for the index than it gains in the log. What was written before
@@ -51,6 +55,9 @@ const END_BYTES: u64 = 64 << 10;
 /// Data is refused when this share of the capacity is in use, as counted here.
 const FULL_PERCENT: u64 = 95;
 
+/// Room for two versions of the largest setting, in a set with one data shard.
+const SETTINGS_GAP_BYTES: u64 = 2 << 20;
+
 /// A start opens one segment and names another.
 const START: u32 = 2;
 /// One checkpoint.
@@ -81,6 +88,16 @@ pub(crate) fn packed_percent(geometry: &Geometry, short: bool) -> u64 {
         sure_percent(geometry).max(PACKED_PERCENT_WHEN_SHORT.min(97 - lost_percent(geometry)))
     } else {
         sure_percent(geometry)
+    }
+}
+
+/// Up to which share of live bytes a claim may write in the last segment of its line. Each leaves room for those that matter more.
+fn last_segment_percent(claim: Claim, geometry: &Geometry) -> Option<u64> {
+    match claim {
+        Claim::Removal => Some(sure_percent(geometry)),
+        Claim::Record => Some(sure_percent(geometry) - 10),
+        Claim::Growth => Some(sure_percent(geometry) - 30),
+        Claim::Mark | Claim::Move | Claim::Settling | Claim::Data => None,
     }
 }
 
@@ -132,7 +149,7 @@ impl Space {
             Claim::Mark => 0,
             Claim::Move => MARKS + merge,
             Claim::Removal => MARKS + MOVES + merge,
-            Claim::Record => MARKS + MOVES + merge + more / 2,
+            Claim::Record | Claim::Growth => MARKS + MOVES + merge + more / 2,
             Claim::Settling => MARKS + MOVES + REMOVAL + merge + more / 2,
             Claim::Data => MARKS + MOVES + REMOVAL + more + merge.max(self.index_segments(supply)),
         }
@@ -153,7 +170,19 @@ impl Space {
     }
     /// Whether the log may go on in another segment for a claim.
     pub fn may_roll(&self, claim: Claim, supply: Supply) -> bool {
-        self.spare(supply) > self.kept_by(claim, supply)
+        let (spare, kept) = (self.spare(supply), self.kept_by(claim, supply));
+        let is_sparse = |percent: u64| {
+            let live_bytes = self.segment(supply.head_segment).map_or(0, |segment| segment.live_bytes);
+            live_bytes * 100 <= u64::from(self.geometry().segment_bytes) * percent
+        };
+        spare > kept || spare == kept && last_segment_percent(claim, self.geometry()).is_some_and(is_sparse)
+    }
+    /// Whether `bytes` of data would take the last gaps in bulk segments, which are kept for large settings.
+    pub(super) fn takes_last_gaps(&self, bytes: u64) -> bool {
+        let segment_bytes = u64::from(self.geometry().segment_bytes);
+        let used_bytes = u64::from(self.made.saturating_sub(self.free)) * segment_bytes;
+        let gap_bytes = used_bytes.saturating_sub(self.used_bytes());
+        gap_bytes < bytes + SETTINGS_GAP_BYTES.min(segment_bytes / 2)
     }
     /// Free segments that new bulk leaves to others.
     pub fn kept_from_bulk(&self, supply: Supply) -> u32 {

@@ -13,7 +13,7 @@ use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
 use futures_channel::oneshot;
-use openlake_drive::Ballot;
+use openlake_drive::{ADDITION_MARK, Ballot};
 use openlake_peer::Fences;
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
@@ -52,6 +52,9 @@ impl Buckets {
 
 pub(crate) const PREFIX: &str = "bucket/";
 
+/// The hidden buckets that hold the identities. Their number is bounded, and a revocation on a full store may have to create one.
+const IDENTITIES: &str = ".openlake.identities";
+
 /// How often a change of a bucket's record begins again because another one was first.
 pub(crate) const MOST_RACES: u32 = 16;
 
@@ -82,9 +85,13 @@ async fn write_record(
 ) -> Result<BucketRecord, StoreError> {
     let operation = Operation::new(&buckets.coordinator, reserved_key(format!("{PREFIX}{name}")), None)?;
     let etag = buckets.coordinator.new_write_id().0;
+    let mut metadata = describe(&view, state, created_ms);
+    if *condition == Condition::Absent && !name.starts_with(IDENTITIES) {
+        metadata.pairs.push(("space".to_owned(), ADDITION_MARK.to_owned()));
+    }
     let label = Label {
         etag,
-        metadata: describe(&view, state, created_ms).encode(),
+        metadata: metadata.encode(),
         ..Label::default()
     };
     let revision = put_payload(&operation, buckets.coordinator.new_write_id(), &Bytes::new(), &label, condition).await?;

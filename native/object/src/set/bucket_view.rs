@@ -1,6 +1,7 @@
 //! The bucket that a key is in, as an operation meets it.
 
 use crate::body::version_id::VersionId;
+pub use openlake_drive::RESERVED_BUCKET;
 use openlake_drive::{Ballot, Key, Space};
 use openlake_peer::{Fence, Signer};
 
@@ -92,9 +93,6 @@ impl Terms {
         self.access != Access::Owner && self.access != newer.access
     }
 }
-
-/// Bucket id of the reserved bucket `.openlake`: cluster record, slot registrations, bucket records.
-pub const RESERVED_BUCKET: u64 = 0;
 
 /// The view under which requests on the reserved bucket are made.
 pub(crate) const RESERVED_VIEW: BucketView = BucketView {

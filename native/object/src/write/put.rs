@@ -10,7 +10,7 @@ use crate::error::StoreError;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::shared_write::SharedWrite;
 use crate::read::gather::Gather;
-use crate::set::bucket_view::Versioning;
+use crate::set::bucket_view::{RESERVED_BUCKET, Versioning};
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::conditional::write_if;
@@ -237,7 +237,8 @@ impl PayloadDraft<'_> {
             .slots()
             .filter(|slot| operation.coordinator.slot_health.is_full(operation.slot_id(*slot)))
             .count();
-        let fits_full_drives = payload.is_empty() || template.fits_full_drive(operation.key.space);
+        let fits_full_drives =
+            payload.is_empty() || operation.key.bucket == RESERVED_BUCKET || template.fits_full_drive(operation.key.space);
         if !fits_full_drives && operation.quorum.slots() - full < operation.quorum.write() {
             return Err(StoreError::Full);
         }

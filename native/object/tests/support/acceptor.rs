@@ -157,7 +157,14 @@ impl Acceptor {
                 Answer::Failed("as the test says".to_owned())
             }
             Request::Accept { record, .. } if self.is_anothers_turn && record.base.is_none() => Answer::ResolveFirst,
-            Request::Accept { key, record } if self.full && record.kind == Kind::Data && !record.fits_full_drive(key.space) => Answer::Full,
+            Request::Accept { key, record }
+                if self.full
+                    && key.bucket != openlake_drive::RESERVED_BUCKET
+                    && record.kind == Kind::Data
+                    && !record.fits_full_drive(key.space) =>
+            {
+                Answer::Full
+            }
             Request::Accept { key, record } => self.publish(key, record),
             Request::MarkCommitted { key, ballot } => {
                 if let Some(versions) = self.keys.get_mut(&key)
