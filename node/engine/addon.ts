@@ -10,6 +10,7 @@ import { dataPlaneFile, instructionsToLeaveOut } from '../config/installation.ts
 import { messageOf } from '../config/message-of.ts';
 import type { PeerTls } from '../config/peer-tls.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
+import type { AccessTerms, Decision, Permission } from './access-terms.ts';
 import type { BenchConfig, BenchReport, DriveBenchConfig, DriveBenchReport } from './bench-figures.ts';
 import type { Usage } from './bucket-usage.ts';
 import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from './drive-facts.ts';
@@ -110,14 +111,8 @@ export type AdminRequest = {
   readonly milliseconds: number;
 };
 
-/** What decides what a client may do to the resources that the body of its request names. */
-export type AccessTerms = {
-  readonly rules: string;
-  readonly limits?: string | null;
-  readonly principal: string;
-  /** Key, value, key, value, ... */
-  readonly facts: readonly string[];
-};
+/** Key, value, key, value, ... */
+type RawTagChange = { readonly tags: readonly string[]; readonly expected: readonly string[] | undefined };
 
 /** The end of a call: `code` when it failed, otherwise at most one of the others. */
 export type RawCompletion = {
@@ -285,7 +280,7 @@ export type NativeEngine = {
   headObject(call: number, bucket: string, key: string, version: string | undefined): void;
   objectParts(call: number, bucket: string, key: string, version: string | undefined): void;
   /** `tags`: key, value, key, value, ... */
-  replaceTags(call: number, bucket: string, key: string, version: string | undefined, tags: readonly string[]): void;
+  replaceTags(call: number, bucket: string, key: string, version: string | undefined, change: RawTagChange): void;
   deleteObject(call: number, bucket: string, key: string, condition: RawCondition): void;
   deleteVersion(call: number, bucket: string, key: string, version: string, bypassesGovernance: boolean): void;
   /** `version`: the last one of the key `after` that was listed; undefined: all of them were. */
@@ -352,8 +347,8 @@ export type NativeModule = {
   leaveOutInstructions(names: string): void;
   /** S3 error codes that the data plane names. */
   errorCodes(): readonly string[];
-  /** Which of these resources a client may do this to. The action is in lower case. */
-  allow(terms: AccessTerms, action: string, resources: readonly string[]): readonly boolean[];
+  /** Throws if a policy cannot be decoded. */
+  evaluate(terms: AccessTerms, permissions: readonly Permission[]): readonly Decision[];
   runBench(config: BenchConfig, progress: (progress: { operations: number; bytes: number; errors: number }) => void): Promise<BenchReport>;
   runDriveBench(config: DriveBenchConfig): Promise<DriveBenchReport>;
   /** Answers every request on an address with a fixed body until the process ends; returns the bound `address:port`. */

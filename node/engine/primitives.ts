@@ -110,8 +110,8 @@ export type Primitives = {
   /** Without a version, the newest one. */
   headObject(bucket: string, key: string, version?: string): Promise<ObjectHead>;
   objectParts(bucket: string, key: string, version?: string): Promise<ObjectParts>;
-  /** Replaces all tags of an object; nothing else of it changes. */
-  replaceTags(place: ObjectPlace, tags: readonly Tag[]): Promise<ObjectHead>;
+  /** Replaces all tags of an object; nothing else of it changes. Rejects with PreconditionFailed if it has other tags than `expected`. */
+  replaceTags(place: ObjectPlace, tags: readonly Tag[], expected?: readonly Tag[]): Promise<ObjectHead>;
   /** Without a condition this also succeeds where there was none. Where versions are kept, it makes a delete marker. */
   deleteObject(bucket: string, key: string, options?: { readonly condition: Condition }): Promise<Deletion>;
   /** Removes one version for good; also succeeds if there is none of this id. `bypassesGovernance`: the client asked for that, and may. */
@@ -204,9 +204,10 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       const end = await calls.run((id) => native.objectParts(id, bucket, key, version));
       return { head: readHead(present(end.head, 'head')), parts: readParts(end.parts) };
     },
-    async replaceTags({ bucket, key, version }, tags) {
-      const flat = tags.flatMap((tag) => [tag.key, tag.value]);
-      const end = await calls.run((id) => native.replaceTags(id, bucket, key, version, flat));
+    async replaceTags({ bucket, key, version }, tags, expected) {
+      const flat = (list: readonly Tag[]): string[] => list.flatMap((tag) => [tag.key, tag.value]);
+      const change = { tags: flat(tags), expected: expected && flat(expected) };
+      const end = await calls.run((id) => native.replaceTags(id, bucket, key, version, change));
       return readHead(present(end.head, 'head'));
     },
     async deleteObject(bucket, key, options) {

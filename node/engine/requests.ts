@@ -4,7 +4,8 @@
  * Requests of a batch run side by side. A handler that throws is a fault of ours: the client gets a 500 without details,
  * the log gets the reason.
  */
-import type { AccessTerms, RawRequest } from './addon.ts';
+import type { AccessTerms } from './access-terms.ts';
+import type { RawRequest } from './addon.ts';
 
 /** An S3 request that its client may make, and that is not answered by the data plane. Its body was read whole and verified. */
 export type ControlRequest = {
@@ -24,7 +25,7 @@ export type ControlRequest = {
   readonly principal: string;
   /** Set if the key is a temporary one: what somebody who has taken a role calls himself, otherwise empty. */
   readonly session?: string | undefined;
-  /** Absent: the client may do what the request asks to every key that its body names. */
+  /** Absent: the data plane has authorized all of the request, also every key that its body names. */
   readonly terms?: AccessTerms | undefined;
 };
 

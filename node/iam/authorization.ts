@@ -1,6 +1,6 @@
 /** Who may call which operation: the owner all of them, everybody else what a policy allows, on the ARN of what the operation is about. */
-import { allowedResources, onlyDenials } from '../engine/access.ts';
-import type { AccessTerms } from '../engine/addon.ts';
+import { evaluate } from '../engine/access.ts';
+import type { Decision } from '../engine/access-terms.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
 import { type Entity, findNamed, type Kind, ownerOfKey } from '../identity/identities.ts';
 import { IamError } from './errors.ts';
@@ -31,14 +31,20 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
       `User: ${callerArn(names)} is not authorized to perform: ${action} ${reason}`,
       `It is about ${resources.join(' and ')}.`,
     );
-  const may = (action: string, by: AccessTerms): boolean =>
-    allowedResources({ ...by, facts: [...by.facts, ...facts] }, action, resources).every(Boolean);
   const action = `iam:${name}`;
-  if (terms === undefined || !may(action, terms)) throw refusal(action, `because no identity-based policy allows the ${action} action`);
-  // Policies may give rights by tags. Who is forbidden to set them does not get around that by making something with them.
+  if (terms === undefined) throw refusal(action, `because no identity-based policy allows the ${action} action`);
+  const decide = (one: string): readonly Decision[] =>
+    evaluate(
+      terms,
+      resources.map((resource) => ({ action: one, resource, facts })),
+    );
+  const denied = decide(action).find(({ outcome }) => outcome !== 'allow');
+  if (denied !== undefined) throw refusal(action, denied.reason);
+  // Policies may grant permissions by tags, so a Deny of tagging also applies to the tags of a new entity.
   const tagging = action.replace(':Create', ':Tag');
-  if (tagging !== action && tags(form, 'Tags').length > 0 && !may(tagging, onlyDenials(terms)))
-    throw refusal(tagging, 'with an explicit deny');
+  if (tagging === action || tags(form, 'Tags').length === 0) return;
+  const forbidden = decide(tagging).find(({ outcome }) => outcome === 'explicit-deny');
+  if (forbidden !== undefined) throw refusal(tagging, forbidden.reason);
 }
 
 export function callerArn({ identities, account, caller }: Names): string {

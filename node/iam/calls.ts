@@ -10,6 +10,7 @@ import { makeTemporaryKeys, type Session } from '../identity/session-token.ts';
 import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/web-tokens.ts';
 import type { XmlContent } from '../s3/xml.ts';
 import { authorize } from './authorization.ts';
+import { refuseDuringUpgrade } from './documents.ts';
 import { IamError, type IamErrorCode } from './errors.ts';
 import type { Caller, Context, Operation, Outcome } from './operation.ts';
 import type { Form } from './parameters.ts';
@@ -23,6 +24,7 @@ export type IamService = {
   readonly webTokens: Pick<WebTokens, 'read'>;
   /** By which temporary keys are signed. It may change. */
   readonly ownerSecretKey: () => string;
+  readonly clusterVersion: () => Promise<number>;
 };
 
 /** Who asks, as the data plane has found out. */
@@ -36,6 +38,7 @@ export async function carryOut(
 ): Promise<XmlContent | undefined> {
   refuseUnknownParameters(operation, form);
   const work = operation.read(form);
+  await refuseDuringUpgrade(operation, form, service.clusterVersion);
   const nowMs = wallMs();
   const present = await service.identities.read();
   const caller = operation.subject === 'bearer' ? await bearerOf(form, { present, service, nowMs }) : callerOf(sender);

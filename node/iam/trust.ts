@@ -2,13 +2,12 @@
  * Whether somebody may take a role. The role's trust policy must say so. If it names himself, that is enough; if it names the account, a policy
  * of his own has to allow it, too. Whatever denies it, wins.
  */
-import { allowedResources } from '../engine/access.ts';
-import type { AccessTerms } from '../engine/addon.ts';
+import { isAllowed } from '../engine/access.ts';
 import { arnOf, rootArn } from '../identity/arns.ts';
 import type { Role } from '../identity/identities.ts';
 import { claimValues } from '../identity/web-tokens.ts';
 import { PolicyError } from '../policy/policy-error.ts';
-import { statementLines } from '../policy/statement.ts';
+import { encodeStatements } from '../policy/statement.ts';
 import { isProviderKey, readTrustPolicy, type TrustedName, type TrustStatement } from '../policy/trust-policy.ts';
 import { callerArn } from './authorization.ts';
 import type { Context } from './operation.ts';
@@ -31,16 +30,11 @@ export function mayTake(context: Context, { role, action, facts }: Wish): boolea
   const naming = (names: readonly string[]): readonly TrustStatement[] =>
     statements.filter((one) => one.names.some((name) => names.includes(textOf(name)) || (one.effect === 'deny' && isEveryone(name))));
   const [ofHim, ofAccount] = [naming(himself), naming(accountItself)];
-  const { principal, limits } = terms;
-  const known = [...claimFacts(context, statements), ...facts].flatMap(([key, value]) => [foldKey(key), value]);
-  const judge = (rules: string, bounds: Pick<AccessTerms, 'limits'> = {}): boolean => {
-    const question = { ...bounds, rules, principal, facts: [...terms.facts, ...known] };
-    return allowedResources(question, action, [arnOf(account, 'roles', role)])[0] === true;
-  };
-  const isTrusted = judge(linesOf([...ofHim, ...ofAccount]));
+  const known = [...claimFacts(context, statements), ...facts].flat();
+  const permission = { action, resource: arnOf(account, 'roles', role), facts: known };
+  const trustAlone = { principal: terms.principal, facts: terms.facts, resource: { policy: encodeTrust([...ofHim, ...ofAccount]) } };
   const denied = ofAccount.filter(({ effect }) => effect === 'deny');
-  const ownRules = [terms.rules, linesOf([...ofHim, ...denied])].join('\n');
-  return isTrusted && judge(ownRules, typeof limits === 'string' ? { limits } : {});
+  return isAllowed(trustAlone, permission) && isAllowed({ ...terms, resource: { policy: encodeTrust([...ofHim, ...denied]) } }, permission);
 }
 
 /** Undefined: nobody can judge by them. */
@@ -85,16 +79,11 @@ function isEveryone({ kind, name }: TrustedName): boolean {
   return kind === 'AWS' && name === '*';
 }
 
-function linesOf(statements: readonly TrustStatement[]): string {
-  const lines = statements.map(({ effect, actions, conditions }) => {
-    const renamed = conditions.map((condition) => ({ ...condition, key: evaluatedKey(condition.key) }));
-    return statementLines({ effect, actions, resources: { isNot: false, values: ['*'] }, conditions: renamed });
-  });
-  return lines.join('');
-}
-
-/** As rules ask for it: the case counts only behind a slash. */
-function foldKey(key: string): string {
-  const [name = '', ...rest] = key.split('/');
-  return [name.toLowerCase(), ...rest].join('/');
+function encodeTrust(statements: readonly TrustStatement[]): string {
+  return encodeStatements(
+    statements.map(({ effect, actions, conditions }) => {
+      const renamed = conditions.map((condition) => ({ ...condition, key: evaluatedKey(condition.key) }));
+      return { effect, actions, resources: { isNot: false, values: ['*'] }, conditions: renamed };
+    }),
+  );
 }

@@ -1,5 +1,5 @@
 /** Policies that AWS has ready for every account, as far as they matter here. Nobody can change them. */
-import { statementLines } from '../policy/statement.ts';
+import { encodeStatements } from '../policy/statement.ts';
 import { readUserPolicy } from '../policy/user-policy.ts';
 import type { Policy, PolicyText } from './identities.ts';
 
@@ -29,5 +29,5 @@ function managed(name: string, { id, what, actions }: Rights): Policy {
 
 /** Throws PolicyError for a document that is not valid. */
 export function policyText(document: string): PolicyText {
-  return { document, statements: readUserPolicy(document).map(statementLines).join('') };
+  return { document, statements: encodeStatements(readUserPolicy(document)) };
 }

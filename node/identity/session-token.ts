@@ -3,6 +3,7 @@
  * (`native/http/src/auth/session_token.rs`, which describes them), so no node has to store a session.
  */
 import { createHmac, randomInt } from 'node:crypto';
+import { encodeHeader } from '../policy/statement.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const SECRET_DIGITS = 40;
@@ -29,11 +30,9 @@ export function makeTemporaryKeys(session: Session, ownerSecretKey: string): Tem
 
 /** The keys that belong to an access key. Pure. */
 export function signSession({ record, id, untilSeconds, name, limits }: Session, accessKey: string, ownerSecretKey: string): TemporaryKeys {
-  const parts = [`record ${record}\nkey ${accessKey}\nuntil ${untilSeconds}\n`];
-  if (id !== undefined) parts.push(`id ${id}\n`);
-  if (name !== undefined) parts.push(`name ${name}\n`);
-  if (limits !== undefined) parts.push(`limited\n${limits}`);
-  const text = parts.join('');
+  const header = Object.entries({ record, key: accessKey, until: String(untilSeconds), id, name });
+  const lines = header.flatMap(([keyword, value]) => (value === undefined ? [] : [[keyword, value] as const]));
+  const text = limits === undefined ? encodeHeader(lines) : encodeHeader([...lines, ['limited']]) + limits;
   const sessionKey = createHmac('sha256', ownerSecretKey).update('openlake session').digest();
   const sign = (message: string): string => createHmac('sha256', sessionKey).update(message).digest('hex');
   return {

@@ -16,10 +16,11 @@
  *
  * A record that only says `as-of` gives no rights: that of a key that is inactive, or of a role that is gone.
  */
+import { encodeHeader } from '../policy/statement.ts';
 import { findById, findNamed, type Holder, type Identities, ownerOfKey, type Policy, type Role, type User } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
-/** The content of a record: the parts of its text. */
+/** The content of a record: its encoded header, then the encoded statements of each policy. */
 export type Signer = readonly string[];
 
 const KEY = 'key.';
@@ -36,23 +37,32 @@ export function signerOf(identities: Identities, name: string): Signer | undefin
   if (!isKey(name)) {
     const role = findNamed(identities.roles, name.slice(ROLE.length));
     if (role === undefined || ROLE + role.name !== name) return undefined;
-    return [`role ${role.name}\n${linesAbout(role)}`, ...statementsOf(identities, role)];
+    return [encodeHeader([['role', role.name], ...linesAbout(role)]), ...statementsOf(identities, role)];
   }
   const user = ownerOfKey(identities, name.slice(KEY.length));
   const key = user?.keys.find(({ id }) => KEY + id === name);
   if (user === undefined || key === undefined) return undefined;
   if (!key.isActive) return [];
-  const until = key.expiresMs === undefined ? '' : `until ${key.expiresMs / 1000}\n`;
+  const until = key.expiresMs === undefined ? [] : [['until', String(key.expiresMs / 1000)] as const];
   const holders = [user, ...user.groups.flatMap((id) => findById(identities.groups, id) ?? [])];
   return [
-    `user ${user.name}\n${linesAbout(user)}secret ${key.secret}\n${until}`,
+    encodeHeader([['user', user.name], ...linesAbout(user), ['secret', key.secret], ...until]),
     ...holders.flatMap((one) => statementsOf(identities, one)),
   ];
 }
 
-/** None of these texts can have a line break. */
-function linesAbout({ id, path, tags }: User | Role): string {
-  return [`id ${id}\n`, `path ${path}\n`, ...tags.map(({ key, value }) => `tag ${key}\nis ${value}\n`)].join('');
+function linesAbout({ id, path, tags }: User | Role): readonly (readonly [string, string])[] {
+  return [
+    ['id', id],
+    ['path', path],
+    ...tags.flatMap(
+      ({ key, value }) =>
+        [
+          ['tag', key],
+          ['is', value],
+        ] as const,
+    ),
+  ];
 }
 
 function statementsOf(identities: Identities, { inline, attached }: Holder): readonly string[] {

@@ -38,7 +38,14 @@ export function controlRouter(
   const webTokens = new WebTokens(providerKeys(ownApiServer));
   const ownerSecretKey = (): string => credentials()[0]?.secret_key ?? '';
   const uses = new KeyUses(primitives);
-  const iam = { identities, uses, account: accountIdOf(cluster.id), webTokens, ownerSecretKey };
+  const iam = {
+    identities,
+    uses,
+    account: accountIdOf(cluster.id),
+    webTokens,
+    ownerSecretKey,
+    clusterVersion: () => primitives.clusterVersion(),
+  };
   const answerIam = iamRouter(iam, observe);
   const answer: RequestHandler = async (request) => {
     if (request.method === KEY_METHOD) return await keys.answer(request.headers);

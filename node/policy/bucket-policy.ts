@@ -1,6 +1,6 @@
 /** The policy of a bucket: who may do what in it. Checked in the order of S3, and refused in its words. */
 import { type Action, actionsOf } from './actions.ts';
-import { findKey, requireJudged } from './condition-keys.ts';
+import { findKey, requireSupported } from './condition-keys.ts';
 import { invalidValue, rangeOf, readConditions } from './conditions.ts';
 import { type Field, type RawStatement, readDocument, shown, textsOf } from './document.ts';
 import { compactBytes } from './json.ts';
@@ -88,7 +88,7 @@ function readKey(name: string, { place, about }: { readonly place: string; reado
     const message = 'Conditions do not apply to combination of actions and resources in statement';
     throw new PolicyError(message, `${place} has a condition on "${name}", which ${without[0]} does not have.`);
   }
-  requireJudged(
+  requireSupported(
     key,
     about.flatMap(([, actions]) => actions),
     place,

@@ -1,6 +1,6 @@
 /**
- * What conditions can ask of a request: the keys of AWS and S3, and which of them can be judged here. A policy with any other one is refused:
- * if it were ignored, a Deny might deny nothing.
+ * The condition keys of AWS and S3, and which of them have their values here. A policy with any other one is refused: if the key were ignored, a
+ * Deny might deny nothing. `native/http/src/access/context.rs` supplies the values, and `test/cluster/condition-keys.test.ts` holds it to these tables.
  */
 import type { Action } from './actions.ts';
 import { PolicyError } from './policy-error.ts';
@@ -9,13 +9,15 @@ export type ConditionKey = {
   /** As AWS writes it; AWS ignores the case. */
   readonly name: string;
   readonly isOf: (action: Action) => boolean;
-  /** Whether the data plane knows its value when it judges this action (native/http, access). */
-  readonly isJudgedFor: (action: Action) => boolean;
+  /** Whether it is evaluated as on AWS for this action. */
+  readonly isSupportedFor: (action: Action) => boolean;
+  /** Whether only nodes of cluster version 3 supply it for this action. */
+  readonly needsVersion3For: (action: Action) => boolean;
 };
 
-/** Throws where a condition on the key would be about an action for which it can't be judged. */
-export function requireJudged({ name, isOf, isJudgedFor }: ConditionKey, actions: readonly Action[], place: string): void {
-  const unknown = actions.find((action) => isOf(action) && !isJudgedFor(action));
+/** Throws if the key applies to one of the actions and is not supported for it. */
+export function requireSupported({ name, isOf, isSupportedFor }: ConditionKey, actions: readonly Action[], place: string): void {
+  const unknown = actions.find((action) => isOf(action) && !isSupportedFor(action));
   if (unknown === undefined) return;
   throw new PolicyError(`The condition key ${name} is not implemented here.`, `${place} has a condition on it for ${unknown.name}.`, true);
 }
@@ -29,13 +31,13 @@ type Row = readonly [names: string, actions?: string];
 const LISTS = 'ListBucket ListBucketVersions';
 const NEW_OBJECTS = 'PutObject BypassGovernanceRetention';
 const ACLS = `${NEW_OBJECTS} PutBucketAcl PutObjectAcl PutObjectVersionAcl`;
-/** All actions of IAM, which the control plane judges (`node/iam`, authorization.ts). */
+/** All actions of IAM, which the control plane authorizes (`node/iam`, authorization.ts). */
 const IAM = 'iam:*';
-/** No request here replicates an object, or encrypts one anew, so there is nothing to judge for these actions. */
+/** No request here replicates an object, or re-encrypts one, so these actions are never evaluated. */
 const REPLICATED = `${NEW_OBJECTS} ReplicateObject`;
 const ENCRYPTED = `${REPLICATED} UpdateObjectEncryption`;
 
-const JUDGED: readonly Row[] = [
+const SUPPLIED: readonly Row[] = [
   [
     'aws:CurrentTime aws:EpochTime aws:PrincipalAccount aws:PrincipalArn aws:PrincipalIsAWSService aws:PrincipalTag/ ' +
       'aws:PrincipalType aws:referer aws:RequestedRegion aws:ResourceAccount aws:SecureTransport aws:SourceAccount aws:SourceArn ' +
@@ -62,22 +64,13 @@ const JUDGED: readonly Row[] = [
   ['s3:x-amz-server-side-encryption-customer-algorithm', REPLICATED],
 ];
 
-/** Tags of whomever a request to IAM is about, and those that it brings. */
-const OF_IAM: readonly Row[] = [['aws:RequestTag/ aws:ResourceTag/ aws:TagKeys iam:ResourceTag/', IAM]];
+const EXISTING_TAG = 's3:ExistingObjectTag/';
 
-/** Some of these are judged for other actions. For those here the value stands in the body of the request. */
-const NOT_JUDGED: readonly Row[] = [
+/** Older nodes would evaluate these as absent. */
+const SUPPLIED_SINCE_VERSION_3: readonly Row[] = [
+  ['aws:MultiFactorAuthPresent s3:TlsVersion'],
   [
-    'aws:AssumedRoot aws:CalledVia aws:CalledViaFirst aws:CalledViaLast aws:ChatbotSourceArn aws:Ec2InstanceSourcePrivateIPv4 ' +
-      'aws:Ec2InstanceSourceVpc aws:FederatedProvider aws:IsMcpServiceAction aws:MultiFactorAuthAge aws:MultiFactorAuthPresent ' +
-      'aws:PrincipalOrgID aws:PrincipalOrgPaths aws:PrincipalServiceName aws:PrincipalServiceNamesList aws:RequestTag/ ' +
-      'aws:ResourceOrgID aws:ResourceOrgPaths aws:ResourceTag/ aws:SignInSessionArn aws:SourceIdentity ' +
-      'aws:SourceOrgID aws:SourceOrgPaths aws:SourceOwner aws:SourceVpc aws:SourceVpcArn aws:SourceVpce aws:TagKeys ' +
-      'aws:TokenIssueTime aws:VpceAccount aws:VpceOrgID aws:VpceOrgPaths aws:VpcSourceIp s3:AccessGrantsInstanceArn s3:AccessPointNetworkOrigin s3:AccessPointTag/ s3:BucketTag/ ' +
-      's3:DataAccessPointAccount s3:DataAccessPointArn s3:TlsVersion',
-  ],
-  [
-    's3:ExistingObjectTag/',
+    EXISTING_TAG,
     'DeleteObjectTagging DeleteObjectVersionTagging GetObject GetObjectAcl GetObjectAttributes GetObjectTagging GetObjectVersion ' +
       'GetObjectVersionAcl GetObjectVersionAttributes GetObjectVersionTagging PutObjectAcl PutObjectTagging PutObjectVersionAcl ' +
       'PutObjectVersionTagging',
@@ -87,26 +80,50 @@ const NOT_JUDGED: readonly Row[] = [
   ['s3:object-lock-legal-hold', 'PutObjectLegalHold'],
   ['s3:object-lock-mode s3:object-lock-retain-until-date', 'PutObjectRetention'],
   ['s3:object-lock-remaining-retention-days', 'PutObject PutObjectRetention'],
+];
+
+/** No request has these, as on AWS in an account without MFA, an organization or VPC endpoints. */
+const ALWAYS_ABSENT: readonly Row[] = [
+  ['aws:MultiFactorAuthAge aws:PrincipalOrgID aws:PrincipalOrgPaths aws:SourceVpc aws:SourceVpce aws:VpcSourceIp'],
+];
+
+/** The tags of the entity that a request to IAM is about, and those that it sets. */
+const OF_IAM: readonly Row[] = [['aws:RequestTag/ aws:ResourceTag/ aws:TagKeys iam:ResourceTag/', IAM]];
+
+const UNSUPPORTED: readonly Row[] = [
+  [
+    'aws:AssumedRoot aws:CalledVia aws:CalledViaFirst aws:CalledViaLast aws:ChatbotSourceArn aws:Ec2InstanceSourcePrivateIPv4 ' +
+      'aws:Ec2InstanceSourceVpc aws:FederatedProvider aws:IsMcpServiceAction aws:PrincipalServiceName aws:PrincipalServiceNamesList ' +
+      'aws:RequestTag/ aws:ResourceOrgID aws:ResourceOrgPaths aws:ResourceTag/ aws:SignInSessionArn aws:SourceIdentity ' +
+      'aws:SourceOrgID aws:SourceOrgPaths aws:SourceOwner aws:SourceVpcArn aws:TagKeys aws:TokenIssueTime aws:VpceAccount aws:VpceOrgID ' +
+      'aws:VpceOrgPaths s3:AccessGrantsInstanceArn s3:AccessPointNetworkOrigin s3:AccessPointTag/ s3:BucketTag/ ' +
+      's3:DataAccessPointAccount s3:DataAccessPointArn',
+  ],
   ['s3:InventoryAccessibleOptionalFields', 'PutInventoryConfiguration'],
   ['s3:destinationRegion', 'PauseReplication'],
   ['s3:isReplicationPauseRequest', 'PutReplicationConfiguration'],
 ];
 
-type Entry = { readonly name: string; readonly isOf: (action: Action) => boolean };
+type Entry = { readonly name: string; readonly isOf: (action: Pick<Action, 'name'>) => boolean };
 
-/** By the data plane. */
-const judgedThere = JUDGED.flatMap(entriesOf);
-const judged = [...judgedThere, ...OF_IAM.flatMap(entriesOf)];
-const known = [...judged, ...NOT_JUDGED.flatMap(entriesOf)];
+const sinceVersion3 = SUPPLIED_SINCE_VERSION_3.flatMap(entriesOf);
+const supplied = [...SUPPLIED.flatMap(entriesOf), ...sinceVersion3];
+const supported = [...supplied, ...[...ALWAYS_ABSENT, ...OF_IAM].flatMap(entriesOf)];
+const known = [...supported, ...UNSUPPORTED.flatMap(entriesOf)];
 
 function entriesOf([names, actions]: Row): readonly Entry[] {
   const having = new Set(actions?.split(' ').map((action) => `s3:${action.toLowerCase()}`));
-  const isOf = ({ name }: Action): boolean => actions === undefined || (actions === IAM ? name.startsWith('iam:') : having.has(name));
+  const isOf: Entry['isOf'] = ({ name }) => actions === undefined || (actions === IAM ? name.startsWith('iam:') : having.has(name));
   return names.split(' ').map((name) => ({ name, isOf }));
 }
 
-/** All of which the data plane knows the values, for some action. */
-export const judgedKeys: readonly string[] = judgedThere.map(({ name }) => name);
+/** The keys that have a value in some request to S3. */
+export const suppliedKeys: readonly string[] = [...new Set(supplied.map(({ name }) => name))];
+
+/** Whether conditions of this action can ask for the tags of the stored object. */
+export function hasExistingTags(action: string): boolean {
+  return sinceVersion3.some(({ name, isOf }) => name === EXISTING_TAG && isOf({ name: action.toLowerCase() }));
+}
 
 export function findKey(name: string): ConditionKey | undefined {
   const lower = name.toLowerCase();
@@ -114,9 +131,11 @@ export function findKey(name: string): ConditionKey | undefined {
     entry.name.endsWith('/') ? lower.startsWith(entry.name.toLowerCase()) : lower === entry.name.toLowerCase();
   const found = known.find(isIt)?.name;
   if (found === undefined) return undefined;
+  const isIn = (entries: readonly Entry[]) => (action: Action) => entries.some((entry) => isIt(entry) && entry.isOf(action));
   return {
     name: found.endsWith('/') ? found + name.slice(found.length) : found,
-    isOf: (action) => known.some((entry) => isIt(entry) && entry.isOf(action)),
-    isJudgedFor: (action) => judged.some((entry) => isIt(entry) && entry.isOf(action)),
+    isOf: isIn(known),
+    isSupportedFor: isIn(supported),
+    needsVersion3For: isIn(sinceVersion3),
   };
 }

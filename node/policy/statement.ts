@@ -1,6 +1,6 @@
 /**
- * Statements: who may do what, and who may not. They are stored as lines of text, by which the data plane judges each request; it knows no
- * JSON. `native/policy` describes the lines.
+ * Statements, and the only encoder of their stored format. `native/policy/src/codec.rs` describes the format and is its only decoder. A record
+ * is a header followed by statements; encoded statements may be concatenated, but nothing may follow them.
  */
 
 /** Whom a statement is about: everyone, the owner, or somebody by name. */
@@ -38,8 +38,18 @@ function choiceLines(word: string, { isNot, values }: Choice): string {
   return values.map((value) => lineOf(isNot ? `${word}-not` : word, value)).join('');
 }
 
-/** The lines of a statement. */
-export function statementLines({ effect, who, actions, resources, conditions }: Statement): string {
+/** Keywords with their values, or alone. The values are stored verbatim, so this throws for one that could end its line. */
+export function encodeHeader(lines: readonly (readonly [keyword: string, value?: string])[]): string {
+  const broken = lines.find(([, value = '']) => /[\n\r]/.test(value));
+  if (broken !== undefined) throw new Error(`The value of "${broken[0]}" in the header of a record has a line break`);
+  return lines.map((line) => `${line.join(' ')}\n`).join('');
+}
+
+export function encodeStatements(statements: readonly Statement[]): string {
+  return statements.map(statementLines).join('');
+}
+
+function statementLines({ effect, who, actions, resources, conditions }: Statement): string {
   return [
     `${effect}\n`,
     who === undefined ? '' : choiceLines('who', who),

@@ -3,7 +3,7 @@
  * detail says the rest.
  */
 import { actionsOf } from './actions.ts';
-import { findKey, requireJudged } from './condition-keys.ts';
+import { findKey, requireSupported } from './condition-keys.ts';
 import { readConditions } from './conditions.ts';
 import { type Field, type RawStatement, readDocument, textsOf } from './document.ts';
 import { PolicyError } from './policy-error.ts';
@@ -34,7 +34,7 @@ function readStatement({ place, effect, principal, action, resource, condition }
     const key = findKey(name);
     if (key === undefined)
       throw new PolicyError(`The condition key ${name} is not implemented here.`, `${place} has a condition on it.`, true);
-    requireJudged(key, about, place);
+    requireSupported(key, about, place);
     return key.name;
   };
   const conditions = inWordsOfIam(() => readConditions(condition, { place, hasVariables, keyOf }));

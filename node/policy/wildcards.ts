@@ -2,7 +2,7 @@
 
 /**
  * Whether a text fits a pattern. Not a regular expression, since users write the patterns: after a mismatch only the last `*` takes one more
- * character, which is enough, and never takes longer than both lengths multiplied.
+ * character, which is enough. The texts are names of actions, so the time is linear in the pattern, plus the square of a short name.
  */
 export function fits(pattern: string, text: string): boolean {
   let [inPattern, inText] = [0, 0];

@@ -6,7 +6,7 @@
  */
 import { EngineError } from '../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../engine/primitives.ts';
-import { type Statement, statementLines } from '../policy/statement.ts';
+import { encodeStatements, type Statement } from '../policy/statement.ts';
 import { type AccessList, GROUPS, type Grant, type Group, isPublic, PERMISSIONS, type Permission, PRIVATE_LIST } from './access-control.ts';
 import { S3Error } from './errors.ts';
 import { isBlocked } from './public-access.ts';
@@ -82,7 +82,7 @@ export function accessText(bucket: string, { ownership, list }: BucketAccess): s
   const grants = list.map(({ grantee, permission }) => `grant ${grantee} ${permission}\n`);
   // The owner may do everything anyway.
   const statements = GROUPS.flatMap((group) => statementsFor(bucket, group, list));
-  return [`ownership ${ownership}\n`, ...grants, ...statements.map(statementLines)].join('');
+  return [`ownership ${ownership}\n`, ...grants, encodeStatements(statements)].join('');
 }
 
 function statementsFor(bucket: string, group: Group, list: AccessList): readonly Statement[] {

@@ -30,7 +30,6 @@ export function readLogTarget(status: XmlElement): LogTarget | undefined {
   }
   const bucket = enabled.text('TargetBucket')?.trim() ?? '';
   if (bucket === '') throw new S3Error('MalformedXML', 'LoggingEnabled has no TargetBucket.');
-  if (bucket.startsWith('.openlake')) throw new S3Error('InvalidTargetBucketForLogging');
   const prefix = enabled.text('TargetPrefix') ?? '';
   if (Buffer.byteLength(prefix) > PREFIX_BYTES || /\p{Cc}/u.test(prefix)) {
     throw new S3Error('InvalidArgument', `TargetPrefix must have at most ${PREFIX_BYTES} bytes, and no control characters.`, {

@@ -2,6 +2,7 @@
  * What an S3 operation is: one object that says everything of it. Each file in `operations/` exports one, or a table of several that
  * are alike, and `operations.ts` lists them.
  */
+import type { Facts } from '../engine/access-terms.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
 import type { S3Service } from './service.ts';
 
@@ -23,6 +24,8 @@ type Route = {
   readonly needsDigest?: boolean;
   /** Absent: as long as the node takes for any operation (8 MiB). */
   readonly bodyLimitBytes?: number;
+  /** The condition keys whose values are in its body, as its handler parses them. Called only if a policy has a condition on one. */
+  readonly bodyFacts?: (request: ControlRequest) => Facts;
 };
 
 /** Answers a request. Throws S3Error, or EngineError from the primitives. */

@@ -5,14 +5,16 @@
  */
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
+import { completeAuthorization } from './authorization.ts';
 import { checkBody } from './body.ts';
 import { errorText, S3Error, s3ErrorTable, toS3Error } from './errors.ts';
 import { checkHeaders, type HeaderRule, headerRules } from './header-rules.ts';
 import { describeMissing } from './missing-operations.ts';
 import type { ObjectRequest, Operation } from './operation.ts';
 import { type OperationName, operations } from './operations.ts';
+import { RESERVED_PREFIX, withoutReservedBuckets } from './reserved-buckets.ts';
 import { findOperation } from './routes.ts';
-import { RESERVED_BUCKET, type S3Service } from './service.ts';
+import type { S3Service } from './service.ts';
 import { VERSION_PARAMETER } from './version-id.ts';
 import { buildErrorXml } from './xml.ts';
 
@@ -28,9 +30,10 @@ export type Outcome = {
 
 /** A handler for the engine's control requests. `observe` hears of every one. */
 export function s3Router(
-  service: S3Service,
+  whole: S3Service,
   observe: (outcome: Outcome, request: ControlRequest) => void,
 ): (request: ControlRequest) => Promise<ControlReply> {
+  const service = { ...whole, primitives: withoutReservedBuckets(whole.primitives) };
   const rules = headerRules(service.owner.id);
   return async (request) => {
     const startMs = monotonicMs();
@@ -55,14 +58,16 @@ async function run(
   request: ControlRequest,
   { service, rules }: { readonly service: S3Service; readonly rules: readonly HeaderRule[] },
 ): Promise<ControlReply> {
-  if (request.bucket === RESERVED_BUCKET) throw new S3Error('AccessDenied', `The bucket ${RESERVED_BUCKET} is reserved.`);
+  if (request.bucket?.startsWith(RESERVED_PREFIX)) throw new S3Error('AccessDenied', `The bucket ${request.bucket} is reserved.`);
   const operation = name === undefined ? undefined : byName.get(name);
   try {
     if (operation === undefined) throw new S3Error('NotImplemented', `${describeMissing(request)} is not implemented here.`);
     checkHeaders(request.headers, rules, operation.ownHeaders);
     checkBody(request, operation);
     // The route saw to it that bucket and key are there where the operation needs them.
-    return await operation.handler(request as ObjectRequest, service);
+    const routed = request as ObjectRequest;
+    const primitives = await completeAuthorization(operation, routed, service.primitives);
+    return await operation.handler(routed, { ...service, primitives });
   } catch (error) {
     if (error instanceof S3Error && name !== 'CreateBucket') await requireBucket(request, service);
     throw error;

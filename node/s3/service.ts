@@ -18,9 +18,6 @@ export type S3Service = {
   readonly hasKeyService?: () => boolean;
 };
 
-/** The bucket that the cluster's own records live in; refused by name to every client. */
-export const RESERVED_BUCKET = '.openlake';
-
 type Headers = Readonly<Record<string, string>>;
 
 /** 200 with a document. */

@@ -24,6 +24,7 @@ for (const [name, promise] of [
   ['expected_owner', 'the owner of a bucket is known by his account'],
   ['encrypted_by_a_copy', 'a copy onto itself gives an object the encryption of its bucket'],
   ['reserved_names', 'a logging target or a copy source cannot name the record of an access key'],
+  ['fields_of_forms', 'a form, a presigned URL and a copy are evaluated on what they store'],
   ['tags_in_batches', 'a batch delete evaluates the tags of a user as a single delete does'],
 ] as const) {
   test(promise, async () => {

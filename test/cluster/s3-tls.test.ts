@@ -7,7 +7,7 @@ import https from 'node:https';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import tls, { type SecureVersion } from 'node:tls';
-import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
+import { CreateBucketCommand, GetObjectCommand, PutBucketPolicyCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { Authority, type CertificateWish, placeCertificate } from '../certificates.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
@@ -32,8 +32,8 @@ function certify(wish: CertificateWish = HERE): NonNullable<NodeConfig['s3_tls']
 }
 
 /** Believes only our authority, and repeats nothing. */
-function client(options: { readonly keepAlive: boolean }): S3Client {
-  const httpsAgent = new https.Agent({ ca: ours.pem, keepAlive: options.keepAlive });
+function client(options: { readonly keepAlive: boolean; readonly maxVersion?: SecureVersion }): S3Client {
+  const httpsAgent = new https.Agent({ ca: ours.pem, ...options });
   const made = clientOf(config, { endpoint: `https://${config.listen.s3}`, maxAttempts: 1, requestHandler: { httpsAgent } });
   clients.push(made);
   return made;
@@ -131,6 +131,17 @@ test('TLS 1.2 and 1.3 are spoken, and nothing older', async () => {
   for (const version of ['TLSv1.2', 'TLSv1.3'] as const) assert.equal((await shakeHands(version)).protocol, version);
   for (const version of ['TLSv1', 'TLSv1.1'] as const)
     await assert.rejects(shakeHands(version), /alert (protocol version|handshake failure)/);
+});
+
+test('a policy can require a TLS version', async () => {
+  const s3 = client({ keepAlive: false });
+  const object = { Bucket: 'modern', Key: 'k' };
+  await s3.send(new CreateBucketCommand(object));
+  const Condition = { NumericLessThan: { 's3:TlsVersion': 1.3 } };
+  const Statement = { Effect: 'Deny', Principal: '*', Action: 's3:*', Resource: 'arn:aws:s3:::modern/*', Condition };
+  await s3.send(new PutBucketPolicyCommand({ Bucket: object.Bucket, Policy: JSON.stringify({ Statement }) }));
+  await s3.send(new PutObjectCommand({ ...object, Body: 'content' }));
+  await assert.rejects(client({ keepAlive: false, maxVersion: 'TLSv1.2' }).send(new GetObjectCommand(object)), { name: 'AccessDenied' });
 });
 
 test('requests without TLS are refused until they are accepted; probes need none', async () => {

@@ -211,11 +211,18 @@ impl Engine {
         let place = object_place(bucket, key, version)?;
         self.run(call, move |serving| primitives::object_parts(serving, place))
     }
-    /// Replaces the tags of an object: key, value, key, value, ...
+    /// Replaces the tags of an object.
     #[napi]
-    pub fn replace_tags(&self, call: u32, bucket: String, key: String, version: Option<String>, tags: Vec<String>) -> Result<()> {
-        let (place, tags) = (object_place(bucket, key, version)?, convert::pairs(tags));
-        self.run(call, move |serving| primitives::replace_tags(serving, place, tags))
+    pub fn replace_tags(
+        &self,
+        call: u32,
+        bucket: String,
+        key: String,
+        version: Option<String>,
+        change: primitives::TagChange,
+    ) -> Result<()> {
+        let place = object_place(bucket, key, version)?;
+        self.run(call, move |serving| primitives::replace_tags(serving, place, change))
     }
     /// Deletes an object.
     #[napi]

@@ -130,11 +130,23 @@ pub async fn write_bucket_settings(serving: Serving, bucket: String, name: Strin
     written.await.map(|()| Payload::Nothing).map_err(failure)
 }
 
+/// Both lists are key, value, key, value, ...
+#[napi_derive::napi(object)]
+pub struct TagChange {
+    pub tags: Vec<String>,
+    /// If given, the change fails with PreconditionFailed unless the object has exactly these.
+    pub expected: Option<Vec<String>>,
+}
+
 /// Replaces the tags of an object.
-pub async fn replace_tags(serving: Serving, place: ObjectPlace, tags: Vec<(String, String)>) -> Outcome {
+pub async fn replace_tags(serving: Serving, place: ObjectPlace, TagChange { tags, expected }: TagChange) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
     let change = |metadata: &mut Metadata| {
-        metadata.set_tags(tags.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let current = metadata.tags().flat_map(|(key, value)| [key, value]);
+        if expected.as_ref().is_some_and(|expected| !current.eq(expected)) {
+            return Err(StoreError::PreconditionFailed);
+        }
+        metadata.set_tags(tags.chunks_exact(2).map(|pair| (pair[0].as_str(), pair[1].as_str())));
         Ok(())
     };
     let changed = serving.storage.change_metadata(bucket, &place.key, place.version, &change).await;

@@ -1,16 +1,21 @@
-//! Who may do what: judges each request by the rules of its bucket (`native/policy`) before anything else is done.
+//! Authorizes each request before its operation runs. `native/policy` evaluates the policies.
 //!
 //! ```text
-//! authorize.rs   the verdict on a request, and what its client is told
-//!   identify.rs    whose key it is
-//!   needs.rs       which actions on which resources a request takes
-//!   facts.rs       what conditions may ask of it
+//! terms.rs        what the control plane needs to authorize the rest of a request
+//! object.rs       checks against the version that is read or written: its tags, its KMS key
+//! authorize.rs    authorizes a request; 403 or 404 for a missing key
+//!   refusal.rs      the errors
+//!   evaluate.rs     evaluates one permission
+//!     context.rs      the values of condition keys
+//!       needs.rs        the permissions that a request needs
+//! identify.rs     finds the owner of an access key
 //! ```
-//!
-//! The rules themselves are in `state/bucket_rules.rs`.
 
 pub(crate) mod authorize;
-pub(crate) mod facts;
+pub(crate) mod context;
+pub(crate) mod evaluate;
 pub(crate) mod identify;
 pub(crate) mod needs;
+pub(crate) mod object;
 pub(crate) mod refusal;
+pub(crate) mod terms;

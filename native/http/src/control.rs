@@ -1,9 +1,11 @@
 //! Operations that the control plane answers, and how it is reached.
 
+pub(crate) mod terms;
+
 use crate::SlowRequest;
+use crate::control::terms::AccessTerms;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
-use openlake_policy::{Principal, Question, Rules, Verdict};
 
 /// An authenticated request for the control plane. Its body was read whole, up to `Limits::control_body_bytes`, and verified.
 #[derive(Clone, Debug)]
@@ -25,41 +27,8 @@ pub struct ControlRequest {
     pub principal: String,
     /// Set if the key is a temporary one: what somebody who has taken a role calls himself, otherwise empty.
     pub session: Option<String>,
-    /// Set if more has to be judged than the request itself says: each of the keys that its body names.
+    /// Set if the control plane has permissions to evaluate, such as one for each key that the body names.
     pub terms: Option<AccessTerms>,
-}
-
-/// What decides what a client may do in a bucket.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AccessTerms {
-    /// Statements, as `openlake_policy` reads them.
-    pub rules: String,
-    /// What a session may do at most, in such statements.
-    pub limits: Option<String>,
-    /// In the same words.
-    pub principal: String,
-    /// By condition key.
-    pub facts: Vec<(String, String)>,
-}
-
-impl AccessTerms {
-    /// Which of these resources the client may do this to.
-    pub fn allow(&self, action: &str, resources: &[String]) -> Vec<bool> {
-        let rules = Rules::parse(&self.rules);
-        let limits = self.limits.as_deref().map(Rules::parse);
-        let principal = Principal::parse(&self.principal);
-        let may = |resource: &String| {
-            let question = Question {
-                principal,
-                action,
-                resource,
-                facts: &self.facts,
-            };
-            let is_within = limits.as_ref().is_none_or(|limits| limits.judge(&question) == Verdict::Allowed);
-            is_within && rules.judge(&question).lets(principal)
-        };
-        resources.iter().map(may).collect()
-    }
 }
 
 /// The control plane's reply. It is sent as it is, with `content-length` and the request id added.
@@ -70,6 +39,15 @@ pub struct ControlReply {
     pub body: Bytes,
     /// The operation's name for metrics; empty if the control plane did not get the request.
     pub operation: String,
+}
+
+/// The error code in the body of a reply; empty if there is none.
+pub(crate) fn error_code_in(body: &[u8]) -> &str {
+    let rest = std::str::from_utf8(body)
+        .unwrap_or_default()
+        .split_once("<Code>")
+        .map(|(_, rest)| rest);
+    rest.and_then(|rest| rest.split_once("</Code>")).map_or("", |(code, _)| code)
 }
 
 /// Why a request got no reply.

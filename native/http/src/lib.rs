@@ -36,7 +36,8 @@ mod tables;
 mod tls;
 mod transport;
 
-pub use control::{AccessTerms, Control, ControlReply, ControlRequest, KeyUse, NoReply};
+pub use control::terms::{AccessTerms, Evaluation, Permission};
+pub use control::{Control, ControlReply, ControlRequest, KeyUse, NoReply};
 pub use errors::{describe, error_codes, unknown_outcome};
 pub use logs::collector::LogCollector;
 pub use metrics::counters::ServerCounters;
@@ -44,6 +45,7 @@ pub use metrics::latency::{LATENCY_BOUNDS_US, Latency};
 pub use metrics::slow::{SlowRequest, Times};
 pub use metrics::windows::WindowCounters;
 pub use objects::{ObjectReader, Objects};
+pub use openlake_policy::Decision;
 pub use request::attributes::read_attributes;
 pub use request::encryption::read_encryption;
 pub use request::object_lock::read_lock;

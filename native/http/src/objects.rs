@@ -2,12 +2,16 @@
 
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientWindow, CustomerKey, HeldMemory, Lease, ObjectBody, ObjectInfo, Piece,
-    PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, VersionId,
+    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientWindow, CustomerKey, HeldMemory, Lease, Metadata, ObjectBody, ObjectInfo,
+    Piece, PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
+
+const SIGNER_SETTING: &str = "signer";
+/// Clients cannot use buckets whose names begin with this.
+pub(crate) const RESERVED_PREFIX: &str = ".openlake";
 
 /// The body of an object that is being read.
 pub trait ObjectReader {
@@ -48,11 +52,20 @@ pub trait ObjectReader {
 pub trait Objects: Clone + 'static {
     /// Reads a body.
     type Reader: ObjectReader;
-    /// Finds a bucket by its name.
+    /// Finds a bucket by its name. Neither this nor `bucket_setting` finds a reserved one, so no name in a request or a configuration can
+    /// reach the cluster's own records.
     fn bucket(&self, name: &str) -> impl Future<Output = Result<BucketView, StoreError>>;
     /// A setting of a bucket that requests go by, such as its rules for other sites' pages (`request/cross_origin.rs`). `current`: as it is in
     /// force now; otherwise as this node remembers it.
     fn bucket_setting(&self, bucket: &str, name: &'static str, current: bool) -> impl Future<Output = Result<Option<Rc<str>>, StoreError>>;
+    /// Finds the reserved bucket that is the record of a user's key or of a role (`state/signers.rs`).
+    fn signer_record(&self, name: &str) -> impl Future<Output = Result<BucketView, StoreError>> {
+        self.bucket(name)
+    }
+    /// The text of that record. `current`: as for `bucket_setting`.
+    fn signer_text(&self, name: &str, current: bool) -> impl Future<Output = Result<Option<Rc<str>>, StoreError>> {
+        self.bucket_setting(name, SIGNER_SETTING, current)
+    }
     /// Rises whenever a setting of any bucket may have changed.
     fn bucket_changes(&self) -> u64 {
         0
@@ -136,6 +149,10 @@ pub trait Objects: Clone + 'static {
     fn was_written_in(&self, _bucket: BucketView, _key: &Bytes, _call: CallMark) -> impl Future<Output = bool> {
         async { false }
     }
+    /// The metadata that the object of an open upload will have. A store without encryption may return none.
+    fn upload_metadata(&self, _bucket: BucketView, _key: &Bytes, _upload: [u8; 16]) -> impl Future<Output = Result<Metadata, StoreError>> {
+        async { Ok(Metadata::default()) }
+    }
     /// Stores a part of an upload.
     fn put_part(
         &self,
@@ -174,16 +191,29 @@ impl ObjectReader for ObjectBody {
     }
 }
 
+fn unreserved(name: &str) -> Result<&str, StoreError> {
+    match name.starts_with(RESERVED_PREFIX) {
+        true => Err(StoreError::NoSuchBucket),
+        false => Ok(name),
+    }
+}
+
 impl Objects for Store {
     type Reader = ObjectBody;
     async fn bucket(&self, name: &str) -> Result<BucketView, StoreError> {
+        self.signer_record(unreserved(name)?).await
+    }
+    async fn bucket_setting(&self, bucket: &str, name: &'static str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
+        Store::recall_bucket_settings(self, unreserved(bucket)?, name, current).await
+    }
+    async fn signer_record(&self, name: &str) -> Result<BucketView, StoreError> {
         match self.known_bucket(name) {
             Some(view) => Ok(view),
             None => Store::bucket(self, name).await,
         }
     }
-    async fn bucket_setting(&self, bucket: &str, name: &'static str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
-        Store::recall_bucket_settings(self, bucket, name, current).await
+    async fn signer_text(&self, name: &str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
+        Store::recall_bucket_settings(self, name, SIGNER_SETTING, current).await
     }
     fn bucket_changes(&self) -> u64 {
         Store::bucket_changes(self)
@@ -255,6 +285,9 @@ impl Objects for Store {
     }
     async fn was_written_in(&self, bucket: BucketView, key: &Bytes, call: CallMark) -> bool {
         Store::was_written_in(self, bucket, key, call).await.unwrap_or(false)
+    }
+    async fn upload_metadata(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<Metadata, StoreError> {
+        Store::upload_metadata(self, bucket, key, upload).await
     }
     async fn put_part(
         &self,

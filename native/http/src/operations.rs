@@ -21,10 +21,10 @@ pub(crate) mod upload_part_copy;
 pub(crate) mod website;
 pub(crate) mod windows;
 
-use crate::access::authorize::{absence, authorize, authorize_for_control};
+use crate::access::authorize::{authorize, authorize_for_control, hide_missing_key};
 use crate::access::identify::{identify, note_use};
 use crate::auth::credential::is_query;
-use crate::errors::{Failure, code};
+use crate::errors::Failure;
 use crate::message::head::Head;
 use crate::message::reply::Reply;
 use crate::metrics::kind::RequestKind;
@@ -44,7 +44,6 @@ use crate::operations::website::{Visitor, visit};
 use crate::operations::windows::get_into_window;
 use crate::request::Request;
 use crate::request::attributes;
-use crate::request::attributes_of_copy::inherits_tags;
 use crate::request::route::{Operation, route};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
@@ -111,7 +110,7 @@ async fn operate_signed<O: Objects>(
         Ok(operation) => operation,
         Err(failure) => return (RequestKind::Refused, Err(failure)),
     };
-    request.inherits_tags = operation == Operation::CopyObject && inherits_tags(&request.fields);
+    request.operation = operation;
     let allowed = match operation {
         Operation::Control => authorize_for_control(state, &request, input.client()).await,
         _ => authorize(state, &request, input.client()).await,
@@ -131,10 +130,7 @@ async fn operate_signed<O: Objects>(
         Operation::PutObject => (RequestKind::PutObject, put_object(state, settings, &request, input).await),
         Operation::DeleteObject => (RequestKind::DeleteObject, delete_object(state, &request).await),
         Operation::UploadPart { number } => (RequestKind::UploadPart, upload_part(state, settings, &request, input, number).await),
-        Operation::CopyObject => (
-            RequestKind::CopyObject,
-            copy_object(state, settings, &request, input.client()).await,
-        ),
+        Operation::CopyObject => (RequestKind::CopyObject, copy_object(state, settings, &request).await),
         Operation::UploadPartCopy { number } => (
             RequestKind::UploadPartCopy,
             upload_part_copy(state, settings, &request, number).await,
@@ -142,7 +138,7 @@ async fn operate_signed<O: Objects>(
         Operation::Control => (RequestKind::Control, forward(state, settings, &request, input).await),
     };
     let outcome = match outcome {
-        Err(failure) if failure.code == code::NoSuchKey => Err(absence(state, &request, input.client(), failure).await),
+        Err(failure) => Err(hide_missing_key(state, &request, failure).await),
         outcome => outcome,
     };
     (kind, outcome.map_err(|failure| request.describe(failure)))

@@ -2,6 +2,7 @@
 
 pub(crate) mod attributes;
 pub(crate) mod attributes_of_copy;
+pub(crate) mod authorization;
 pub(crate) mod caller;
 pub(crate) mod conditions;
 pub(crate) mod copy_source;
@@ -28,12 +29,14 @@ use crate::message::fields::Fields;
 use crate::message::head::{Framing, Head};
 use crate::message::uri::{Address, Query, path_style, split_target};
 use crate::objects::Objects;
+use crate::request::authorization::Authorization;
 use crate::request::caller::{Caller, KeyHolder};
+use crate::request::route::{Operation, route};
 use crate::transport::input::Input;
 use crate::transport::sender::Sender;
 use bytes::Bytes;
 use openlake_object::{Access, BucketView, CallMark, Condition, StoreError, VersionId};
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 
 /// A request whose signature is valid, if it has one.
 pub(crate) struct Request<'r> {
@@ -51,8 +54,10 @@ pub(crate) struct Request<'r> {
     pub signature: Option<Signature>,
     /// The body, if it came before the request and by another way.
     pub received: Option<Bytes>,
-    /// It is a CopyObject that gets the tags of its source. So those that it names count for no policy.
-    pub inherits_tags: bool,
+    /// What will run. It determines the permissions and condition keys of the request.
+    pub operation: Operation,
+    /// Set once the request is authorized, unless no policy can apply to it.
+    pub authorization: OnceCell<Authorization>,
     framing: Framing,
     payload_hash: PayloadHash,
     chunk_signer: Option<ChunkSigner>,
@@ -114,7 +119,8 @@ impl<'r> Request<'r> {
             is_temporary: holder.is_temporary(),
             signature,
             received: None,
-            inherits_tags: false,
+            operation: Operation::Control,
+            authorization: OnceCell::new(),
             framing: head.framing,
             payload_hash,
             chunk_signer,
@@ -154,7 +160,12 @@ impl<'r> Request<'r> {
             is_temporary: false,
             signature: None,
             received: None,
-            inherits_tags: false,
+            operation: match method {
+                "PUT" => Operation::PutObject,
+                "HEAD" => Operation::HeadObject { part: None },
+                _ => Operation::GetObject { part: None },
+            },
+            authorization: OnceCell::new(),
             framing: Framing::None,
             payload_hash: PayloadHash::Unsigned,
             chunk_signer: None,
@@ -165,18 +176,22 @@ impl<'r> Request<'r> {
     /// The request that this one stands for. `target`: its path and query; it names the bucket in the path.
     pub(crate) fn standing_for<'s>(&'s self, method: &'s str, target: &str, fields: Fields<'s>) -> Result<Request<'s>, Failure> {
         let (path, query_text) = split_target(target)?;
+        let (address, query) = (Address::parse(path)?, Query::parse(query_text)?);
+        // No header makes it a copy.
+        let operation = route(method, &address, &query, &Fields::default())?;
         Ok(Request {
             id: self.id,
             method,
-            address: Address::parse(path)?,
-            query: Query::parse(query_text)?,
+            address,
+            query,
             fields,
             caller: self.caller.clone(),
             access_key: self.access_key.clone(),
             is_temporary: self.is_temporary,
             signature: self.signature,
             received: None,
-            inherits_tags: false,
+            operation,
+            authorization: OnceCell::new(),
             framing: Framing::None,
             payload_hash: self.payload_hash,
             chunk_signer: None,
@@ -184,6 +199,10 @@ impl<'r> Request<'r> {
         })
     }
 
+    /// Whether it is a CopyObject that gets the tags of its source and ignores those that it names.
+    pub(crate) fn inherits_tags(&self) -> bool {
+        self.operation == Operation::CopyObject && attributes_of_copy::inherits_tags(&self.fields)
+    }
     /// Notes for the logs whose request it is, if one wants to know. `account`: the number by which ARNs name the owner.
     pub(crate) fn note_sender(&self, input: &mut Input, account: &str) {
         if input.wants_sender {

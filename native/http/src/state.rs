@@ -1,6 +1,6 @@
 //! What all connections of one core share. `settings` is replaced whole when the control plane sends new tables.
 
-pub(crate) mod bucket_rules;
+pub(crate) mod bucket_policies;
 pub(crate) mod drain;
 pub(crate) mod sessions;
 pub(crate) mod settings;
@@ -12,7 +12,7 @@ use crate::date::http_date;
 use crate::logs::collector::LogCollector;
 use crate::logs::known_logs::KnownLogs;
 use crate::metrics::counters::Counters;
-use crate::state::bucket_rules::KnownRules;
+use crate::state::bucket_policies::KnownPolicies;
 use crate::state::drain::Drain;
 use crate::state::sessions::Sessions;
 use crate::state::settings::Settings;
@@ -44,7 +44,7 @@ pub(crate) struct ServerState<O> {
     /// Makes queue pairs for clients that connect theirs, and what these are for.
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// What buckets allow to whom.
-    pub rules: KnownRules,
+    pub policies: KnownPolicies,
     /// Users and roles, by their access keys.
     pub signers: KnownSigners,
     /// Which buckets have a log.
@@ -76,7 +76,7 @@ impl<O> ServerState<O> {
             drain: Drain::default(),
             windows: RefCell::new(Rc::new(no_rdma())),
             queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
-            rules: KnownRules::default(),
+            policies: KnownPolicies::default(),
             signers: KnownSigners::default(),
             logs: Rc::default(),
             collector,

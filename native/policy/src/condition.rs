@@ -1,9 +1,11 @@
 //! Conditions of a statement: an operator, a key, and the values that it is compared with.
 
+use crate::canonical::ValueKind;
 use crate::network::Network;
 use crate::pattern::{Pattern, fold_key};
-use crate::question::Facts;
+use crate::request::ConditionContext;
 use openlake_io::utc_date;
+use std::borrow::Cow;
 use std::cmp::Ordering;
 
 /// How one value of the request is compared with one of the policy.
@@ -109,8 +111,7 @@ pub(crate) struct Condition {
     if_exists: bool,
     /// `Null`: only whether the request has such a thing.
     is_null: bool,
-    /// The control plane lets no other operator pass. If one came all the same, the condition never holds.
-    is_known: bool,
+    kind: ValueKind,
     values: Vec<Value>,
 }
 
@@ -119,13 +120,14 @@ pub(crate) struct Condition {
 struct Value {
     text: String,
     pattern: Pattern,
+    /// The parts of an ARN, for operators that compare those.
+    arn: Vec<Pattern>,
     network: Option<Network>,
 }
 
 impl Condition {
-    /// `head`: operator and key, as they stand behind `if`.
-    pub fn new(head: &str) -> Condition {
-        let (operator, key) = head.split_once(' ').unwrap_or((head, ""));
+    /// `None`: there is no such operator.
+    pub fn new(operator: &str, key: &str) -> Option<Condition> {
         let (scope, operator) = match operator.split_once(':') {
             Some(("ForAnyValue", operator)) => (Scope::Any, operator),
             Some(("ForAllValues", operator)) => (Scope::All, operator),
@@ -135,44 +137,48 @@ impl Condition {
             Some(operator) => (operator, true),
             None => (operator, false),
         };
-        let known = OPERATORS.iter().find(|(name, ..)| *name == operator);
-        let (_, comparison, is_negated) = known.copied().unwrap_or(("", Comparison::Text, false));
         let is_null = operator == "Null";
-        Condition {
-            key: fold_key(key),
+        let known = OPERATORS.iter().find(|(name, ..)| *name == operator).copied();
+        let (_, comparison, is_negated) = known.or(is_null.then_some(("", Comparison::Text, false)))?;
+        let key = fold_key(key);
+        Some(Condition {
+            kind: ValueKind::of(&key),
+            key,
             scope,
             comparison,
             is_negated,
             if_exists,
             is_null,
-            is_known: is_null || known.is_some(),
             values: Vec::new(),
+        })
+    }
+    /// Adds a value to compare with.
+    pub fn add_value(&mut self, value: &str) {
+        for text in self.kind.of_policy(value) {
+            let parts = (self.comparison == Comparison::Arn).then(|| arn_parts(&text));
+            self.values.push(Value {
+                pattern: match self.comparison {
+                    Comparison::TextWithWildcards | Comparison::Arn => Pattern::parse(&text),
+                    _ => Pattern::parse_plain(&text),
+                },
+                arn: parts.into_iter().flatten().map(Pattern::parse).collect(),
+                network: Network::parse(&text),
+                text,
+            });
         }
     }
-    /// One more value to compare with.
-    pub fn add_value(&mut self, text: &str) {
-        let pattern = match self.comparison {
-            Comparison::TextWithWildcards | Comparison::Arn => Pattern::parse(text),
-            _ => Pattern::parse_plain(text),
-        };
-        let network = Network::parse(text);
-        self.values.push(Value {
-            text: text.to_owned(),
-            pattern,
-            network,
-        });
-    }
 
-    /// Whether an earlier request was judged by it.
-    pub fn is_settled(&self, facts: &dyn Facts) -> bool {
-        facts.is_settled(&self.key)
+    /// Whether it was evaluated for an earlier request.
+    pub fn is_settled(&self, context: &dyn ConditionContext) -> bool {
+        context.is_settled(&self.key)
     }
 
     /// Whether the condition holds for a request.
-    pub fn holds(&self, facts: &dyn Facts) -> bool {
-        let found = facts.values(&self.key);
-        if !self.is_known {
-            return false;
+    pub fn holds(&self, context: &dyn ConditionContext) -> bool {
+        let mut found = context.values(&self.key);
+        if self.kind == ValueKind::EmptyByDefault {
+            // The empty value counts as present only for a condition that names it.
+            found.retain(|text| !text.is_empty() || self.values.iter().any(|value| self.is_alike(value, "", context)));
         }
         if self.is_null {
             return self
@@ -180,7 +186,7 @@ impl Condition {
                 .iter()
                 .any(|value| value.text.eq_ignore_ascii_case("true") == found.is_empty());
         }
-        let is_like_one = |text: &String| self.values.iter().any(|value| self.is_alike(value, text, facts));
+        let is_like_one = |text: &String| self.values.iter().any(|value| self.is_alike(value, text, context));
         let holds_for = |text: &String| is_like_one(text) != self.is_negated;
         match self.scope {
             Scope::All => found.iter().all(holds_for),
@@ -192,21 +198,21 @@ impl Condition {
         }
     }
 
-    fn is_alike(&self, value: &Value, text: &str, facts: &dyn Facts) -> bool {
+    fn is_alike(&self, value: &Value, text: &str, context: &dyn ConditionContext) -> bool {
+        // A pattern like `arn:aws:kms:REGION:*` has no key name, and is compared with the request's ARN.
+        let text = match self.kind {
+            ValueKind::KmsKey if value.text.starts_with("arn:") => Cow::Borrowed(text),
+            kind => kind.of_request(text),
+        };
+        let text = text.as_ref();
         match self.comparison {
-            Comparison::Text | Comparison::TextWithWildcards => value.pattern.describes(text, facts),
-            Comparison::Arn => {
-                let (wanted, found) = (arn_parts(&value.text), arn_parts(text));
-                let mut pairs = wanted.iter().zip(&found);
-                let is_like = |(wanted, found): (&&str, &&str)| Pattern::parse(wanted).describes(found, facts);
-                let is_arn = wanted.len() > 1;
-                if is_arn {
-                    wanted.len() == found.len() && pairs.all(is_like)
-                } else {
-                    value.pattern.describes(text, facts)
-                }
+            Comparison::Text | Comparison::TextWithWildcards => value.pattern.matches(text, context),
+            Comparison::Arn if value.arn.len() > 1 => {
+                let found = arn_parts(text);
+                value.arn.len() == found.len() && value.arn.iter().zip(found).all(|(wanted, found)| wanted.matches(found, context))
             }
-            Comparison::TextInAnyCase => value.pattern.describes_in_any_case(text, facts),
+            Comparison::Arn => value.pattern.matches(text, context),
+            Comparison::TextInAnyCase => value.pattern.matches_ignoring_case(text, context),
             Comparison::Network => match (value.network, text.parse()) {
                 (Some(network), Ok(address)) => network.has(address),
                 _ => false,

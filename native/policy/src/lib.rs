@@ -1,39 +1,35 @@
-//! Judges requests by policies: who may do what to which resource.
+//! Evaluates access policies. The data plane and the control plane both use this evaluator.
 //!
-//! The control plane reads policies (`node/policy`) and renders them as text, one word and value a line. Lines with other words than these
-//! are its own, and skipped here. In values, `%25`, `%0A` and `%0D` stand for a percent sign and the ends of lines.
-//!
-//! ```text
-//! allow                       or `deny`; begins a statement
-//! who *                       everyone, signed or not; or `root`, `user NAME`, `role NAME`
-//! who-not user bob            everyone but these
-//! action s3:getobject         in lower case; `*` stands for any text, `?` for one character
-//! action-not s3:delete*
-//! resource arn:aws:s3:::b/k*  the same, and variables: `${aws:username}`
-//! resource-not arn:aws:s3:::b/private/*
-//! if StringLike aws:referer   a condition, as IAM names it
-//! is http://example.com/*     its values
-//! ```
-//!
-//! A statement without `who` is for everyone who has the policy.
+//! The control plane validates policy documents (`node/policy`) and stores them in the format that `codec.rs` describes.
 //!
 //! ```text
-//! rules.rs        a text as statements, and what they say of a question
-//!   condition.rs    operators of conditions and how they compare
-//!     network.rs      ranges of IP addresses
-//!     pattern.rs      wildcards and variables
-//!       glimpse.rs      which statements are worth a look
-//!       question.rs     what is asked
+//! evaluator.rs    combines identity, session and resource policies into one decision
+//!   codec.rs        decodes the stored format
+//!     statement.rs    statements, and the verdict of one policy
+//!       condition.rs    condition operators
+//!         canonical.rs    values that have several spellings
+//!         network.rs      ranges of IP addresses
+//!         pattern.rs      wildcards and policy variables
+//!           glob.rs         matches wildcards without backtracking
+//!           glimpse.rs      skips statements about other resources
+//!           request.rs      principal, action, resource and condition context
 //! ```
 
 #![forbid(unsafe_code)]
 
+mod canonical;
+mod codec;
 mod condition;
+mod evaluator;
 mod glimpse;
+mod glob;
 mod network;
 mod pattern;
-mod question;
-mod rules;
+mod request;
+mod statement;
 
-pub use question::{Facts, Principal, Question};
-pub use rules::{Rules, Verdict, unescaped};
+pub use canonical::kms_key_name;
+pub use codec::{DecodeError, Record, unescaped};
+pub use evaluator::{Decision, Policies, PolicyKind, ROOT_ONLY_ACTIONS, ResourcePolicies};
+pub use request::{AccessRequest, ConditionContext, Principal};
+pub use statement::{Policy, Verdict};

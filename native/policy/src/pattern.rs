@@ -1,7 +1,8 @@
 //! Texts with wildcards and variables, as IAM has them.
 
 use crate::glimpse::Outline;
-use crate::question::Facts;
+use crate::glob::Glob;
+use crate::request::ConditionContext;
 
 /// A piece of a pattern.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +25,8 @@ pub(crate) struct Pattern {
     /// What stands in front of the first wildcard or variable.
     beginning: String,
     rest: Vec<Piece>,
-    has_variables: bool,
+    /// `rest`, unless it has variables.
+    compiled: Option<Glob>,
 }
 
 impl Pattern {
@@ -61,54 +63,72 @@ impl Pattern {
         };
         Pattern {
             beginning: pieces.into_iter().filter_map(character).collect(),
+            compiled: (!has_variables).then(|| compile(rest.iter().cloned())),
             rest,
-            has_variables,
         }
     }
 
-    /// What all texts have in common that the pattern describes.
+    /// What all matching texts have in common.
     pub fn outline(&self) -> Outline {
         Outline::of_beginning(&self.beginning)
     }
-    /// Whether the pattern describes all of a text.
-    pub fn describes(&self, text: &str, facts: &dyn Facts) -> bool {
+    /// Whether the pattern matches the whole text.
+    pub fn matches(&self, text: &str, context: &dyn ConditionContext) -> bool {
         let Some(text) = text.strip_prefix(self.beginning.as_str()) else {
             return false;
         };
-        match &self.rest[..] {
-            [] => text.is_empty(),
-            [Piece::AnyText] => true,
-            rest if !self.has_variables => fits(rest, text),
-            _ => self.with_values(facts).is_some_and(|rest| fits(&rest, text)),
+        match (&self.rest[..], &self.compiled) {
+            ([], _) => text.is_empty(),
+            ([Piece::AnyText], _) => true,
+            (_, Some(glob)) => glob.matches(text),
+            (_, None) => self
+                .with_values(context, text.len())
+                .is_some_and(|rest| compile(rest).matches(text)),
         }
     }
     /// The same without regard to the case of letters.
-    pub fn describes_in_any_case(&self, text: &str, facts: &dyn Facts) -> bool {
+    pub fn matches_ignoring_case(&self, text: &str, context: &dyn ConditionContext) -> bool {
         let lower = |piece: Piece| match piece {
             Piece::Character(character) => character.to_lowercase().map(Piece::Character).collect(),
             other => vec![other],
         };
+        let text: String = text.chars().flat_map(char::to_lowercase).collect();
         let beginning = self.beginning.chars().map(Piece::Character);
-        let rest = self.with_values(facts);
-        let pieces = rest.map(|rest| beginning.chain(rest).flat_map(lower).collect::<Vec<_>>());
-        pieces.is_some_and(|pieces| fits(&pieces, &text.to_lowercase()))
+        let rest = self.with_values(context, text.len());
+        rest.is_some_and(|rest| compile(beginning.chain(rest).flat_map(lower)).matches(&text))
     }
 
-    /// What follows the beginning, without variables. `None`: one has no value, so the pattern describes nothing.
-    fn with_values(&self, facts: &dyn Facts) -> Option<Vec<Piece>> {
+    /// `rest` with the values of its variables. `None`: it cannot match, as a variable has no value or the values are longer than the text.
+    fn with_values(&self, context: &dyn ConditionContext, text_bytes: usize) -> Option<Vec<Piece>> {
         let mut pieces = Vec::with_capacity(self.rest.len());
+        let mut room = text_bytes;
         for piece in &self.rest {
             let Piece::Variable { key, default } = piece else {
                 pieces.push(piece.clone());
                 continue;
             };
-            let mut values = facts.values(key);
-            // Of several values none is the one that was meant.
-            let value = if values.len() == 1 { values.pop() } else { default.clone() };
-            pieces.extend(value?.chars().map(Piece::Character));
+            let mut values = context.values(key);
+            // A multivalued key cannot be a variable.
+            let value = if values.len() == 1 { values.pop() } else { default.clone() }?;
+            room = room.checked_sub(value.chars().count())?;
+            pieces.extend(value.chars().map(Piece::Character));
         }
         Some(pieces)
     }
+}
+
+/// The pieces have no variables.
+fn compile(pieces: impl IntoIterator<Item = Piece>) -> Glob {
+    let mut glob = Glob::default();
+    for piece in pieces {
+        match piece {
+            Piece::Character(character) => glob.push(character),
+            Piece::OneCharacter => glob.push_any_character(),
+            Piece::AnyText => glob.push_any_text(),
+            Piece::Variable { .. } => {}
+        }
+    }
+    glob
 }
 
 /// What stands between `${` and `}`. `${*}`, `${?}` and `${$}` are these characters themselves.
@@ -126,43 +146,11 @@ fn read_variable(text: &str) -> Piece {
     }
 }
 
-/// The name of a condition key as [`Facts`] is asked for it. Behind a slash stands the key of a tag, whose case counts.
+/// The name of a condition key as [`ConditionContext`] is asked for it. Behind a slash stands the key of a tag, whose case counts.
 pub(crate) fn fold_key(key: &str) -> String {
     match key.split_once('/') {
         Some((name, tag)) => format!("{}/{tag}", name.to_ascii_lowercase()),
         None => key.to_ascii_lowercase(),
-    }
-}
-
-/// Compares with one place to return to, behind the last `*`: an earlier one never has to take more.
-fn fits(pieces: &[Piece], text: &str) -> bool {
-    let (mut place, mut rest) = (0, text);
-    let mut retry: Option<(usize, &str)> = None;
-    loop {
-        let next = rest.chars().next();
-        let behind = next.map_or("", |character| rest.get(character.len_utf8()..).unwrap_or_default());
-        match (pieces.get(place), next) {
-            (Some(Piece::AnyText), _) => {
-                place += 1;
-                retry = Some((place, rest));
-                continue;
-            }
-            (Some(Piece::OneCharacter), Some(_)) => {
-                (place, rest) = (place + 1, behind);
-                continue;
-            }
-            (Some(Piece::Character(wanted)), Some(character)) if *wanted == character => {
-                (place, rest) = (place + 1, behind);
-                continue;
-            }
-            (None, None) => return true,
-            _ => {}
-        }
-        let Some((after, taken)) = retry else { return false };
-        let Some(skipped) = taken.chars().next() else { return false };
-        let taken = taken.get(skipped.len_utf8()..).unwrap_or_default();
-        retry = Some((after, taken));
-        (place, rest) = (after, taken);
     }
 }
 
@@ -175,7 +163,7 @@ mod tests {
 
     struct Alice;
 
-    impl Facts for Alice {
+    impl ConditionContext for Alice {
         fn values(&self, key: &str) -> Vec<String> {
             match key {
                 "aws:username" => vec!["al*ce".to_owned()],
@@ -207,29 +195,44 @@ mod tests {
             ("${$}{x}", "${x}", true),
             ("${unclosed", "${unclosed", true),
         ] {
-            assert_eq!(Pattern::parse(pattern).describes(text, &Alice), expected, "{pattern} {text}");
+            assert_eq!(Pattern::parse(pattern).matches(text, &Alice), expected, "{pattern} {text}");
         }
-        assert!(Pattern::parse_plain("a*").describes("a*", &Alice));
-        assert!(!Pattern::parse_plain("a*").describes("ab", &Alice));
-        assert!(Pattern::parse_plain("GRÖSSE").describes_in_any_case("größe".replace('ß', "ss").as_str(), &Alice));
+        assert!(Pattern::parse_plain("a*").matches("a*", &Alice));
+        assert!(!Pattern::parse_plain("a*").matches("ab", &Alice));
+        assert!(Pattern::parse_plain("GRÖSSE").matches_ignoring_case("größe".replace('ß', "ss").as_str(), &Alice));
     }
 
-    /// Tries every way, so it is right and slow.
-    fn fits_slowly(pieces: &[char], text: &[char]) -> bool {
-        match (pieces.split_first(), text.split_first()) {
-            (None, first) => first.is_none(),
-            (Some(('*', rest)), first) => fits_slowly(rest, text) || first.is_some_and(|(_, behind)| fits_slowly(pieces, behind)),
-            (Some((wanted, rest)), Some((character, behind))) => (*wanted == '?' || wanted == character) && fits_slowly(rest, behind),
-            (Some(_), None) => false,
+    /// The textbook's dynamic program: `reached[n]` says whether the pattern so far matches the first n characters.
+    fn matches_slowly(pattern: &str, text: &str) -> bool {
+        let text: Vec<char> = text.chars().collect();
+        let mut reached: Vec<bool> = (0..=text.len()).map(|length| length == 0).collect();
+        for wanted in pattern.chars() {
+            let next = |length: usize| match wanted {
+                '*' => reached[..=length].contains(&true),
+                _ => length > 0 && reached[length - 1] && (wanted == '?' || wanted == text[length - 1]),
+            };
+            reached = (0..=text.len()).map(next).collect();
+        }
+        reached[text.len()]
+    }
+
+    /// A backtracking matcher takes 10^10 steps for each of these, which is minutes.
+    #[test]
+    fn near_misses_do_not_take_quadratic_time() {
+        let (run, text) = ("a".repeat(10_000), "a".repeat(1_000_000));
+        for pattern in [format!("*{run}b"), format!("*{run}b*"), format!("*{run}b*${{aws:username}}")] {
+            assert!(!Pattern::parse(&pattern).matches(&text, &Alice));
         }
     }
 
     proptest! {
         #[test]
-        fn the_quick_way_finds_what_the_slow_one_does(pattern in "[ab*?]{0,8}", text in "[ab]{0,10}") {
-            let characters = |text: &str| text.chars().collect::<Vec<_>>();
-            let expected = fits_slowly(&characters(&pattern), &characters(&text));
-            prop_assert_eq!(Pattern::parse(&pattern).describes(&text, &Alice), expected);
+        fn short_patterns_match_as_defined(pattern in "[aö*?]{0,8}", text in "[aö]{0,10}") {
+            prop_assert_eq!(Pattern::parse(&pattern).matches(&text, &Alice), matches_slowly(&pattern, &text));
+        }
+        #[test]
+        fn segments_longer_than_a_word_match_as_defined(pattern in "[*][a?]{60,135}b[a?]{0,3}[*]b?", text in "a{50,150}b?a{0,4}b?") {
+            prop_assert_eq!(Pattern::parse(&pattern).matches(&text, &Alice), matches_slowly(&pattern, &text));
         }
         #[test]
         fn no_text_is_missed_for_its_outline(
@@ -238,7 +241,7 @@ mod tests {
         ) {
             let patterns: Vec<Pattern> = patterns.iter().map(|pattern| Pattern::parse(pattern)).collect();
             let outline = patterns.iter().map(Pattern::outline).reduce(Outline::or).expect("one pattern");
-            let described = patterns.iter().any(|pattern| pattern.describes(&text, &Alice));
+            let described = patterns.iter().any(|pattern| pattern.matches(&text, &Alice));
             prop_assert!(!described || outline.may_be(Glimpse::of(&text)));
         }
     }

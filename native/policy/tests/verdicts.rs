@@ -1,13 +1,13 @@
-//! What policies say of questions, from the text that the control plane renders.
+//! Verdicts of policies in the format that the control plane stores.
 
-use openlake_policy::{Facts, Principal, Question, Rules, Verdict};
+use openlake_policy::{AccessRequest, ConditionContext, Principal, Record, Verdict};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// Facts by name.
+/// ConditionContext by name.
 struct Known(&'static [(&'static str, &'static str)]);
 
-impl Facts for Known {
+impl ConditionContext for Known {
     fn values(&self, key: &str) -> Vec<String> {
         let of_key = self.0.iter().filter(|(name, _)| *name == key);
         of_key.map(|(_, value)| (*value).to_owned()).collect()
@@ -16,12 +16,12 @@ impl Facts for Known {
 
 const NOTHING: Known = Known(&[]);
 
-fn judge(text: &str, principal: Principal<'_>, (action, resource): (&str, &str), facts: &Known) -> Verdict {
-    Rules::parse(text).judge(&Question {
+fn evaluate(text: &str, principal: Principal<'_>, (action, resource): (&str, &str), context: &Known) -> Verdict {
+    Record::decode(text).expect("a record").policy.evaluate(&AccessRequest {
         principal,
         action,
         resource: &format!("arn:aws:s3:::{resource}"),
-        facts,
+        context,
     })
 }
 
@@ -31,13 +31,13 @@ fn an_explicit_deny_wins_wherever_it_stands() {
     const DENY: &str = "deny\nwho *\naction s3:getobject\nresource arn:aws:s3:::b/private/*\n";
     for text in [[ALLOW, DENY].concat(), [DENY, ALLOW].concat()] {
         for (action, resource, expected) in [
-            ("s3:getobject", "b/open", Verdict::Allowed),
-            ("s3:getobject", "b/private/x", Verdict::Denied),
-            ("s3:putobject", "b/private/x", Verdict::Allowed),
-            ("s3:listbucket", "b", Verdict::Silent),
+            ("s3:getobject", "b/open", Verdict::Allow),
+            ("s3:getobject", "b/private/x", Verdict::ExplicitDeny),
+            ("s3:putobject", "b/private/x", Verdict::Allow),
+            ("s3:listbucket", "b", Verdict::ImplicitDeny),
         ] {
             assert_eq!(
-                judge(&text, Principal::Anonymous, (action, resource), &NOTHING),
+                evaluate(&text, Principal::Anonymous, (action, resource), &NOTHING),
                 expected,
                 "{action} {resource}"
             );
@@ -59,15 +59,15 @@ proptest! {
         cut in 0..8usize,
     ) {
         let principal = Principal::parse(&who);
-        let of = |statements: &[String]| judge(&statements.concat(), principal, (&action, &resource), &Known(&[("aws:referer", "a")]));
+        let of = |statements: &[String]| evaluate(&statements.concat(), principal, (&action, &resource), &Known(&[("aws:referer", "a")]));
         let alone: Vec<Verdict> = statements.chunks(1).map(of).collect();
-        let expected = [Verdict::Denied, Verdict::Allowed].into_iter().find(|verdict| alone.contains(verdict));
-        prop_assert_eq!(of(&statements), expected.unwrap_or(Verdict::Silent));
+        let expected = [Verdict::ExplicitDeny, Verdict::Allow].into_iter().find(|verdict| alone.contains(verdict));
+        prop_assert_eq!(of(&statements), expected.unwrap_or(Verdict::ImplicitDeny));
         // The same if some are of the user and the others of the bucket.
         let (own, of_bucket) = statements.split_at(cut.min(statements.len()));
         prop_assert_eq!(of(of_bucket).and(of(own)), of(&statements));
         let deny = format!("deny\naction {action}\nresource arn:aws:s3:::{resource}\n");
-        prop_assert!(!of(&[own, &[deny], of_bucket].concat()).lets(principal));
+        prop_assert_eq!(of(&[own, &[deny], of_bucket].concat()), Verdict::ExplicitDeny);
     }
 }
 
@@ -95,9 +95,9 @@ fn principals() {
         ),
         ("who-not root", vec![alice], vec![alice, Principal::Anonymous]),
     ] {
-        for (effect, meant, verdict) in [("allow", allowed, Verdict::Allowed), ("deny", denied, Verdict::Denied)] {
+        for (effect, meant, verdict) in [("allow", allowed, Verdict::Allow), ("deny", denied, Verdict::ExplicitDeny)] {
             for principal in [Principal::Anonymous, Principal::Root, alice, bob, Principal::Role("alice")] {
-                let found = judge(&statement(who, effect), principal, ("s3:getobject", "b/k"), &NOTHING);
+                let found = evaluate(&statement(who, effect), principal, ("s3:getobject", "b/k"), &NOTHING);
                 if meant.contains(&principal) {
                     assert_eq!(found, verdict, "{effect} {who} {principal:?}");
                 }
@@ -105,49 +105,49 @@ fn principals() {
         }
     }
     let text = statement("who user alice", "deny");
-    assert_eq!(judge(&text, bob, ("s3:getobject", "b/k"), &NOTHING), Verdict::Silent);
+    assert_eq!(evaluate(&text, bob, ("s3:getobject", "b/k"), &NOTHING), Verdict::ImplicitDeny);
     assert_eq!(
-        judge(
+        evaluate(
             &statement("who root", "deny"),
             Principal::Anonymous,
             ("s3:getobject", "b/k"),
             &NOTHING
         ),
-        Verdict::Silent
+        Verdict::ImplicitDeny
     );
 }
 
 #[test]
 fn what_is_not_named_and_values_with_ends_of_lines() {
-    let text = "allow\naction-not s3:delete*\nresource-not arn:aws:s3:::b/private/*\nsource ignored\n";
+    let text = "source ignored\nallow\naction-not s3:delete*\nresource-not arn:aws:s3:::b/private/*\n";
     for (action, resource, expected) in [
-        ("s3:getobject", "b/k", Verdict::Allowed),
-        ("s3:deleteobject", "b/k", Verdict::Silent),
-        ("s3:getobject", "b/private/k", Verdict::Silent),
+        ("s3:getobject", "b/k", Verdict::Allow),
+        ("s3:deleteobject", "b/k", Verdict::ImplicitDeny),
+        ("s3:getobject", "b/private/k", Verdict::ImplicitDeny),
     ] {
         assert_eq!(
-            judge(text, Principal::User("a"), (action, resource), &NOTHING),
+            evaluate(text, Principal::User("a"), (action, resource), &NOTHING),
             expected,
             "{action} {resource}"
         );
     }
     let text = "allow\naction *\nresource arn:aws:s3:::b/a%0Ab%250A\n";
     assert_eq!(
-        judge(text, Principal::Root, ("s3:getobject", "b/a\nb%0A"), &NOTHING),
-        Verdict::Allowed
+        evaluate(text, Principal::Root, ("s3:getobject", "b/a\nb%0A"), &NOTHING),
+        Verdict::Allow
     );
     // A statement that names no action or resource is about nothing.
     assert_eq!(
-        judge("allow\nresource *\n", Principal::Root, ("s3:getobject", "b/k"), &NOTHING),
-        Verdict::Silent
+        evaluate("allow\nresource *\n", Principal::Root, ("s3:getobject", "b/k"), &NOTHING),
+        Verdict::ImplicitDeny
     );
 }
 
 #[test]
-fn what_was_judged_before_stands_in_nobodys_way() {
+fn settled_keys_neither_block_an_allow_nor_trigger_a_deny() {
     /// Of a request that goes on with what another one began.
     struct Later;
-    impl Facts for Later {
+    impl ConditionContext for Later {
         fn values(&self, _key: &str) -> Vec<String> {
             Vec::new()
         }
@@ -167,20 +167,20 @@ fn what_was_judged_before_stands_in_nobodys_way() {
     ] {
         for (effect, expected) in [("allow", allowed), ("deny", denied)] {
             let text = format!("{effect}\nwho *\naction *\nresource *\n{condition}\n");
-            let verdict = Rules::parse(&text).judge(&Question {
+            let verdict = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
                 principal: Principal::Anonymous,
                 action: "s3:putobject",
                 resource: "arn:aws:s3:::b/k",
-                facts: &Later,
+                context: &Later,
             });
-            assert_eq!(verdict != Verdict::Silent, expected, "{text}");
+            assert_eq!(verdict != Verdict::ImplicitDeny, expected, "{text}");
         }
     }
 }
 
 #[test]
 fn conditions() {
-    let facts = Known(&[
+    let context = Known(&[
         ("aws:sourceip", "10.1.2.3"),
         ("aws:securetransport", "false"),
         ("aws:useragent", "aws-cli/2"),
@@ -239,11 +239,62 @@ fn conditions() {
             "if ArnLike aws:PrincipalArn\nis arn:aws:iam::123:user/a:role/${aws:username, 'bob'}",
             true,
         ),
-        ("if Invented aws:UserAgent\nis aws-cli/2", false),
-        ("if InventedIfExists aws:Referer\nis x", false),
     ] {
         let text = format!("allow\naction *\nresource *\n{condition}\n");
-        let verdict = judge(&text, Principal::Anonymous, ("s3:getobject", "b/k"), &facts);
-        assert_eq!(verdict == Verdict::Allowed, expected, "{condition}");
+        let verdict = evaluate(&text, Principal::Anonymous, ("s3:getobject", "b/k"), &context);
+        assert_eq!(verdict == Verdict::Allow, expected, "{condition}");
+    }
+}
+
+#[test]
+fn a_record_appended_to_another_is_refused() {
+    const POLICY: &str = "allow\nwho *\naction s3:deleteobject\nresource *\nif StringEquals aws:PrincipalTag/team\nis a\n";
+    for rest in [
+        "as-of 1\nuser bob\ntag team\nis b\n",
+        "\nis b\n",
+        "resource *\nis b\n",
+        "who nobody\n",
+        "action-not s3:getobject\n",
+        "if Invented aws:UserAgent\nis x\n",
+        "allow all\n",
+    ] {
+        assert!(Record::decode(&[POLICY, rest].concat()).is_err(), "{rest}");
+    }
+    let text = ["secret s\ntag allow\nis a\u{2028}deny\n", POLICY].concat();
+    let record = Record::decode(&text).expect("a record");
+    assert_eq!(record.header, [("secret", "s"), ("tag", "allow"), ("is", "a\u{2028}deny")]);
+    assert_eq!(record.encoded_statements, POLICY);
+}
+
+#[test]
+fn spellings_of_a_value_do_not_change_the_verdict() {
+    const KMS: &str = "s3:x-amz-server-side-encryption-aws-kms-key-id";
+    const ARN: &str = "arn:aws:kms:here:1:key/team-b";
+    for (key, of_policy, of_request, expected) in [
+        (KMS, "team-b", ARN, true),
+        (KMS, "alias/team-b", ARN, true),
+        (KMS, "arn:aws:kms:there:2:alias/team-*", ARN, true),
+        (KMS, "arn:aws:kms:here:*", ARN, true),
+        (KMS, "a*", ARN, false),
+        (KMS, "arn:aws:kms:here:1:key/team-a", ARN, false),
+        ("s3:x-amz-copy-source", "/b/secret/*", "b/secret/k", true),
+        ("s3:x-amz-copy-source", "b/my%2520dir/*", "b/my dir/k", true),
+        ("s3:x-amz-copy-source", "b/100%25/*", "b/100%/k", true),
+        ("s3:x-amz-copy-source", "b/%252A", "b/k", false),
+        ("s3:if-match", "\"ab12\"", "AB12", true),
+        ("s3:if-match", "ab12", "\"ab13\"", false),
+        ("s3:x-amz-grant-read", "uri=g, id=\"o\"", "id = o,uri=\"g\",id=o", true),
+        ("s3:x-amz-grant-read", "id=o", "id=o,uri=g", false),
+        ("s3:prefix", "", "", true),
+        ("s3:prefix", "home/*", "", false),
+    ] {
+        let text = format!("allow\naction *\nresource *\nif StringLike {key}\nis {of_policy}\n");
+        let verdict = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
+            principal: Principal::Anonymous,
+            action: "s3:putobject",
+            resource: "arn:aws:s3:::b/k",
+            context: &vec![(key.to_owned(), of_request.to_owned())],
+        });
+        assert_eq!(verdict == Verdict::Allow, expected, "{of_policy} {of_request}");
     }
 }

@@ -1,11 +1,12 @@
 /** The operations on the log of a bucket's requests, which is delivered into a bucket. */
-import { allowedKeys } from '../../engine/access.ts';
+import { isAllowed } from '../../engine/access.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
 import { LOG_DELIVERY } from '../../policy/principals.ts';
-import { denials } from '../denial.ts';
+import { firstDenial, s3Arn } from '../authorization.ts';
 import { S3Error, toS3Error } from '../errors.ts';
 import { LOGGING_SETTING, type LogTarget, loggingContent, loggingText, readLogTarget } from '../logging-setting.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
+import { PUBLIC_ACCESS_SETTING } from '../public-access.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { parseDocument } from '../xml-documents.ts';
 
@@ -54,21 +55,17 @@ async function findTarget(target: LogTarget, request: BucketRequest, service: S3
 }
 
 /**
- * Whoever may have logs written must be allowed to write there; or the target's policy lets S3's log delivery do it. Otherwise the log of one
- * bucket could fill another team's.
+ * The caller must be allowed to write into the target, or its policy must allow S3's log delivery to. Otherwise the log of one bucket could fill
+ * another team's.
  */
 async function checkTarget({ bucket, prefix }: LogTarget, request: BucketRequest, { primitives, owner }: S3Service): Promise<void> {
   const { terms } = request;
   if (terms === undefined) return;
-  const policy = await primitives.readBucketSettings(bucket, 'policy');
-  const ofTarget = { ...terms, rules: `${policy?.text ?? ''}\n${terms.rules}` };
-  const objects = { bucket, keys: [prefix + ANY_NAME] };
-  if (allowedKeys(ofTarget, 's3:PutObject', objects).every(Boolean)) return;
-  const delivery = {
-    rules: policy?.text ?? '',
-    principal: LOG_DELIVERY,
-    facts: ['aws:sourcearn', `arn:aws:s3:::${request.bucket}`, 'aws:sourceaccount', accountIdOf(owner.id)],
-  };
-  if (allowedKeys(delivery, 's3:PutObject', objects).every(Boolean)) return;
-  throw denials(ofTarget, 's3:PutObject', objects)[0] ?? new S3Error('AccessDenied');
+  const [policy, acl, publicAccess] = await Promise.all(
+    ['policy', 'acl', PUBLIC_ACCESS_SETTING].map(async (name) => (await primitives.readBucketSettings(bucket, name))?.text),
+  );
+  const write = { action: 's3:PutObject', resource: s3Arn(bucket, prefix + ANY_NAME) };
+  const denial = firstDenial({ ...terms, resource: { policy, acl, publicAccess } }, [write]);
+  const facts = ['aws:SourceArn', s3Arn(request.bucket), 'aws:SourceAccount', accountIdOf(owner.id)];
+  if (denial !== undefined && !isAllowed({ principal: LOG_DELIVERY, facts, resource: { policy } }, write)) throw denial;
 }

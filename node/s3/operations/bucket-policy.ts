@@ -5,7 +5,8 @@ import { readBucketPolicy } from '../../policy/bucket-policy.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import type { Name, People } from '../../policy/principals.ts';
 import { isPublic } from '../../policy/public.ts';
-import { lineOf, type Statement, statementLines, textOf } from '../../policy/statement.ts';
+import { requireAllNodesEvaluate } from '../../policy/rolling-upgrade.ts';
+import { encodeStatements, lineOf, type Statement, textOf } from '../../policy/statement.ts';
 import { S3Error } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { isBlocked } from '../public-access.ts';
@@ -56,7 +57,7 @@ export const bucketPolicy = [
         const reason = 'because public policies are blocked by the BlockPublicPolicy block public access setting.';
         throw new S3Error('AccessDenied', `Not authorized to perform: s3:PutBucketPolicy on resource: "arn:aws:s3:::${bucket}" ${reason}`);
       }
-      const lines = [lineOf('source', source), isPublic(statements) ? `${PUBLIC}\n` : '', ...statements.map(statementLines)];
+      const lines = [lineOf('source', source), isPublic(statements) ? `${PUBLIC}\n` : '', encodeStatements(statements)];
       await service.primitives.writeBucketSettings(bucket, SETTING, lines.join(''));
       return emptyReply(204);
     },
@@ -81,14 +82,16 @@ function readText(body: Buffer): string {
 async function readStatements(
   source: string,
   { bucket, accessKey, principal }: BucketRequest,
-  { owner, identities }: S3Service,
+  { owner, identities, primitives }: S3Service,
 ): Promise<readonly Statement[]> {
   const known = (await identities?.read()) ?? nobody;
   // Of the owner's keys only the one is known that signed this request.
   const isOwners = ({ kind, name }: Name): boolean => kind === 'id' && name === accessKey && principal === 'root';
   const find: People['find'] = (name) => (isOwners(name) ? 'root' : findPerson(known, name));
   try {
-    return readBucketPolicy(source, { bucket, people: { ownerId: owner.id, find } });
+    const statements = readBucketPolicy(source, { bucket, people: { ownerId: owner.id, find } });
+    await requireAllNodesEvaluate(statements, () => primitives.clusterVersion());
+    return statements;
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;
     throw new S3Error(error.isMissing ? 'NotImplemented' : 'MalformedPolicy', error.message, { Detail: error.detail });

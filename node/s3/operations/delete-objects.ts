@@ -1,8 +1,6 @@
 /** DeleteObjects: up to 1,000 keys, or versions of them, each on its own, with one reply for all. */
-import { allowedKeys } from '../../engine/access.ts';
-import type { AccessTerms } from '../../engine/addon.ts';
 import type { Condition, Deletion } from '../../engine/primitives.ts';
-import { denials } from '../denial.ts';
+import { deniedDeletes, deniedListings, type NamedObject } from '../batch-authorization.ts';
 import { S3Error, s3ErrorTable, toS3Error } from '../errors.ts';
 import { bypassesGovernance } from '../lock-setting.ts';
 import { type ObjectOutcome, objectOutcomes } from '../object-outcomes.ts';
@@ -29,10 +27,12 @@ export const deleteObjects = {
     const document = parseDocument(request.body, 'Delete');
     const objects = document.all('Object');
     if (objects.length === 0 || objects.length > KEY_LIMIT) throw new S3Error('MalformedXML');
-    const keys = withoutForbidden(request, objects.map(readKey));
+    const names = objects.map(readKey);
     const isQuiet = document.boolean('Quiet') === true;
     await service.primitives.headBucket(request.bucket);
-    const results = await deleteAll(keys, { bucket: request.bucket, service, bypassesGovernance: bypassesGovernance(request.headers) });
+    const denied = await deniedDeletes(request, names, service.primitives);
+    const scope = { bucket: request.bucket, service, bypassesGovernance: bypassesGovernance(request.headers), denied };
+    const results = hideMissingKeys(request, await deleteAll(names, scope));
     const result = {
       Deleted: isQuiet ? [] : results.filter(({ kind }) => kind === 'deleted').map(({ element }) => element),
       Error: results.filter(({ kind }) => kind === 'error').map(({ element }) => element),
@@ -41,15 +41,13 @@ export const deleteObjects = {
   },
 } as const satisfies Operation;
 
-type ObjectName = {
-  readonly key: string;
-  readonly version: string | undefined;
-  /** The ETag that it must have, as the client wrote it. */
-  readonly etag?: string;
-  readonly problem?: S3Error;
-  readonly condition?: Condition;
+type ObjectName = NamedObject & { readonly problem?: S3Error; readonly condition?: Condition };
+type Scope = {
+  readonly bucket: string;
+  readonly service: S3Service;
+  readonly bypassesGovernance: boolean;
+  readonly denied: ReadonlyMap<ObjectName, S3Error>;
 };
-type Scope = { readonly bucket: string; readonly service: S3Service; readonly bypassesGovernance: boolean };
 type Result = ObjectOutcome & { readonly kind: 'deleted' | 'error'; readonly element: XmlValue };
 
 function readKey(object: XmlElement): ObjectName {
@@ -72,49 +70,20 @@ function readKey(object: XmlElement): ObjectName {
   return { key, version, etag, condition };
 }
 
-/** Marks the keys that the client may not delete by the rules of the bucket. */
-function withoutForbidden(request: BucketRequest, names: readonly ObjectName[]): readonly ObjectName[] {
-  const { terms } = request;
-  if (terms === undefined) return names;
-  const rules = `${terms.rules}\n${terms.limits ?? ''}`.toLowerCase();
-  // What conditions may ask of each object. Most rules don't, and all keys are judged at once.
-  const factsOf = ({ version, etag }: ObjectName): readonly string[] => [
-    ...(version !== undefined && rules.includes('s3:versionid') ? ['s3:versionid', version] : []),
-    ...(etag !== undefined && rules.includes('s3:if-match') ? ['s3:if-match', etag] : []),
-  ];
-  const groups = [...Map.groupBy(names, (name) => factsOf(name).join(' ')).values()];
-  const problems = new Map(
-    groups.flatMap((group) => {
-      const facts = [...terms.facts, ...group.slice(0, 1).flatMap(factsOf)];
-      return problemsOf(request, { ...terms, facts }, group);
-    }),
-  );
-  return names.map((name) => {
-    const problem = problems.get(name);
-    return problem === undefined ? name : { ...name, problem };
+/** NoSuchKey becomes AccessDenied for a caller who may not list the key. */
+function hideMissingKeys(request: BucketRequest, results: readonly Result[]): readonly Result[] {
+  const isMissing = ({ code }: Result): boolean => code === 'NoSuchKey';
+  const missing = results.filter(isMissing).map(({ key }) => key);
+  const hidden = deniedListings(request, missing);
+  return results.map((result) => {
+    const denial = isMissing(result) ? hidden.get(result.key) : undefined;
+    return denial === undefined ? result : failed({ key: result.key, version: undefined }, denial);
   });
 }
 
-/** What is said of each that is forbidden. */
-function problemsOf(
-  { bucket, headers }: BucketRequest,
-  terms: AccessTerms,
-  names: readonly ObjectName[],
-): readonly (readonly [ObjectName, S3Error])[] {
-  const keys = names.map(({ key }) => key);
-  const may = (action: string): readonly boolean[] => allowedKeys(terms, action, { bucket, keys });
-  const [newest, version, bypass] = [may('s3:DeleteObject'), may('s3:DeleteObjectVersion'), may('s3:BypassGovernanceRetention')];
-  const lacking = names.map((name, index) => {
-    if (name.version === undefined) return newest[index] ? undefined : 's3:DeleteObject';
-    if (!version[index]) return 's3:DeleteObjectVersion';
-    return bypass[index] || !bypassesGovernance(headers) ? undefined : 's3:BypassGovernanceRetention';
-  });
-  return [...new Set(lacking)].flatMap((action) => {
-    if (action === undefined) return [];
-    const forbidden = names.filter((_, index) => lacking[index] === action);
-    const told = denials(terms, action, { bucket, keys: forbidden.map(({ key }) => key) });
-    return forbidden.flatMap((name, index) => (told[index] === undefined ? [] : [[name, told[index]] as const]));
-  });
+function failed({ key, version }: NamedObject, { code, message }: S3Error): Result {
+  const element = { Key: replaceUnprintable(key), VersionId: version, Code: code, Message: message };
+  return { key, status: s3ErrorTable[code].status, code, kind: 'error', element };
 }
 
 /** What is wrong with an id, if it can be none. */
@@ -143,7 +112,8 @@ async function deleteAll(names: readonly ObjectName[], options: Scope): Promise<
 async function deleteOne(name: ObjectName, scope: Scope): Promise<Result> {
   const named = { Key: replaceUnprintable(name.key), VersionId: name.version };
   try {
-    if (name.problem !== undefined) throw name.problem;
+    const problem = scope.denied.get(name) ?? name.problem;
+    if (problem !== undefined) throw problem;
     const { isMarker, version } = await deleteNamed(name, scope);
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: version ?? name.version } : {};
     // Of a version that was named, the reply says whether it was a delete marker.
@@ -152,8 +122,7 @@ async function deleteOne(name: ObjectName, scope: Scope): Promise<Result> {
   } catch (error) {
     const known = toS3Error(error);
     if (known === undefined) throw error;
-    const { code, message } = known;
-    return { key: name.key, status: s3ErrorTable[code].status, code, kind: 'error', element: { ...named, Code: code, Message: message } };
+    return failed(name, known);
   }
 }
 

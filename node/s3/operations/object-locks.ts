@@ -1,12 +1,12 @@
 /** What protects one version of an object: its retention, and its legal hold. The data plane judges which changes are allowed. */
 import type { ObjectHead, ObjectPlace, Retention } from '../../engine/primitives.ts';
+import type { ControlRequest } from '../../engine/requests.ts';
 import { S3Error } from '../errors.ts';
 import { bypassesGovernance, LOCK_SETTING, readMode } from '../lock-setting.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { VERSION_PARAMETER, versionOf } from '../version-id.ts';
 import { parseDocument } from '../xml-documents.ts';
-import type { XmlElement } from '../xml-reader.ts';
 
 const parameters = [VERSION_PARAMETER] as const;
 const retentionSelector = { name: 'retention', value: '' } as const;
@@ -32,10 +32,17 @@ function placeOf(request: ObjectRequest): ObjectPlace {
 }
 
 /** Undefined: an empty document, which removes the retention. */
-function readRetention(document: XmlElement): Retention | undefined {
+function readRetention({ body }: ControlRequest): Retention | undefined {
+  const document = parseDocument(body, 'Retention');
   if (document.children.length === 0) return undefined;
   const mode = readMode(document);
   return { mode, until: document.only('RetainUntilDate').ownText().trim() };
+}
+
+function readLegalHold({ body }: ControlRequest): 'ON' | 'OFF' {
+  const status = parseDocument(body, 'LegalHold').text('Status')?.trim();
+  if (status === 'ON' || status === 'OFF') return status;
+  throw new S3Error('MalformedXML', `Status is ${JSON.stringify(status ?? '')}, expected ON or OFF.`);
 }
 
 export const objectLocks = [
@@ -58,8 +65,12 @@ export const objectLocks = [
     target: 'object',
     selector: retentionSelector,
     parameters,
+    bodyFacts: (request) => {
+      const retention = readRetention(request);
+      return retention === undefined ? [] : ['s3:object-lock-mode', retention.mode, 's3:object-lock-retain-until-date', retention.until];
+    },
     handler: async (request, { primitives }) => {
-      const retention = readRetention(parseDocument(request.body, 'Retention'));
+      const retention = readRetention(request);
       await mustBeLockable(request, primitives);
       await primitives.changeRetention(placeOf(request), { retention, bypassesGovernance: bypassesGovernance(request.headers) });
       return emptyReply(200);
@@ -83,11 +94,9 @@ export const objectLocks = [
     target: 'object',
     selector: holdSelector,
     parameters,
+    bodyFacts: (request) => ['s3:object-lock-legal-hold', readLegalHold(request)],
     handler: async (request, { primitives }) => {
-      const status = parseDocument(request.body, 'LegalHold').text('Status')?.trim();
-      if (status !== 'ON' && status !== 'OFF') {
-        throw new S3Error('MalformedXML', `Status is ${JSON.stringify(status ?? '')}, expected ON or OFF.`);
-      }
+      const status = readLegalHold(request);
       await mustBeLockable(request, primitives);
       await primitives.changeLegalHold(placeOf(request), status === 'ON');
       return emptyReply(200);

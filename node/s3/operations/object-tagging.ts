@@ -1,6 +1,8 @@
 /** The three operations on the tags of an object. They change nothing else of it, neither ETag nor Last-Modified. */
 import { EngineError } from '../../engine/errors.ts';
 import type { ObjectHead, Tag } from '../../engine/primitives.ts';
+import type { ControlRequest } from '../../engine/requests.ts';
+import { requestTagFacts } from '../authorization.ts';
 import { S3Error } from '../errors.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
 import { documentReply, emptyReply, type S3Service } from '../service.ts';
@@ -28,8 +30,9 @@ export const objectTagging = [
     target: 'object',
     selector,
     parameters: [VERSION_PARAMETER],
+    bodyFacts: (request) => requestTagFacts(readTags(request)),
     handler: async (request, service) => {
-      const head = await replaceTags(request, service, readTagSet(parseDocument(request.body, 'Tagging'), 'object'));
+      const head = await replaceTags(request, service, readTags(request));
       return emptyReply(200, versionHeader(head));
     },
   },
@@ -44,6 +47,10 @@ export const objectTagging = [
     },
   },
 ] as const satisfies readonly Operation[];
+
+function readTags({ body }: ControlRequest): readonly Tag[] {
+  return readTagSet(parseDocument(body, 'Tagging'), 'object');
+}
 
 async function replaceTags(request: ObjectRequest, { primitives }: S3Service, tags: readonly Tag[]): Promise<ObjectHead> {
   const { bucket, key } = request;

@@ -164,6 +164,18 @@ def reserved_names():
             expect("AccessDenied", client.copy_object, Bucket=BUCKET, Key="copy", CopySource=f"{source}/k")
 
 
+def fields_of_forms():
+    deny("s3:PutObject", {"Null": {"s3:x-amz-copy-source": "true"}})
+    assert post(VERSION_4, {"x-amz-copy-source": f"{BUCKET}/k"}) == "AccessDenied"
+    deny("s3:PutObject", {"StringEquals": {"s3:RequestObjectTag/team": "a"}})
+    for team, code in [("a", "AccessDenied"), ("b", "OK")]:
+        tags = f"<Tagging><TagSet><Tag><Key>team</Key><Value>{team}</Value></Tag></TagSet></Tagging>"
+        assert post(VERSION_4, {"tagging": tags}) == code
+        assert send("PUT", url_of("put_object", Bucket=BUCKET, Key="k", Tagging=f"team={team}"), b"", {"Content-Type": ""}) == code
+    expect("OK", owner.put_object_tagging, Bucket=BUCKET, Key="k", Tagging={"TagSet": [{"Key": "team", "Value": "a"}]})
+    expect("AccessDenied", owner.copy_object, Bucket=BUCKET, Key="copy", CopySource=f"{BUCKET}/k")
+
+
 def tags_in_batches():
     condition = {"StringEquals": {"aws:PrincipalTag/team": "a"}}
     statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:DeleteObject", "Resource": OBJECTS, "Condition": condition}

@@ -1,7 +1,7 @@
 /** IAM over memory: operations by name and parameters, and what they answer. */
 import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
-import type { AccessTerms } from '../../../node/engine/addon.ts';
+import type { AccessTerms } from '../../../node/engine/access-terms.ts';
 import { apis } from '../../../node/iam/operations.ts';
 import { iamRouter } from '../../../node/iam/router.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
@@ -43,7 +43,14 @@ export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error(
   const identities = new IdentityStore(memoryPrimitives(buckets));
   const uses = new KeyUses(memoryPrimitives(buckets));
   const answer = iamRouter(
-    { identities, uses, account: ACCOUNT, webTokens: new WebTokens(fetchKeys), ownerSecretKey: () => OWNER_SECRET },
+    {
+      identities,
+      uses,
+      account: ACCOUNT,
+      webTokens: new WebTokens(fetchKeys),
+      ownerSecretKey: () => OWNER_SECRET,
+      clusterVersion: async () => 3,
+    },
     ({ fault }) => faults.push(fault),
   );
   const send = async (

@@ -11,7 +11,7 @@ const OWN_POLICY = 'allow\naction sts:assumerole\nresource *\n';
 
 const sender = (principal: string, rules = '', more: Partial<Sender> = {}): Sender => {
   const facts = ['aws:sourceip', '192.0.2.1', 'aws:principalarn', arn(principal.replace(' ', '/'))];
-  return { principal, terms: { rules, principal, facts }, accessKey: 'AKIAALICE', ...more };
+  return { principal, terms: { identity: rules, principal, facts }, accessKey: 'AKIAALICE', ...more };
 };
 const trust = (Principal: object, fields: object = {}): object => ({ Effect: 'Allow', Principal, Action: 'sts:AssumeRole', ...fields });
 
@@ -73,7 +73,7 @@ test('trust in the account lets those in whose own policies allow it', async () 
   assert.ok(await may(sender('user bob')));
   assert.ok(!(await may(sender('user bob', OWN_POLICY.replace('allow', 'deny')))), 'his own policy denies it');
   const limited = sender('user bob');
-  assert.ok(!(await may({ ...limited, terms: { ...limited.terms, limits: 'limited\nallow\naction s3:*\nresource *\n' } as never })));
+  assert.ok(!(await may({ ...limited, terms: { ...limited.terms, session: 'allow\naction s3:*\nresource *\n' } as never })));
   await trusting(iam, trust({ AWS: '*' }), trust({ AWS: arn('root') }, { Effect: 'Deny' }));
   assert.ok(!(await may(sender('user bob', OWN_POLICY))), 'the role denies it to the account');
   await trusting(iam, trust({ AWS: arn('role/ci') }));

@@ -107,13 +107,12 @@ test('encryption can be asked for with all that may store objects', () => {
   }
 });
 
-test('a condition that would be about an action for which it cannot be judged is refused', () => {
-  const condition = { StringEquals: { 's3:RequestObjectTag/Team': 'a' } };
-  const outcome = (fields: object): string => outcomeOf(policyWith({ Effect: 'Deny', Condition: condition, ...fields }));
-  assert.match(outcome({ Action: 's3:PutObject' }), /if StringEquals s3:RequestObjectTag\/Team\n/);
-  const tagging = /^missing: The condition key s3:RequestObjectTag\/Team is not implemented here.*s3:putobjecttagging/;
-  for (const action of ['s3:PutObjectTagging', 's3:Put*', '*']) assert.match(outcome({ Action: action }), tagging);
-  assert.match(outcome({ Action: undefined, NotAction: 's3:PutObject' }), tagging);
+test('a condition is refused if it applies to an action for which its key is not supported', () => {
+  const Condition = { StringEquals: { 's3:InventoryAccessibleOptionalFields': 'Size' } };
+  const outcome = (fields: object): string => outcomeOf(policyWith({ Effect: 'Deny', Resource: 'arn:aws:s3:::b', Condition, ...fields }));
+  const missing = /^missing: The condition key s3:InventoryAccessibleOptionalFields is not implemented here.*s3:putinventoryconfiguration/;
+  for (const action of ['s3:PutInventoryConfiguration', 's3:Put*', '*']) assert.match(outcome({ Action: action }), missing);
+  assert.match(outcome({ Action: undefined, NotAction: 's3:PutObject' }), missing);
 });
 
 const refused: readonly (readonly [document: string, message: string, detail: RegExp])[] = [
@@ -211,8 +210,8 @@ const badConditions: readonly (readonly [condition: unknown, message: string])[]
   [{ StringEquals: { 'aws:PrincipalTag': 'a' } }, 'Policy has an invalid condition key'],
   [{ StringEquals: { 's3:prefix': 'a' } }, 'Conditions do not apply to combination of actions and resources in statement'],
   [{ StringEquals: { 's3:VersionId': 'a' } }, 'Conditions do not apply to combination of actions and resources in statement'],
-  [{ StringEquals: { 'AWS:SourceVpce': 'a' } }, 'missing: The condition key aws:SourceVpce is not implemented here.'],
-  [{ StringEquals: { 's3:existingobjecttag/Team': 'a' } }, 'missing: The condition key s3:ExistingObjectTag/Team is not implemented here.'],
+  [{ StringEquals: { 'AWS:CalledVia': 'a' } }, 'missing: The condition key aws:CalledVia is not implemented here.'],
+  [{ StringEquals: { 's3:buckettag/Team': 'a' } }, 'missing: The condition key s3:BucketTag/Team is not implemented here.'],
   ...['not-an-ip', '300.1.1.1/40', '192.0.2.0/33', '192.0.2.0/', '192.0.2.0/8/8', 'fe80::1%eth0', '2001:db8::/129'].map(
     (address) => [{ IpAddress: { 'aws:SourceIp': address } }, 'Invalid IP address in Conditions'] as const,
   ),

@@ -3,7 +3,7 @@ import { accountIdOf } from '../../../node/policy/account-id.ts';
 import { readBucketPolicy } from '../../../node/policy/bucket-policy.ts';
 import { PolicyError } from '../../../node/policy/policy-error.ts';
 import type { People } from '../../../node/policy/principals.ts';
-import { type Statement, statementLines } from '../../../node/policy/statement.ts';
+import { encodeStatements, type Statement } from '../../../node/policy/statement.ts';
 
 const OWNER = 'owner-id';
 export const ACCOUNT = accountIdOf(OWNER);
@@ -30,7 +30,7 @@ export function statementsOf(document: string): readonly Statement[] {
 /** The lines of a document that is accepted, or the error's message and what it says beside it. */
 export function outcomeOf(document: string, read: (document: string) => readonly Statement[] = statementsOf): string {
   try {
-    return read(document).map(statementLines).join('');
+    return encodeStatements(read(document));
   } catch (error) {
     if (!(error instanceof PolicyError)) throw error;
     return `${error.isMissing ? 'missing: ' : ''}${error.message} | ${error.detail}`;

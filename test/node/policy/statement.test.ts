@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type Condition, lineOf, type Statement, statementLines, textOf } from '../../../node/policy/statement.ts';
+import { type Condition, encodeStatements, lineOf, type Statement, textOf } from '../../../node/policy/statement.ts';
 import { fits } from '../../../node/policy/wildcards.ts';
 import { ACCOUNT, policyWith, statementsOf } from './policies.ts';
 
@@ -51,7 +51,7 @@ test('the lines of any policy read back as its statements', () => {
     fc.property(fc.array(fields, { minLength: 1, maxLength: 5 }), (all) => {
       const document = JSON.stringify({ Statement: all });
       const statements = statementsOf(document);
-      assert.deepEqual(readLines(statements.map(statementLines).join('')), statements);
+      assert.deepEqual(readLines(encodeStatements(statements)), statements);
       for (const [index, one] of all.entries()) {
         const { resources, conditions } = statements[index] as Statement;
         assert.deepEqual(resources.values, listed(one.Resource));

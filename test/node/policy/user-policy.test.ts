@@ -52,15 +52,15 @@ for (const [document, message, detail] of [
   ...['iam:GetUser', '*', 'sts:*'].map(
     (Action) =>
       [
-        userPolicy({ Action, Condition: { Null: { 'aws:SourceVpc': 'true' } } }),
-        'missing: The condition key aws:SourceVpc is not implemented here.',
+        userPolicy({ Action, Condition: { Null: { 'aws:CalledVia': 'true' } } }),
+        'missing: The condition key aws:CalledVia is not implemented here.',
         /Statement 1/,
       ] as const,
   ),
   [
-    userPolicy({ Action: 's3:Put*', Condition: { Null: { 's3:object-lock-mode': 'true' } } }),
-    'missing: The condition key s3:object-lock-mode is not implemented here.',
-    /putobjectretention/,
+    userPolicy({ Action: 's3:Put*', Condition: { Null: { 's3:isReplicationPauseRequest': 'true' } } }),
+    'missing: The condition key s3:isReplicationPauseRequest is not implemented here.',
+    /putreplicationconfiguration/,
   ],
 ] as const) {
   test(`refused as "${message}": ${document}`, () => {

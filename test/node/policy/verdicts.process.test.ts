@@ -5,8 +5,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allowedKeys } from '../../../node/engine/access.ts';
-import { statementLines } from '../../../node/policy/statement.ts';
+import { isAllowed } from '../../../node/engine/access.ts';
+import { encodeStatements } from '../../../node/policy/statement.ts';
 import { readUserPolicy } from '../../../node/policy/user-policy.ts';
 import { ACCOUNT, policyWith, statementsOf } from './policies.ts';
 
@@ -40,8 +40,8 @@ test('what policies of a user and of a bucket say together is what AWS says', ()
   const own: (readonly [Word, string])[] = [['silent', '']];
   for (const effect of ['Allow', 'Deny'] as const) {
     for (const [fits, fields] of FITTING) {
-      const lines = readUserPolicy(policyWith({ Principal: undefined, Effect: effect, ...fields })).map(statementLines);
-      own.push([fits ? EFFECTS[effect] : 'silent', lines.join('')]);
+      const lines = encodeStatements(readUserPolicy(policyWith({ Principal: undefined, Effect: effect, ...fields })));
+      own.push([fits ? EFFECTS[effect] : 'silent', lines]);
     }
   }
   let cases = 0;
@@ -55,9 +55,9 @@ test('what policies of a user and of a bucket say together is what AWS says', ()
           for (const [ofUser, lines] of hasPolicies ? own : own.slice(0, 1)) {
             const words = [ofBucket, ofUser];
             const expected = !words.includes('deny') && (caller === 'root' || words.includes('allow'));
-            const rules = statementsOf(document).map(statementLines).join('') + lines;
-            const terms = { rules, principal, facts: ['aws:sourceip', '10.1.2.3'] };
-            const [found] = allowedKeys(terms, 's3:GetObject', { bucket: 'b', keys: ['team/x'] });
+            const resource = { policy: encodeStatements(statementsOf(document)) };
+            const terms = { resource, identity: lines, principal, facts: ['aws:sourceip', '10.1.2.3'] };
+            const found = isAllowed(terms, { action: 's3:GetObject', resource: 'arn:aws:s3:::b/team/x' });
             assert.equal(found, expected, `${principal}\n${document}\n${lines}`);
             cases += 1;
           }

@@ -85,10 +85,10 @@ test('a policy that is refused changes nothing, and the error says what is wrong
     ['', 400, 'MalformedPolicy', "Policies must be valid JSON and the first byte must be '{'", 'The policy begins with "".'],
     [policyWith({ Effect: 'No' }), 400, 'MalformedPolicy', 'Invalid effect: No', 'Statement 1: Effect is "No", expected Allow or Deny.'],
     [
-      policyWith({ Condition: { StringEquals: { 'aws:SourceVpce': 'vpce-1' } } }),
+      policyWith({ Condition: { StringEquals: { 'aws:CalledVia': 'vpce-1' } } }),
       501,
       'NotImplemented',
-      'The condition key aws:SourceVpce is not implemented here.',
+      'The condition key aws:CalledVia is not implemented here.',
       'Statement 1 has a condition on it for s3:getobject.',
     ],
   ] as const) {

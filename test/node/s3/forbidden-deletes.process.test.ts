@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { statementLines } from '../../../node/policy/statement.ts';
+import { encodeStatements } from '../../../node/policy/statement.ts';
 import { policyWith, statementsOf } from '../policy/policies.ts';
 import { emptyBucket, storedObject } from './memory-primitives.ts';
 import { controlRequest, memoryRouter } from './s3-fixture.ts';
@@ -16,10 +16,9 @@ async function leftBy(statement: object): Promise<readonly string[]> {
     '<Delete><Object><Key>plain</Key></Object><Object><Key>version</Key><VersionId>null</VersionId></Object>' +
     `<Object><Key>etag</Key><ETag>"${etag}"</ETag></Object></Delete>`;
   const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
-  const rules = statementsOf(policyWith({ Effect: 'Deny', Action: 's3:DeleteObject*', ...statement }))
-    .map(statementLines)
-    .join('');
-  const request = { ...controlRequest('POST', '/b?delete', { body, headers }), terms: { rules, principal: 'root', facts: [] } };
+  const policy = encodeStatements(statementsOf(policyWith({ Effect: 'Deny', Action: 's3:DeleteObject*', ...statement })));
+  const terms = { resource: { policy }, principal: 'root', facts: [] };
+  const request = { ...controlRequest('POST', '/b?delete', { body, headers }), terms };
   const reply = await memoryRouter(new Map([['b', bucket]])).send(request);
   assert.equal(reply.body.match(/<Code>AccessDenied<\/Code>/g)?.length ?? 0, bucket.objects.size);
   return [...bucket.objects.keys()];

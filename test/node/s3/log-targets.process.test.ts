@@ -1,7 +1,7 @@
 /** Into which buckets somebody may have a log delivered. The data plane's own code judges. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { statementLines } from '../../../node/policy/statement.ts';
+import { encodeStatements } from '../../../node/policy/statement.ts';
 import { policyWith, statementsOf } from '../policy/policies.ts';
 import { emptyBucket } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
@@ -9,7 +9,7 @@ import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
 const BODY =
   '<BucketLoggingStatus><LoggingEnabled><TargetBucket>b</TargetBucket><TargetPrefix>of/bucket/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>';
 
-const linesOf = (statement: Readonly<Record<string, unknown>>): string => statementsOf(policyWith(statement)).map(statementLines).join('');
+const linesOf = (statement: Readonly<Record<string, unknown>>): string => encodeStatements(statementsOf(policyWith(statement)));
 
 /** The reply's code to a user with these rights, where the target's policy says this. */
 async function codeFor(own: string, ofTarget: string): Promise<unknown> {
@@ -21,7 +21,7 @@ async function codeFor(own: string, ofTarget: string): Promise<unknown> {
     ]),
   );
   logs.settings.set('policy', { text: ofTarget, etag: '1' });
-  const terms = { rules: own, principal: 'user alice', facts: ['aws:principalarn', 'arn:aws:iam::123:user/alice'] };
+  const terms = { identity: own, principal: 'user alice', facts: ['aws:principalarn', 'arn:aws:iam::123:user/alice'] };
   const reply = await send({ ...controlRequest('PUT', '/bucket?logging', { body: BODY }), principal: 'user alice', terms });
   return reply.body === '' ? 'OK' : documentOf(reply)['Code'];
 }

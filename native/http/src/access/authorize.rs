@@ -1,77 +1,143 @@
-//! The verdict on a request. Whoever has no leave learns nothing but that.
+//! Authorizes a request. An unauthorized caller gets AccessDenied and no details about the bucket's contents.
 
-use crate::AccessTerms;
-use crate::access::facts::RequestFacts;
-use crate::access::needs::{ALWAYS_THE_OWNERS, Need, Needs, needs_of};
+use crate::access::context::Dependencies;
+use crate::access::evaluate::Evaluator;
+use crate::access::needs::{Need, Scope, is_batch_delete, is_iam_query, needs_of};
 use crate::access::refusal::{denied, lacks, refuse_strangers, refuse_what_only_owners_do};
-use crate::auth::credential::asks_by_url;
 use crate::errors::{Failure, code};
-use crate::message::short_text::ShortText;
 use crate::objects::Objects;
 use crate::request::Request;
+use crate::request::authorization::Authorization;
 use crate::request::caller::Caller;
-use crate::request::copy_source::COPY_SOURCE;
+use crate::request::copy_source::CopySource;
 use crate::state::ServerState;
-use crate::state::bucket_rules::BucketRules;
 use crate::transport::stream::Client;
-use openlake_object::{ACCESS_SETTINGS, StoreError};
-use openlake_policy::{Principal, Question, Verdict};
-use std::rc::Rc;
+use bytes::Bytes;
+use openlake_object::{ACCESS_SETTINGS, ObjectInfo, StoreError};
+use openlake_policy::{Decision, Verdict};
 
-/// Checks that the client may make this request. `client`: its address.
+/// Checks that the caller has every permission that the request's operation needs.
 pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<(), Failure> {
     if request.caller.is_anonymous() {
         refuse_strangers(request)?;
     }
-    let own = match &request.address.bucket {
+    let policies = match &request.address.bucket {
         None => None,
-        Some(bucket) => match state.rules.of(&state.objects, bucket).await {
-            Ok((mark, rules)) => {
+        Some(bucket) => match state.policies.of(&state.objects, bucket).await {
+            Ok((mark, policies)) => {
                 request.note_access(mark);
-                rules
+                policies
             }
-            // Whoever may do this is told so by the operation, which may also make the bucket.
+            // The operation reports this to an authorized caller, or creates the bucket.
             Err(StoreError::NoSuchBucket) if !request.caller.is_anonymous() => None,
             Err(error) => return Err(error.into()),
         },
     };
-    if request.caller.is_owner() && own.is_none() && request.fields.get(COPY_SOURCE).is_none() {
+    if request.caller.is_owner() && policies.is_none() && !request.operation.is_copy() {
         return Ok(());
     }
-    // Each of the keys or users that a body names is judged by the control plane.
-    let is_judged_later = !request.caller.is_anonymous() && (names_keys(request) || is_query(request));
-    let needs = if is_judged_later { Needs::new() } else { needs_of(request) };
-    let facts = facts_of(state, request, client);
-    if needs.is_empty() && !request.caller.is_owner() && !is_judged_later {
-        return Err(denied(&facts));
+    let mut authorization = Authorization::new(state, client, policies);
+    let needs = needs_of(request);
+    let evaluator = Evaluator::new(request, &authorization);
+    if needs.is_empty() && !request.caller.is_owner() && !is_authorized_by_control_plane(evaluator) {
+        return Err(denied(&request.caller));
     }
+    let mut is_provisional = false;
     for need in &needs {
-        let is_own = request.address.bucket.as_ref().is_none_or(|bucket| *bucket == need.bucket);
-        let rules = if is_own { own.clone() } else { rules_for(state, need).await? };
-        require(rules.as_deref(), need, &facts)?;
+        if evaluator.evaluate(need, None) != (Decision::Allow, Dependencies::NONE) {
+            // Boxed, as it is large and rare, and every request would carry it.
+            let dependencies = Box::pin(require(state, evaluator, need)).await?;
+            is_provisional |= dependencies != Dependencies::NONE && need.scope == Scope::Request;
+        }
+    }
+    // The operation refuses a source that cannot be parsed.
+    if request.operation.is_copy()
+        && let Ok(source) = CopySource::read(&request.fields)
+    {
+        let need = Need::on_source(&source, ["s3:GetObject", "s3:GetObjectVersion"]);
+        Box::pin(require(state, evaluator, &need)).await?;
     }
     if request.caller.is_anonymous() {
         refuse_what_only_owners_do(request, &needs)?;
     }
+    authorization.is_provisional = is_provisional;
+    request.authorization.get_or_init(|| authorization);
     Ok(())
 }
 
-/// Checks what only turns out to be needed while a request is carried out.
-pub(crate) async fn authorize_more<O: Objects>(
+/// Whether the resources are named in the body. An anonymous batch delete is read only if the bucket allows some anonymous deletes.
+fn is_authorized_by_control_plane(evaluator: Evaluator<'_, '_>) -> bool {
+    let request = evaluator.request;
+    let is_allowed = |action| evaluator.is_mentioned(Verdict::Allow, action);
+    match request.caller {
+        Caller::Anonymous => is_batch_delete(request) && (is_allowed("s3:DeleteObject") || is_allowed("s3:DeleteObjectVersion")),
+        _ => is_batch_delete(request) || is_iam_query(request),
+    }
+}
+
+/// Checks a permission in any bucket, and reads the object if the decision or the error depends on it.
+async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, need: &Need<'_>) -> Result<Dependencies, Failure> {
+    let other;
+    let evaluator = match &own.request.address.bucket {
+        Some(bucket) if *bucket != need.bucket => {
+            other = state.policies.if_any(&state.objects, need.bucket).await?;
+            let bucket = other.as_deref();
+            Evaluator { bucket, ..own }
+        }
+        _ => own,
+    };
+    let (mut decision, dependencies) = evaluator.evaluate(need, None);
+    if dependencies.body {
+        return Ok(dependencies);
+    }
+    let mut stored = None;
+    if dependencies.object_tags {
+        let found = stored.insert(head(state, own.request, need).await?);
+        (decision, _) = evaluator.evaluate(need, found.as_ref().ok().map(|info| &info.metadata));
+    }
+    // A caller who may list a key learns that it is missing, even without permission to read it.
+    let is_read = matches!(need.action, "s3:GetObject" | "s3:GetObjectVersion");
+    if is_read && matches!(decision, Decision::ImplicitDeny(_)) && evaluator.evaluate(&need.to_list(), None).0 == Decision::Allow {
+        let found = match stored {
+            Some(found) => found,
+            None => head(state, own.request, need).await?,
+        };
+        if let Err(missing @ (StoreError::NoSuchKey | StoreError::Deleted(_))) = found {
+            let missing = Failure::from(missing).with_element("BucketName", need.bucket.to_owned());
+            return Err(missing.with_element("Key", need.key.as_deref().unwrap_or_default().to_owned()));
+        }
+    }
+    match decision {
+        Decision::Allow => Ok(dependencies),
+        _ => Err(lacks(evaluator, need, decision)),
+    }
+}
+
+/// The version that a permission is about. The inner error says that there is none; the outer one that the store could not tell.
+pub(crate) async fn head<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    client: Client,
-    needs: &[Need<'_>],
-) -> Result<(), Failure> {
-    let facts = facts_of(state, request, client);
-    for need in needs {
-        require(rules_for(state, need).await?.as_deref(), need, &facts)?;
+    need: &Need<'_>,
+) -> Result<Result<ObjectInfo, StoreError>, StoreError> {
+    use StoreError::{Deleted, IsDeleteMarker, NoSuchBucket, NoSuchKey, NoSuchVersion};
+    let version = match need.scope {
+        Scope::Read(version) => version,
+        // The operation refuses an id that is not valid.
+        _ => request.version().ok().flatten(),
+    };
+    let key = Bytes::copy_from_slice(need.key.as_deref().unwrap_or_default().as_bytes());
+    let found = match state.objects.bucket(need.bucket).await {
+        Ok(bucket) => state.objects.head(request.as_seen(bucket), &key, version).await,
+        Err(error) => Err(error),
+    };
+    match found {
+        Ok(_) | Err(NoSuchBucket | NoSuchKey | NoSuchVersion | Deleted(_) | IsDeleteMarker(_)) => Ok(found),
+        Err(error) => Err(error),
     }
-    Ok(())
 }
 
-/// As [`authorize`], for a request that the control plane carries out. What it reads and writes there is not fenced by the terms that
-/// the request was judged on, so these are read anew before.
+/// As [`authorize`], for a request that the control plane carries out. Its reads and writes are not fenced by the revisions of the policies,
+/// so these are read again first.
 pub(crate) async fn authorize_for_control<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
@@ -92,115 +158,20 @@ pub(crate) async fn authorize_for_control<O: Objects>(
     authorize(state, request, client).await
 }
 
-/// What a client is told that found no object: that there is none, or that he may not know it, as he may not list the bucket.
-pub(crate) async fn absence<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client, absence: Failure) -> Failure {
-    let Some(bucket) = request.address.bucket.as_ref().filter(|_| !request.caller.is_owner()) else {
-        return absence;
-    };
-    let facts = facts_of(state, request, client);
-    let need = Need {
-        action: "s3:ListBucket",
-        bucket: bucket.into(),
-        key: None,
-    };
-    match state.rules.of(&state.objects, &need.bucket).await {
-        Ok((_, rules)) if allows(rules.as_deref(), &need, &facts) => absence,
-        Ok((_, rules)) => lacks(rules.as_deref(), &need, &facts),
-        Err(_) => Failure::plain(code::AccessDenied),
+/// Turns NoSuchKey into AccessDenied unless the caller may list the key that the failure names, which may be the source of a copy. Returns any
+/// other failure unchanged.
+pub(crate) async fn hide_missing_key<O: Objects>(state: &ServerState<O>, request: &Request<'_>, failure: Failure) -> Failure {
+    if failure.code != code::NoSuchKey || request.caller.is_owner() {
+        return failure;
     }
-}
-
-fn facts_of<'q, 'r, O>(state: &'q ServerState<O>, request: &'q Request<'r>, client: Client) -> RequestFacts<'q, 'r> {
-    RequestFacts {
-        request,
-        client,
-        runtime: &state.runtime,
-        settings: state.settings(),
-    }
-}
-
-fn require(rules: Option<&BucketRules>, need: &Need<'_>, facts: &RequestFacts<'_, '_>) -> Result<(), Failure> {
-    if allows(rules, need, facts) {
-        return Ok(());
-    }
-    Err(Failure {
-        denied: need.action,
-        ..lacks(rules, need, facts)
-    })
-}
-
-fn allows(rules: Option<&BucketRules>, need: &Need<'_>, facts: &RequestFacts<'_, '_>) -> bool {
-    let caller = &facts.request.caller;
-    let principal = caller.principal();
-    let (action, resource) = (ShortText::lower_case(need.action), need.resource());
-    let question = Question {
-        principal,
-        action: action.as_str(),
-        resource: resource.as_str(),
-        facts,
+    let failure = request.describe(failure);
+    let element = |wanted| failure.elements.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
+    let (Some(bucket), Some(key), Some(authorization)) = (element("BucketName"), element("Key"), request.authorization.get()) else {
+        return denied(&request.caller);
     };
-    let of_bucket = rules.map_or(Verdict::Silent, |rules| rules.judge(&question));
-    let verdict = match caller {
-        Caller::Signer(signer) => signer.judge(&question, of_bucket),
-        Caller::Owner | Caller::Anonymous => of_bucket,
-    };
-    verdict.lets(principal) || principal == Principal::Root && ALWAYS_THE_OWNERS.contains(&need.action)
-}
-
-/// What decides about each of the keys, users or buckets that the body of a request names. `None`: the owner may do anything here.
-pub(crate) async fn terms_of_keys<O: Objects>(
-    state: &ServerState<O>,
-    request: &Request<'_>,
-    client: Client,
-) -> Result<Option<AccessTerms>, Failure> {
-    let of_bucket = match request.address.bucket.as_ref().filter(|_| names_keys(request)) {
-        None if is_query(request) || names_log_target(request) => None,
-        None => return Ok(None),
-        Some(bucket) => match state.rules.of(&state.objects, bucket).await {
-            Ok((_, rules)) => rules,
-            Err(StoreError::NoSuchBucket) => None,
-            Err(error) => return Err(error.into()),
-        },
-    };
-    let of_bucket = of_bucket.as_ref().map_or("", |rules| &rules.text);
-    let rules = match &request.caller {
-        Caller::Owner if of_bucket.is_empty() => return Ok(None),
-        Caller::Owner | Caller::Anonymous => of_bucket.to_owned(),
-        Caller::Signer(signer) => [of_bucket, &signer.who.statements()].join("\n"),
-    };
-    let facts = facts_of(state, request, client);
-    let limits = match &request.caller {
-        Caller::Signer(signer) => signer.session.as_ref().and_then(|session| session.limits.as_ref()),
-        Caller::Owner | Caller::Anonymous => None,
-    };
-    Ok(Some(AccessTerms {
-        rules,
-        limits: limits.map(|(_, text)| text.clone()),
-        principal: request.caller.principal().to_string(),
-        facts: facts.general(),
-    }))
-}
-
-/// DeleteObjects.
-fn names_keys(request: &Request<'_>) -> bool {
-    request.method == "POST" && request.address.key.is_none() && request.query.get("delete").is_some()
-}
-
-/// PutBucketLogging names a bucket that is written into.
-fn names_log_target(request: &Request<'_>) -> bool {
-    request.method == "PUT" && request.address.key.is_none() && request.query.get("logging").is_some()
-}
-
-/// A request about users and their keys.
-fn is_query(request: &Request<'_>) -> bool {
-    request.address.bucket.is_none() && (request.method == "POST" || request.method == "GET" && asks_by_url(&request.query))
-}
-
-/// The rules of the bucket that something is needed of. If it is not there, the operation says so.
-async fn rules_for<O: Objects>(state: &ServerState<O>, need: &Need<'_>) -> Result<Option<Rc<BucketRules>>, Failure> {
-    match state.rules.of(&state.objects, &need.bucket).await {
-        Ok((_, rules)) => Ok(rules),
-        Err(StoreError::NoSuchBucket) => Ok(None),
-        Err(error) => Err(error.into()),
+    let need = Need::read("s3:GetObject", (bucket, key.into()), None).to_list();
+    match Box::pin(require(state, Evaluator::new(request, authorization), &need)).await {
+        Ok(_) => failure,
+        Err(denial) => denial,
     }
 }

@@ -1,35 +1,82 @@
-//! Which actions on which resources a request takes, by AWS's "Actions, resources, and condition keys for Amazon S3".
+//! The permissions that a request needs, after AWS's "Actions, resources, and condition keys for Amazon S3".
 
+use crate::auth::credential::asks_by_url;
 use crate::message::fields::Fields;
 use crate::message::short_text::ShortText;
-use crate::request::Request;
-use crate::request::copy_source::{COPY_SOURCE, CopySource};
-use crate::request::version_id;
+use crate::request::copy_source::CopySource;
+use crate::request::route::Operation;
+use crate::request::{Request, described_object, version_id};
+use openlake_object::VersionId;
 use smallvec::{SmallVec, smallvec};
 use std::borrow::Cow;
 
 /// One action on a bucket or an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Need<'r> {
-    /// As AWS writes it; rules have it in lower case.
+    /// As AWS spells it.
     pub action: &'static str,
-    pub bucket: Cow<'r, str>,
+    pub bucket: &'r str,
     pub key: Option<Cow<'r, str>>,
+    pub scope: Scope<'r>,
+}
+
+/// Which condition keys a permission has, besides those of the caller. A permission that stands for another request has the keys of that one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Scope<'r> {
+    /// No others.
+    Caller,
+    /// Those of the request's own operation.
+    Request,
+    /// The same, with the tags of a copy's source as the request's tags.
+    InheritedTags,
+    /// Those of a plain GET of this version.
+    Read(Option<VersionId>),
+    /// Those of a list with this prefix.
+    List(Cow<'r, str>),
 }
 
 /// Most requests have one.
 pub(crate) type Needs<'r> = SmallVec<[Need<'r>; 1]>;
 
-impl Need<'_> {
-    /// The resource's name in rules.
+impl<'r> Need<'r> {
+    /// On the bucket or object in the request's URL.
+    pub(crate) fn on_target(request: &'r Request<'_>, action: &'static str, scope: Scope<'r>) -> Need<'r> {
+        let key = request.address.key.as_ref();
+        Need {
+            action,
+            bucket: request.address.bucket.as_deref().unwrap_or("*"),
+            key: key.map(|key| std::str::from_utf8(key).map_or_else(|_| String::from_utf8_lossy(key), Cow::Borrowed)),
+            scope,
+        }
+    }
+    /// On the source of a copy: the first action for its current version, the second for one that is named.
+    pub(crate) fn on_source(source: &'r CopySource, [current, named]: [&'static str; 2]) -> Need<'r> {
+        let action = if source.version.is_some() { named } else { current };
+        Need::read(action, (&source.bucket, String::from_utf8_lossy(&source.key)), source.version)
+    }
+    pub(crate) fn read(action: &'static str, (bucket, key): (&'r str, Cow<'r, str>), version: Option<VersionId>) -> Need<'r> {
+        Need {
+            action,
+            bucket,
+            key: Some(key),
+            scope: Scope::Read(version),
+        }
+    }
+    /// The permission to list this object.
+    pub(crate) fn to_list(&self) -> Need<'r> {
+        Need {
+            action: "s3:ListBucket",
+            bucket: self.bucket,
+            key: None,
+            scope: Scope::List(self.key.clone().unwrap_or_default()),
+        }
+    }
+    /// The resource's ARN.
     pub(crate) fn resource(&self) -> ShortText {
         let slash = if self.key.is_some() { "/" } else { "" };
-        ShortText::joined(&["arn:aws:s3:::", &self.bucket, slash, self.key.as_deref().unwrap_or_default()])
+        ShortText::joined(&["arn:aws:s3:::", self.bucket, slash, self.key.as_deref().unwrap_or_default()])
     }
 }
-
-/// The owner can always mend a policy by which he locked himself out.
-pub(crate) const ALWAYS_THE_OWNERS: [&str; 3] = ["s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"];
 
 /// What a query parameter selects, and the actions that read, write and remove it.
 type Selected = (&'static str, &'static str, &'static str, &'static str);
@@ -82,7 +129,7 @@ const OF_BUCKET: [Selected; 27] = [
         "s3:PutMetricsConfiguration",
         "s3:PutMetricsConfiguration",
     ),
-    // Of our own, and only the owner's: no policy gives it to anybody, or takes it from him.
+    // An extension for the root user alone: no policy grants or denies it.
     ("namespace", "", "", ""),
     (
         "notification",
@@ -147,7 +194,7 @@ const OF_OBJECT: [(&str, &str, &str, &str); 17] = [
     ("DELETE", "uploadId", "s3:AbortMultipartUpload", "s3:AbortMultipartUpload"),
 ];
 
-/// Headers that have a new object made with something that takes leave of its own.
+/// Headers of a new object that need a permission of their own.
 const OF_NEW_OBJECT: [(&str, &str); 4] = [
     ("x-amz-tagging", "s3:PutObjectTagging"),
     ("x-amz-object-lock-mode", "s3:PutObjectRetention"),
@@ -155,57 +202,54 @@ const OF_NEW_OBJECT: [(&str, &str); 4] = [
     ("x-amz-acl", "s3:PutObjectAcl"),
 ];
 
-/// All that a request needs. None: no action is known for it, or each of its keys is judged by itself.
+/// All that a request needs, but for the source of a copy. None: no action is known for it, or its body names the resources.
 pub(crate) fn needs_of<'q>(request: &'q Request<'_>) -> Needs<'q> {
-    let Some(bucket) = &request.address.bucket else {
-        return of_service(request.method).into_iter().collect();
-    };
-    let key = request.address.key.as_ref();
-    let key = key.map(|key| std::str::from_utf8(key).map_or_else(|_| String::from_utf8_lossy(key), Cow::Borrowed));
-    let need = |action| Need {
-        action,
-        bucket: Cow::Borrowed(bucket),
-        key: key.clone(),
-    };
     let Some(action) = action_of(request) else { return Needs::new() };
+    let need = |action| Need::on_target(request, action, Scope::Request);
+    let fields = &request.fields;
     let mut needs: Needs<'q> = smallvec![need(action)];
-    if action == "s3:CreateBucket" {
-        needs.extend(of_new_bucket(&request.fields).map(need));
-    }
-    if request.address.key.is_none() {
+    // Most requests are reads, which need no more.
+    if matches!(request.operation, Operation::GetObject { .. } | Operation::HeadObject { .. }) {
         return needs;
     }
-    if matches!(action, "s3:GetObjectAttributes" | "s3:GetObjectVersionAttributes") {
-        let version = request.query.get(version_id::PARAMETER).is_some();
-        needs.push(need(if version { "s3:GetObjectVersion" } else { "s3:GetObject" }));
+    match action {
+        "s3:CreateBucket" => needs.extend(of_new_bucket(fields).map(need)),
+        "s3:GetObjectAttributes" => needs.push(need("s3:GetObject")),
+        "s3:GetObjectVersionAttributes" => needs.push(need("s3:GetObjectVersion")),
+        "s3:PutObject" if request.query.get("uploadId").is_none() => {
+            let is_read = |header: &str| header != "x-amz-tagging" || !request.inherits_tags();
+            let is_sent = |header: &str| fields.iter().any(|(name, value)| name == header && !value.is_empty());
+            let of_headers = OF_NEW_OBJECT.iter().filter(|(header, _)| is_sent(header) && is_read(header));
+            needs.extend(of_headers.map(|(_, action)| need(action)));
+        }
+        "s3:DeleteObject" | "s3:DeleteObjectVersion" | "s3:PutObjectRetention" if bypasses_governance(fields) => {
+            needs.push(need("s3:BypassGovernanceRetention"));
+        }
+        _ => {}
     }
-    if action == "s3:PutObject" && request.query.get("uploadId").is_none() {
-        let of_headers = OF_NEW_OBJECT.iter().filter(|(header, _)| request.fields.get(header).is_some());
-        needs.extend(of_headers.map(|(_, action)| need(action)));
-    }
-    // A read needs no more, and most requests are one.
-    if matches!(request.method, "GET" | "HEAD") {
-        return needs;
-    }
-    if bypasses_governance(&request.fields) {
-        needs.push(need("s3:BypassGovernanceRetention"));
-    }
-    // A source that can't be read is no source: the operation says so.
-    if request.method == "PUT"
-        && request.fields.get(COPY_SOURCE).is_some()
-        && let Ok(source) = CopySource::read(&request.fields)
-    {
-        needs.push(Need {
-            action: if source.version.is_some() {
-                "s3:GetObjectVersion"
-            } else {
-                "s3:GetObject"
-            },
-            bucket: source.bucket.into(),
-            key: Some(String::from_utf8_lossy(&source.key).into_owned().into()),
-        });
+    let is_part = request.query.get("partNumber").is_some() || request.query.get("uploads").is_some();
+    if matches!(action, "s3:PutObject" | "s3:DeleteObject" | "s3:DeleteObjectVersion") && !is_part && tests_content(fields) {
+        needs.push(Need::on_target(request, "s3:GetObject", Scope::Read(None)));
     }
     needs
+}
+
+/// Whether a write has a condition whose outcome tells more of the stored object than that it exists.
+fn tests_content(fields: &Fields<'_>) -> bool {
+    fields.iter().any(|(name, value)| match name {
+        "if-match" | "if-none-match" => value.trim().trim_matches('"') != "*",
+        _ => described_object::CONDITIONS.contains(&name),
+    })
+}
+
+/// DeleteObjects.
+pub(crate) fn is_batch_delete(request: &Request<'_>) -> bool {
+    request.method == "POST" && request.address.key.is_none() && request.query.get("delete").is_some()
+}
+
+/// A request to IAM or STS.
+pub(crate) fn is_iam_query(request: &Request<'_>) -> bool {
+    request.address.bucket.is_none() && (request.method == "POST" || request.method == "GET" && asks_by_url(&request.query))
 }
 
 /// What it takes to make a bucket with the settings that these headers ask for.
@@ -222,39 +266,17 @@ fn of_new_bucket(fields: &Fields<'_>) -> impl Iterator<Item = &'static str> {
     asked.into_iter().filter_map(|(is_asked, action)| is_asked.then_some(action))
 }
 
-/// What a copy takes besides if it gets the tags of its source.
-pub(crate) fn of_copied_tags<'q>(request: &'q Request<'_>, source: &'q CopySource) -> [Need<'q>; 2] {
-    let read = Need {
-        action: match source.version {
-            Some(_) => "s3:GetObjectVersionTagging",
-            None => "s3:GetObjectTagging",
-        },
-        bucket: Cow::Borrowed(&source.bucket),
-        key: Some(String::from_utf8_lossy(&source.key)),
-    };
-    let write = Need {
-        action: "s3:PutObjectTagging",
-        bucket: Cow::Borrowed(request.address.bucket.as_deref().unwrap_or_default()),
-        key: request.address.key.as_deref().map(String::from_utf8_lossy),
-    };
-    [read, write]
-}
-
 /// Whether the client asks to remove or shorten a lock of mode GOVERNANCE.
 pub(crate) fn bypasses_governance(fields: &Fields<'_>) -> bool {
     let asked = fields.get("x-amz-bypass-governance-retention");
     asked.is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
-fn of_service(method: &str) -> Option<Need<'static>> {
-    (method == "GET").then_some(Need {
-        action: "s3:ListAllMyBuckets",
-        bucket: Cow::Borrowed("*"),
-        key: None,
-    })
-}
-
-fn action_of(request: &Request<'_>) -> Option<&'static str> {
+/// The action of the request's operation.
+pub(crate) fn action_of(request: &Request<'_>) -> Option<&'static str> {
+    if request.address.bucket.is_none() {
+        return (request.method == "GET" && !is_iam_query(request)).then_some("s3:ListAllMyBuckets");
+    }
     let has = |name: &str| request.query.get(name).is_some();
     if request.address.key.is_none() {
         let selected = OF_BUCKET.iter().find(|(name, ..)| has(name));
@@ -270,9 +292,9 @@ fn action_of(request: &Request<'_>) -> Option<&'static str> {
         return Some(action).filter(|action| !action.is_empty());
     }
     let is_version = has(version_id::PARAMETER);
-    let selected = match request.query.pairs.is_empty() {
-        true => None,
-        false => OF_OBJECT.iter().find(|(method, name, ..)| *method == request.method && has(name)),
+    let selected = match request.operation == Operation::Control {
+        false => None,
+        true => OF_OBJECT.iter().find(|(method, name, ..)| *method == request.method && has(name)),
     };
     match (selected, request.method) {
         (Some((.., newest, named)), _) => Some(if is_version { named } else { newest }),

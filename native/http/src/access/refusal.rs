@@ -1,54 +1,38 @@
-//! What clients are told who may not do what they ask for.
+//! The errors for requests that are not authorized.
 
-use crate::access::facts::RequestFacts;
-use crate::access::needs::{ALWAYS_THE_OWNERS, Need};
+use crate::access::evaluate::Evaluator;
+use crate::access::needs::Need;
 use crate::errors::{Failure, code};
 use crate::request::Request;
 use crate::request::caller::Caller;
-use crate::request::copy_source::COPY_SOURCE;
-use crate::request::route::RESPONSE_OVERRIDES;
-use crate::state::bucket_rules::BucketRules;
-use openlake_policy::{Question, Verdict};
+use crate::request::route::{Operation, RESPONSE_OVERRIDES};
+use openlake_policy::{Decision, ROOT_ONLY_ACTIONS};
 
-/// Says who lacks which right, and which kind of policy is to blame, as S3 says it. It tells nothing that did not stand in the request.
-pub(crate) fn lacks(rules: Option<&BucketRules>, need: &Need<'_>, facts: &RequestFacts<'_, '_>) -> Failure {
-    let caller = &facts.request.caller;
-    let Some(arn) = caller.session_arn(&facts.settings.tables.account) else {
-        return denied(facts);
-    };
-    let resource = need.resource();
-    let resource = resource.as_str();
-    let question = Question {
-        principal: caller.principal(),
-        action: &need.action.to_ascii_lowercase(),
-        resource,
-        facts,
-    };
-    let of_bucket = rules.map_or(Verdict::Silent, |rules| rules.judge(&question));
-    let (own, of_session) = match caller {
-        Caller::Signer(signer) => (signer.who.rules.judge(&question), signer.judge_limits(&question)),
-        Caller::Owner | Caller::Anonymous => (Verdict::Silent, None),
-    };
-    let action = need.action;
-    let reason = match (own, of_bucket, of_session) {
-        (_, Verdict::Denied, _) => "with an explicit deny in a resource-based policy".to_owned(),
-        (Verdict::Denied, ..) => "with an explicit deny in an identity-based policy".to_owned(),
-        (.., Some(Verdict::Denied)) => "with an explicit deny in a session policy".to_owned(),
-        (Verdict::Allowed, ..) | (_, Verdict::Allowed, _) => format!("because no session policy allows the {action} action"),
-        _ => format!("because no identity-based policy allows the {action} action"),
-    };
-    let message = format!("User: {arn} is not authorized to perform: {action} on resource: \"{resource}\" {reason}");
-    Failure::new(code::AccessDenied, message)
+/// AccessDenied for a permission in S3.
+pub(crate) fn lacks(evaluator: Evaluator<'_, '_>, need: &Need<'_>, decision: Decision) -> Failure {
+    not_authorized(evaluator, (need.action, need.resource().as_str()), decision)
 }
 
-pub(crate) fn denied(facts: &RequestFacts<'_, '_>) -> Failure {
-    match &facts.request.caller {
-        Caller::Anonymous => unsigned(),
-        caller => {
-            let detail = format!("No policy allows it to {}, or one denies it.", caller.principal());
-            Failure::plain(code::AccessDenied).with_element("Detail", detail)
+/// Names the caller, the permission and the kind of policy that denies it, in AWS's words.
+pub(crate) fn not_authorized(evaluator: Evaluator<'_, '_>, (action, resource): (&'static str, &str), decision: Decision) -> Failure {
+    let caller = &evaluator.request.caller;
+    let failure = match caller.session_arn(&evaluator.authorization.settings.tables.account) {
+        None => denied(caller),
+        Some(arn) => {
+            let reason = decision.reason(action);
+            let message = format!("User: {arn} is not authorized to perform: {action} on resource: \"{resource}\" {reason}");
+            Failure::new(code::AccessDenied, message)
         }
+    };
+    Failure { denied: action, ..failure }
+}
+
+pub(crate) fn denied(caller: &Caller) -> Failure {
+    if caller.is_anonymous() {
+        return unsigned();
     }
+    let detail = format!("No policy allows it to {}, or one denies it.", caller.principal());
+    Failure::plain(code::AccessDenied).with_element("Detail", detail)
 }
 
 /// What a client is told that did not sign its request, and had to.
@@ -67,9 +51,7 @@ pub(crate) fn refuse_strangers(request: &Request<'_>) -> Result<(), Failure> {
         ("PUT", None) if request.query.pairs.is_empty() => "Anonymous users cannot invoke this API. Please authenticate.",
         ("POST", Some(_)) if has("select") => "Anonymous users cannot invoke this API. Please authenticate.",
         ("POST", Some(_)) if has("uploads") => "Anonymous users cannot initiate multipart uploads. Please authenticate.",
-        ("PUT", Some(_)) if request.fields.get(COPY_SOURCE).is_some() && !has("uploadId") => {
-            "Anonymous users cannot copy objects. Please authenticate."
-        }
+        _ if request.operation == Operation::CopyObject => "Anonymous users cannot copy objects. Please authenticate.",
         _ => return Ok(()),
     };
     Err(Failure::new(code::AccessDenied, message))
@@ -77,7 +59,10 @@ pub(crate) fn refuse_strangers(request: &Request<'_>) -> Result<(), Failure> {
 
 /// What a policy may allow to everyone, and S3 does for nobody outside the owner's account all the same.
 pub(crate) fn refuse_what_only_owners_do(request: &Request<'_>, needs: &[Need<'_>]) -> Result<(), Failure> {
-    if needs.iter().any(|need| ALWAYS_THE_OWNERS.contains(&need.action)) {
+    if needs
+        .iter()
+        .any(|need| ROOT_ONLY_ACTIONS.iter().any(|action| action.eq_ignore_ascii_case(need.action)))
+    {
         return Err(Failure::plain(code::MethodNotAllowed));
     }
     if RESPONSE_OVERRIDES

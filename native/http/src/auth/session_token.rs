@@ -28,7 +28,7 @@ use crate::errors::{Failure, code};
 use crate::message::encoding::{from_base64, hex};
 use foldhash::HashMap;
 use openlake_checksum::sha256::hmac;
-use openlake_policy::Rules;
+use openlake_policy::{Policy, Record};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -46,8 +46,8 @@ pub(crate) struct Session {
     pub record: String,
     pub id: Option<String>,
     pub name: Option<String>,
-    /// What it may do at most, and the text that says so; none: no less than the record says.
-    pub limits: Option<(Rules, String)>,
+    /// The session policy, decoded and as it is stored.
+    pub policy: Option<(Policy, String)>,
     /// Only its own key pair.
     pub keys: Keys,
     until_seconds: u64,
@@ -86,9 +86,8 @@ fn read(token: &str, access_key: &str, owner: &Keys, now_seconds: u64) -> Result
         .find(signed)
         .ok_or_else(invalid)?;
     let text = std::str::from_utf8(&text).map_err(|_| invalid())?;
-    let own = || text.lines().take_while(|line| *line != "limited");
-    let value = |wanted: &str| own().find_map(|line| line.split_once(' ').filter(|(word, _)| *word == wanted));
-    let [record, key, until, id, name] = ["record", "key", "until", "id", "name"].map(|word| value(word).map(|(_, value)| value));
+    let decoded = Record::decode(text).map_err(|_| invalid())?;
+    let [record, key, until, id, name] = ["record", "key", "until", "id", "name"].map(|keyword| decoded.get(keyword));
     let (Some(record), Some(key), Some(Ok(until))) = (record, key, until.map(str::parse::<u64>)) else {
         return Err(invalid());
     };
@@ -104,10 +103,9 @@ fn read(token: &str, access_key: &str, owner: &Keys, now_seconds: u64) -> Result
         record: record.to_owned(),
         id: id.map(str::to_owned),
         name: name.map(str::to_owned),
-        limits: text
-            .lines()
-            .any(|line| line == "limited")
-            .then(|| (Rules::parse(text), text.to_owned())),
+        policy: decoded
+            .get("limited")
+            .map(|_| (decoded.policy, decoded.encoded_statements.to_owned())),
         keys: Keys::of_session(Identity {
             access_key: key.to_owned(),
             secret_key,
@@ -151,7 +149,7 @@ mod tests {
         for secret in ["old", "new"] {
             let session = read(&token(secret), "ASIAX", &owner(), 1999).expect("a token");
             assert_eq!(session.record, "role.ci");
-            assert!(session.limits.is_some() && session.keys.has("ASIAX"));
+            assert!(session.policy.is_some() && session.keys.has("ASIAX"));
         }
         let known = KnownTokens::default();
         let refused = |token: &str, key, now| known.read(token, key, &owner(), now).map(|_| ()).map_err(|failure| failure.code);

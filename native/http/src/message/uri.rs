@@ -5,13 +5,12 @@
 
 use crate::errors::{Failure, code};
 use crate::message::encoding::{percent_decode, query_decode};
+use crate::objects::RESERVED_PREFIX;
 use bytes::Bytes;
 use std::borrow::Cow;
 
 /// Longest key in bytes, as in S3.
 const KEY_BYTES: usize = 1024;
-/// The bucket for the cluster's own records. Clients can't use it.
-const RESERVED_BUCKET_NAME: &str = ".openlake";
 
 /// Bucket and key that a path names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -58,7 +57,7 @@ pub(crate) fn endpoint<'r>(host: &'r str, domains: &[String]) -> &'r str {
 
 /// Reserved buckets hold the cluster's own records, and no request may name one.
 pub(crate) fn refuse_reserved(bucket: &str) -> Result<(), Failure> {
-    if !bucket.starts_with(RESERVED_BUCKET_NAME) {
+    if !bucket.starts_with(RESERVED_PREFIX) {
         return Ok(());
     }
     Err(Failure::new(

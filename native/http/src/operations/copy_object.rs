@@ -1,7 +1,6 @@
 //! CopyObject.
 
-use crate::access::authorize::authorize_more;
-use crate::access::needs::of_copied_tags;
+use crate::access::object::authorized_sealing;
 use crate::errors::{Failure, code};
 use crate::message::reply::Reply;
 use crate::objects::Objects;
@@ -15,7 +14,6 @@ use crate::request::encryption;
 use crate::request::object_lock;
 use crate::state::ServerState;
 use crate::state::settings::Settings;
-use crate::transport::stream::Client;
 use openlake_checksum::Algorithm;
 use openlake_object::{AskedEncryption, Condition, PutTarget, StoreError, Versioning};
 
@@ -25,7 +23,6 @@ pub(crate) async fn copy_object<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
     request: &Request<'_>,
-    client: Client,
 ) -> Result<Reply<O::Reader>, Failure> {
     let source = CopySource::read(&request.fields)?;
     let attributes = AttributesOfCopy::read(&request.fields)?;
@@ -66,14 +63,11 @@ pub(crate) async fn copy_object<O: Objects>(
         if is_itself && !condition.holds(Some((info.etag, info.etag_parts))) {
             return Err(Failure::plain(code::PreconditionFailed));
         }
-        if request.inherits_tags && info.metadata.tags().next().is_some() {
-            authorize_more(state, request, client, &of_copied_tags(request, &source)).await?;
-        }
         let checksum = wanted.or(algorithm_of(&info.metadata)).unwrap_or(Algorithm::Crc64Nvme);
         let mut metadata = attributes.over(&info.metadata)?;
         metadata.pairs.extend_from_slice(&lock.pairs);
         // No two bodies have the same key, so each try gets a new one.
-        let sealing = state.objects.encryption_of_new((name, bucket), &key, encryption.clone()).await?;
+        let sealing = authorized_sealing(state, request, (bucket, &key), encryption.clone()).await?;
         metadata.pairs.extend(sealing.iter().flat_map(|sealing| sealing.pairs.clone()));
         let keys = (sealing.map(|sealing| sealing.key), None);
         let mut body = copying::body::<O>(state, (&opened, reader), metadata, Some(checksum), keys);

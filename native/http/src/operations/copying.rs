@@ -1,5 +1,6 @@
 //! What CopyObject and UploadPartCopy have in common: the source's bytes become the body of a write, and the reply is XML.
 
+use crate::access::object::authorize_source;
 use crate::body::copied_body::{CopiedBody, CopiedBytes};
 use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::date::iso_date;
@@ -60,6 +61,7 @@ pub(crate) async fn open_source<O: Objects>(
         }
         opened => opened.map_err(about_source)?,
     };
+    authorize_source(state, request, source, &info.metadata).await?;
     encryption::open(customer.as_ref(), (bucket, &source.key), &info, &mut reader)?;
     copy_source::judge(&request.fields, &info)?;
     if let Some(Range::FromTo(first, last)) = range

@@ -1,7 +1,10 @@
 //! All operations that the control plane answers. The body is read and verified before it is asked.
 
-use crate::access::authorize::terms_of_keys;
+use crate::access::authorize::hide_missing_key;
+use crate::access::object::authorize_unseen_key;
+use crate::access::terms::terms_of;
 use crate::body::payload::Payload;
+use crate::control::error_code_in;
 use crate::errors::{Failure, code, no_effect, unknown_outcome};
 use crate::message::reply::{Content, Reply};
 use crate::message::uri::endpoint;
@@ -38,6 +41,7 @@ pub(crate) async fn forward<O: Objects>(
     request: &Request<'_>,
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
+    authorize_unseen_key(state, request).await?;
     // The control plane may have many of them at once, so the memory is kept until it replied.
     let (body, _memory) = match &request.received {
         Some(body) => (body.clone(), None),
@@ -63,13 +67,17 @@ pub(crate) async fn forward<O: Objects>(
         session: request
             .is_temporary
             .then(|| request.caller.session_name().unwrap_or_default().to_owned()),
-        terms: terms_of_keys(state, request, input.client()).await?,
+        terms: terms_of(state, request, input.client()).await?,
     };
     let reply = state.control.ask(question).await;
-    Ok(reply_of(
-        request.method,
-        reply.map_err(|reason| unanswered(reason, request.method))?,
-    ))
+    let reply = reply.map_err(|reason| unanswered(reason, request.method))?;
+    if reply.status == 404 && error_code_in(&reply.body) == code::NoSuchKey {
+        let failure = hide_missing_key(state, request, Failure::plain(code::NoSuchKey)).await;
+        if failure.code != code::NoSuchKey {
+            return Err(failure);
+        }
+    }
+    Ok(reply_of(request.method, reply))
 }
 
 /// Header lines for the control plane. It writes URLs for clients, and learns from one of them whether they use TLS.

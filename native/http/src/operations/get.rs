@@ -1,10 +1,11 @@
 //! GetObject and HeadObject.
 
+use crate::access::object::authorize_read;
 use crate::errors::Failure;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::get_part::{get_part, head_part};
-use crate::operations::object_reply::{judge_conditions, modified_seconds, object_head, with_body};
+use crate::operations::object_reply::{judge_conditions, modified_seconds, object_head, wants_checksum, with_body};
 use crate::request::Request;
 use crate::request::conditions::{self, Verdict};
 use crate::request::encryption;
@@ -33,6 +34,7 @@ pub(crate) async fn get_object<O: Objects>(
         answer = fetch(state, request, bucket, &key, range).await?;
     }
     let (info, first, length, mut reader) = answer;
+    authorize_read(request, &info.metadata, true)?;
     encryption::open(customer.as_ref(), (bucket, &key), &info, &mut reader)?;
     if let Some(reply) = judge_conditions(request, (bucket, &info))? {
         return Ok(reply);
@@ -54,6 +56,7 @@ pub(crate) async fn head_object<O: Objects>(
         return head_part(state, request, (bucket, &key), customer, number).await;
     }
     let info = state.objects.head(bucket, &key, request.version()?).await?;
+    authorize_read(request, &info.metadata, wants_checksum(request))?;
     encryption::must_open(customer.as_ref(), (bucket, &key), &info)?;
     if let Some(reply) = judge_conditions(request, (bucket, &info))? {
         return Ok(reply);
@@ -80,6 +83,7 @@ async fn fetch<O: Objects>(
     match state.objects.get(bucket, key, version, range).await {
         Err(StoreError::InvalidRange { size }) => {
             let info = state.objects.head(bucket, key, version).await?;
+            authorize_read(request, &info.metadata, true)?;
             let etag = conditions::etag(&info);
             let modified = modified_seconds(&info);
             match conditions::judge(&request.fields, &etag, modified) {

@@ -1,6 +1,7 @@
 //! GetObject and HeadObject with `partNumber`: one part of an object that was uploaded in parts. The reply says how many parts there are, so
 //! that clients can read them in parallel. Any other object has one part, itself.
 
+use crate::access::object::authorize_read;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
@@ -28,6 +29,7 @@ pub(crate) async fn get_part<O: Objects>(
             .objects
             .part_span(bucket, key, version, (number, wants_checksum(request)))
             .await?;
+        authorize_read(request, &info.metadata, true)?;
         encryption::must_open(customer.as_ref(), (bucket, key), &info)?;
         if let Some(reply) = judge_conditions(request, (bucket, &info))? {
             return Ok(reply);
@@ -62,6 +64,7 @@ pub(crate) async fn head_part<O: Objects>(
         .objects
         .part_span(bucket, key, request.version()?, (number, wants_checksum(request)))
         .await?;
+    authorize_read(request, &info.metadata, wants_checksum(request))?;
     encryption::must_open(customer.as_ref(), (bucket, key), &info)?;
     if let Some(reply) = judge_conditions(request, (bucket, &info))? {
         return Ok(reply);

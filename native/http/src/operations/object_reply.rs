@@ -1,5 +1,6 @@
 //! Replies about an object: its ETag, date, stored headers and checksum.
 
+use crate::access::object::may_include;
 use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::date::http_date;
 use crate::errors::{Failure, code};
@@ -8,9 +9,9 @@ use crate::objects::ObjectReader;
 use crate::request::conditions::{self, Verdict};
 use crate::request::route::RESPONSE_OVERRIDES;
 use crate::request::window_token::TOKEN;
-use crate::request::{Request, attributes, encryption};
+use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
-use openlake_object::{BucketView, ObjectInfo, STORAGE_CLASS, VersionId, Versioning};
+use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
 
 /// Names the version that a reply is about.
 pub(crate) const VERSION_ID: &str = "x-amz-version-id";
@@ -93,7 +94,12 @@ pub(crate) fn object_head<R>(
     let with_checksums = wants_checksum(request) && (length == info.size || request.query.get("partNumber").is_some());
     let (mut has_type, mut has_class, mut has_checksum, mut has_checksum_type) = (false, false, false, false);
     for (name, value) in attributes::returned(&info.metadata, with_checksums) {
-        if overriding(name).is_none() {
+        let is_included = match name {
+            LOCK_MODE | RETAIN_UNTIL => may_include(request, "s3:GetObjectRetention", &info.metadata),
+            LEGAL_HOLD => may_include(request, "s3:GetObjectLegalHold", &info.metadata),
+            _ => overriding(name).is_none(),
+        };
+        if is_included {
             reply.header(name, &attributes::as_header(name, value));
         }
         has_type |= name == "content-type";
@@ -103,7 +109,11 @@ pub(crate) fn object_head<R>(
     }
     encryption::tell_of_key(&mut reply, &info.metadata, &request.fields);
     let tags = info.metadata.tags().count();
-    if tags > 0 {
+    let read_tags = || match request.query.get(version_id::PARAMETER) {
+        Some(_) => "s3:GetObjectVersionTagging",
+        None => "s3:GetObjectTagging",
+    };
+    if tags > 0 && may_include(request, read_tags(), &info.metadata) {
         reply.header("x-amz-tagging-count", &tags.to_string());
     }
     if has_checksum && !has_checksum_type {

@@ -14,6 +14,7 @@
 
 use crate::access::authorize::authorize;
 use crate::access::identify::{note_use, of_key};
+use crate::access::object::authorized_sealing;
 use crate::auth::form_signature::{access_key_of_form, missing, signature_of_form, verify};
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::expected_digests::ExpectedDigests;
@@ -128,7 +129,7 @@ pub(crate) async fn post_object<O: Objects>(
         };
         let (objects, place) = (&state.objects, (bucket.as_str(), target.bucket));
         payload.carry(object_lock::of_new(objects, place, lock).await?);
-        payload.seal(objects.encryption_of_new(place, &target.key, encryption).await?);
+        payload.seal(authorized_sealing(state, &upload, (target.bucket, &target.key), encryption).await?);
         Ok::<_, Failure>(objects.put(target, &mut payload).await?)
     };
     let info = store.await.map_err(in_object)?;

@@ -1,5 +1,6 @@
 //! PutObject.
 
+use crate::access::object::authorized_sealing;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
@@ -35,7 +36,7 @@ pub(crate) async fn put_object<O: Objects>(
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
     payload.carry(object_lock::of_new(&state.objects, (name, bucket), lock).await?);
-    payload.seal(state.objects.encryption_of_new((name, bucket), &key, encryption).await?);
+    payload.seal(authorized_sealing(state, request, (bucket, &key), encryption).await?);
     let Some(condition) = condition else {
         return Err(unmet_condition(&state.objects, bucket, &key).await);
     };

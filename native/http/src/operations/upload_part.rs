@@ -1,5 +1,6 @@
 //! UploadPart.
 
+use crate::access::object::authorize_unseen_key;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
@@ -19,6 +20,7 @@ pub(crate) async fn upload_part<O: Objects>(
     input: &mut Input,
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
+    authorize_unseen_key(state, request).await?;
     // The object's own headers came with CreateMultipartUpload; a part has only a checksum.
     let limit = settings.tables.limits.object_bytes;
     let customer = encryption::customer_key(&request.fields)?;

@@ -1,5 +1,6 @@
 //! UploadPartCopy.
 
+use crate::access::object::authorize_unseen_key;
 use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
@@ -19,6 +20,7 @@ pub(crate) async fn upload_part_copy<O: Objects>(
     request: &Request<'_>,
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
+    authorize_unseen_key(state, request).await?;
     let (bucket, key) = request.object(&state.objects).await?;
     let source = CopySource::read(&request.fields)?;
     let range = copy_source::range(&request.fields)?;

@@ -72,7 +72,7 @@ impl Caller {
             Caller::Anonymous => None,
             Caller::Owner => Some(format!("arn:aws:iam::{account}:root")),
             Caller::Signer(signer) => {
-                let path = signer.who.word("path")?;
+                let path = signer.who.path.as_deref()?;
                 Some(match signer.who.principal() {
                     Principal::Role(name) => format!("arn:aws:iam::{account}:role{path}{name}"),
                     Principal::User(name) => format!("arn:aws:iam::{account}:user{path}{name}"),
@@ -100,10 +100,10 @@ impl Caller {
         }
     }
     /// Keys and values of the tags of the user or role.
-    pub(crate) fn tags(&self) -> Vec<(&str, &str)> {
+    pub(crate) fn tags(&self) -> &[(String, String)] {
         match self {
-            Caller::Signer(signer) => signer.who.tags(),
-            Caller::Owner | Caller::Anonymous => Vec::new(),
+            Caller::Signer(signer) => &signer.who.tags,
+            Caller::Owner | Caller::Anonymous => &[],
         }
     }
     /// What somebody who has taken a role calls himself.

@@ -44,6 +44,9 @@ pub(crate) enum Operation {
 }
 
 impl Operation {
+    pub(crate) fn is_copy(self) -> bool {
+        matches!(self, Operation::CopyObject | Operation::UploadPartCopy { .. })
+    }
     /// Headers that it reads itself. The rules for those of all operations are not for them.
     pub(crate) fn own_headers(self) -> &'static [&'static str] {
         match self {

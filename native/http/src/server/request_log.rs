@@ -1,6 +1,7 @@
 //! What logs tell of a request: the node's own log if it was slow, the access log, and the log that its bucket asks for.
 
 use crate::AccessLog;
+use crate::control::error_code_in;
 use crate::errors::Failure;
 use crate::logs::access_line::AccessLine;
 use crate::logs::known_logs::Place;
@@ -68,7 +69,7 @@ impl<'r> RequestLog<'r> {
             && reply.status >= 400
             && let Content::Bytes(body) = &reply.content
         {
-            self.error = code_in(&String::from_utf8_lossy(body)).to_owned();
+            self.error = error_code_in(body).to_owned();
         }
         let turn_around = passed.saturating_sub(input.pace.waited);
         self.objects.clone_from(&reply.objects);
@@ -186,10 +187,4 @@ impl<O> Lines<'_, O> {
         };
         Some((at_seconds, record.line()))
     }
-}
-
-/// The error code in a reply of the control plane.
-fn code_in(body: &str) -> &str {
-    let rest = body.split_once("<Code>").map(|(_, rest)| rest);
-    rest.and_then(|rest| rest.split_once("</Code>")).map_or("", |(code, _)| code)
 }

@@ -21,13 +21,12 @@ use crate::message::short_text::ShortText;
 use crate::objects::Objects;
 use foldhash::HashMap;
 use openlake_object::{BucketView, Signer, StoreError};
-use openlake_policy::{Principal, Question, Rules, Verdict};
+use openlake_policy::{Policy, Principal, Record};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 /// The hidden bucket of a record has this name, and behind it `key.` and an access key, or `role.` and its name.
 const PREFIX: &str = ".openlake.";
-const SETTING: &str = "signer";
 /// More keys are not remembered at a time.
 const MOST_KEYS: usize = 65_536;
 /// Longer access keys and names are nobody's.
@@ -42,9 +41,13 @@ pub(crate) struct KnownSigner {
     pub id: Option<String>,
     /// When the key expires, in seconds since 1970.
     pub until_seconds: Option<u64>,
-    /// As the control plane rendered them.
-    pub text: Rc<str>,
-    pub rules: Rules,
+    pub path: Option<String>,
+    /// Keys and values.
+    pub tags: Vec<(String, String)>,
+    /// All identity policies together.
+    pub policy: Policy,
+    /// The same as it is stored, for the control plane.
+    pub encoded_policy: String,
     /// The key pair of the access key; of a role none.
     pub keys: Keys,
     /// The hour since 1970 in which this core last told that it is in use.
@@ -54,27 +57,30 @@ pub(crate) struct KnownSigner {
 }
 
 impl KnownSigner {
-    fn new(key: &str, record: Signer, text: Rc<str>) -> Option<KnownSigner> {
-        let word = |wanted: &str| {
-            text.lines()
-                .find_map(|line| line.split_once(' ').filter(|(word, _)| *word == wanted))
-        };
-        let (kind, name) = word("user").or(word("role"))?;
-        let pair = word("secret").zip(key.strip_prefix("key."));
+    /// `None`: the record names no user or role, or cannot be decoded.
+    fn new(key: &str, record: Signer, text: &str) -> Option<KnownSigner> {
+        let decoded = Record::decode(text).ok()?;
+        let tags = decoded.header.windows(2).filter_map(|lines| match lines {
+            [("tag", key), ("is", value)] => Some(((*key).to_owned(), (*value).to_owned())),
+            _ => None,
+        });
+        let pair = decoded.get("secret").zip(key.strip_prefix("key."));
         Some(KnownSigner {
             key: key.to_owned(),
-            is_role: kind == "role",
-            name: name.to_owned(),
-            id: word("id").map(|(_, id)| id.to_owned()),
-            until_seconds: word("until").map(|(_, seconds)| seconds.parse().unwrap_or(0)),
-            rules: Rules::parse(&text),
-            keys: Keys::of(pair.map(|((_, secret_key), access_key)| Identity {
+            is_role: decoded.get("user").is_none(),
+            name: decoded.get("user").or(decoded.get("role"))?.to_owned(),
+            id: decoded.get("id").map(str::to_owned),
+            until_seconds: decoded.get("until").map(|seconds| seconds.parse().unwrap_or(0)),
+            path: decoded.get("path").map(str::to_owned),
+            tags: tags.collect(),
+            keys: Keys::of(pair.map(|(secret_key, access_key)| Identity {
                 access_key: access_key.to_owned(),
                 secret_key: secret_key.to_owned(),
             })),
             told_hour: Cell::new(0),
             record,
-            text: text.clone(),
+            encoded_policy: decoded.encoded_statements.to_owned(),
+            policy: decoded.policy,
         })
     }
     /// Whether the record still says the same. Asks a quorum.
@@ -96,29 +102,6 @@ impl KnownSigner {
         }
         self.key.strip_prefix("key.").or(self.id.as_deref()).map(str::to_owned)
     }
-    /// What the record says of the user or role besides; none of his policies.
-    fn about(&self) -> impl Iterator<Item = (&str, &str)> {
-        let lines = self.text.lines().take_while(|line| !matches!(*line, "allow" | "deny"));
-        lines.filter_map(|line| line.split_once(' '))
-    }
-    /// The record's statements alone. Behind another policy, the lines of its tags would be read as values of a condition.
-    pub(crate) fn statements(&self) -> String {
-        let lines = self.text.lines().skip_while(|line| !matches!(*line, "allow" | "deny"));
-        lines.collect::<Vec<_>>().join("\n")
-    }
-    /// The value behind a word.
-    pub(crate) fn word(&self, wanted: &str) -> Option<&str> {
-        self.about().find(|(word, _)| *word == wanted).map(|(_, value)| value)
-    }
-    /// Keys and values of his tags.
-    pub(crate) fn tags(&self) -> Vec<(&str, &str)> {
-        let lines: Vec<_> = self.about().collect();
-        let pairs = lines.iter().zip(lines.iter().skip(1));
-        pairs
-            .filter(|((word, _), _)| *word == "tag")
-            .map(|((_, key), (_, value))| (*key, *value))
-            .collect()
-    }
 }
 
 /// Who signed a request: by a key of his own, or by that of a session.
@@ -133,20 +116,9 @@ impl Signing {
     pub(crate) fn keys(&self) -> &Keys {
         self.session.as_ref().map_or(&self.who.keys, |session| &session.keys)
     }
-    /// What the limits of his session say, if it has some.
-    pub(crate) fn judge_limits(&self, question: &Question<'_>) -> Option<Verdict> {
-        let limits = self.session.as_ref()?.limits.as_ref();
-        limits.map(|(rules, _)| rules.judge(question))
-    }
-    /// What he may do, together with the rules of a bucket.
-    pub(crate) fn judge(&self, question: &Question<'_>, of_bucket: Verdict) -> Verdict {
-        let verdict = self.who.rules.judge(question).and(of_bucket);
-        match self.judge_limits(question) {
-            // A session may do what both say.
-            Some(Verdict::Silent) if verdict == Verdict::Allowed => Verdict::Silent,
-            Some(Verdict::Denied) => Verdict::Denied,
-            _ => verdict,
-        }
+    /// The session policy, decoded and as it is stored.
+    pub(crate) fn session_policy(&self) -> Option<&(Policy, String)> {
+        self.session.as_ref()?.policy.as_ref()
     }
 }
 
@@ -167,7 +139,7 @@ impl KnownSigners {
     /// The signer of such a name, which may come in two parts, as this node knows it. What it missed, the first drive tells that it asks.
     pub(crate) async fn of<O: Objects>(&self, objects: &O, key: [&str; 2]) -> Result<Option<Rc<KnownSigner>>, StoreError> {
         if let Some(known) = self.remembered(key) {
-            match objects.bucket(&known.bucket).await {
+            match objects.signer_record(&known.bucket).await {
                 Ok(view) if view == known.view => return Ok(known.signer.clone()),
                 Ok(_) => {}
                 Err(error) => return nobody_if_gone(error),
@@ -186,26 +158,22 @@ impl KnownSigners {
             return Ok(None);
         }
         let bucket = [PREFIX, key].concat();
-        let text = if newest {
-            objects.bucket_setting(&bucket, SETTING, true).await?
-        } else {
-            None
-        };
+        let text = if newest { objects.signer_text(&bucket, true).await? } else { None };
         // Found before the record is read: what is written meanwhile comes with a later revision.
-        let view = objects.bucket(&bucket).await?;
+        let view = objects.signer_record(&bucket).await?;
         // Another request may have read it meanwhile.
         if let Some(known) = self.remembered([key, ""]).filter(|known| known.view == view) {
             return Ok(known.signer.clone());
         }
         let text = match text {
             Some(text) => Some(text),
-            None => objects.bucket_setting(&bucket, SETTING, false).await?,
+            None => objects.signer_text(&bucket, false).await?,
         };
         let record = Signer {
             id: view.id,
             revision: view.revision,
         };
-        let signer = text.and_then(|text| KnownSigner::new(key, record, text)).map(Rc::new);
+        let signer = text.and_then(|text| KnownSigner::new(key, record, &text)).map(Rc::new);
         let mut known = self.0.borrow_mut();
         if known.len() >= MOST_KEYS {
             known.clear();

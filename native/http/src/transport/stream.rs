@@ -15,6 +15,8 @@ pub(crate) struct Client {
     pub address: Option<IpAddr>,
     /// Whether nobody between the client and this server can read or change what they say.
     pub is_secured: bool,
+    /// Otherwise a secured connection has TLS 1.3.
+    pub is_tls_1_2: bool,
 }
 
 /// How a connection is encrypted, in the words of OpenSSL.
@@ -50,6 +52,11 @@ impl Stream {
         Client {
             address: self.address,
             is_secured: self.is_secured(),
+            is_tls_1_2: self
+                .session
+                .as_ref()
+                .and_then(|session| session.inspect(|tls| tls.protocol_version()))
+                == Some(ProtocolVersion::TLSv1_2),
         }
     }
     /// Whether it runs over TLS.

@@ -4,6 +4,7 @@ use crate::client::{Answer, Ask, SECRET_KEY, hex};
 use crate::world::{World, with_server};
 use openlake_checksum::base64::encode as base64;
 use openlake_checksum::sha256::hmac;
+use openlake_http::{AccessTerms, Decision, Permission};
 
 const PUBLIC_READ: &str = "public\nallow\nwho *\naction s3:getobject\nresource arn:aws:s3:::bucket/open/*\n";
 
@@ -18,6 +19,21 @@ async fn stranger(world: &World, method: &str, target: &str, rest: &str) -> Answ
 fn set(world: &World, settings: &[(&'static str, &'static str)]) {
     let mut state = world.memory.0.borrow_mut();
     state.access = (state.access.0 + 1, settings.iter().copied().collect());
+}
+
+/// For each resource, whether the control plane would allow the action.
+fn allowed(terms: &AccessTerms, action: &str, resources: &[String]) -> Vec<bool> {
+    let permission = |resource: &String| Permission {
+        action: action.to_owned(),
+        resource: resource.clone(),
+        facts: Vec::new(),
+    };
+    let evaluations = terms.evaluate(&resources.iter().map(permission).collect::<Vec<_>>());
+    evaluations
+        .expect("policies")
+        .iter()
+        .map(|one| one.decision == Decision::Allow)
+        .collect()
 }
 
 #[test]
@@ -74,7 +90,7 @@ fn lists_of_grants_count_unless_they_are_to_be_ignored() {
         set(&world, &[("acl", GRANT)]);
         assert_eq!(stranger(&world, "GET", "/bucket?list-type=2", "\r\n").await.status, 200);
         assert_eq!(world.control.asked.borrow()[0].access_key, "");
-        assert_eq!(stranger(&world, "GET", "/bucket/none", "\r\n").await.status, 403);
+        assert_eq!(stranger(&world, "GET", "/bucket/none", "\r\n").await.status, 404);
         set(&world, &[("acl", GRANT), ("public-access", "ignore-acls\n")]);
         assert_eq!(stranger(&world, "GET", "/bucket?list-type=2", "\r\n").await.status, 403);
     });
@@ -104,8 +120,8 @@ fn a_policy_denies_to_the_owner_too_and_he_can_always_replace_it() {
         let terms = asked.terms.expect("terms");
         let keys = ["arn:aws:s3:::bucket/k".to_owned()];
         assert_eq!(terms.principal, "root");
-        assert_eq!(terms.allow("s3:deleteobject", &keys), [false]);
-        assert_eq!(terms.allow("s3:deleteobjectversion", &keys), [true]);
+        assert_eq!(allowed(&terms, "s3:deleteobject", &keys), [false]);
+        assert_eq!(allowed(&terms, "s3:deleteobjectversion", &keys), [true]);
     });
 }
 
@@ -160,7 +176,7 @@ fn users_may_what_their_policies_and_those_of_the_bucket_allow() {
             .and_then(|asked| asked.terms.clone())
             .expect("terms");
         let keys = ["alice/x", "bob/x"].map(|key| format!("arn:aws:s3:::bucket/{key}"));
-        assert_eq!(terms.allow("s3:deleteobject", &keys), [true, false]);
+        assert_eq!(allowed(&terms, "s3:deleteobject", &keys), [true, false]);
 
         // A session has the rights of a role, and here no more than to read.
         const SESSION: &str = "record role.ci\nkey ASIAX\nuntil 9999999999\nlimited\nallow\naction s3:get*\nresource *\n";

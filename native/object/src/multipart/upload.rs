@@ -72,7 +72,7 @@ impl UploadId<'_> {
         Upload::create(&self.record()?, metadata).await
     }
 
-    pub(super) async fn open(&self) -> Result<Upload, StoreError> {
+    pub(crate) async fn open(&self) -> Result<Upload, StoreError> {
         let upload = Upload::read(&self.record()?).await?;
         match upload.state {
             UploadState::Open => Ok(upload),

@@ -46,6 +46,10 @@ impl Store {
             Ok(info_of_label(&label, size, (origin, VersionId::Null)))
         })
     }
+    /// The metadata that the object of an open upload will have.
+    pub fn upload_metadata<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, Metadata> {
+        Box::pin(async move { Ok(self.upload(bucket, key, upload).open().await?.metadata) })
+    }
     /// Parts of an open upload, by number.
     pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, PartList> {
         Box::pin(async move { self.upload(bucket, key, upload).list_parts().await })

@@ -1,4 +1,4 @@
-//! What is asked: may this principal do this?
+//! The input of an evaluation: principal, action, resource and condition context.
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use std::fmt;
 pub enum Principal<'q> {
     /// The request has no signature.
     Anonymous,
-    /// The owner of the store, with a key of its own.
+    /// The root user.
     Root,
     User(&'q str),
     Role(&'q str),
 }
 
 impl Principal<'_> {
-    /// From the words that statements have for them; `anonymous` for nobody.
+    /// The inverse of `Display`.
     pub fn parse(text: &str) -> Principal<'_> {
         match text.split_once(' ') {
             Some(("user", name)) => Principal::User(name),
@@ -36,30 +36,39 @@ impl fmt::Display for Principal<'_> {
     }
 }
 
-/// What is known of a request besides what it does.
-pub trait Facts {
-    /// The values of a condition key, which is in lower case up to its first slash; none if the request has no such thing.
+/// The values of a request's condition keys.
+pub trait ConditionContext {
+    /// The values of a key, which is in lower case up to its first slash. None if the request does not have the key.
     fn values(&self, key: &str) -> Vec<String>;
-    /// Whether an earlier request, without which this one could not be, was judged by the key. Then no condition on it stands in the way.
+    /// Whether the key was evaluated for an earlier request that this one continues. A condition on it then neither prevents an Allow nor
+    /// triggers a Deny.
     fn is_settled(&self, _key: &str) -> bool {
         false
     }
 }
 
-impl Facts for Vec<(String, String)> {
+/// Keys and values. The keys of object tags are case-sensitive; those of IAM tags are not.
+impl ConditionContext for Vec<(String, String)> {
     fn values(&self, key: &str) -> Vec<String> {
-        let of_key = self.iter().filter(|(known, _)| known.eq_ignore_ascii_case(key));
+        let tag = |key: &str| {
+            key.find('/')
+                .filter(|_| key.starts_with("s3:"))
+                .map_or(String::new(), |slash| key[slash..].to_owned())
+        };
+        let of_key = self
+            .iter()
+            .filter(|(known, _)| known.eq_ignore_ascii_case(key) && tag(known) == tag(key));
         of_key.map(|(_, value)| value.clone()).collect()
     }
 }
 
 /// One action on one resource.
 #[derive(Clone, Copy)]
-pub struct Question<'q> {
+pub struct AccessRequest<'q> {
     pub principal: Principal<'q>,
     /// In lower case: `s3:getobject`.
     pub action: &'q str,
     /// `arn:aws:s3:::bucket/key`
     pub resource: &'q str,
-    pub facts: &'q dyn Facts,
+    pub context: &'q dyn ConditionContext,
 }

@@ -1,0 +1,31 @@
+//! What a request keeps of its authorization, for the checks that follow while its operation runs.
+
+use crate::state::ServerState;
+use crate::state::bucket_policies::BucketPolicies;
+use crate::state::settings::Settings;
+use crate::transport::stream::Client;
+use openlake_io::Runtime;
+use std::rc::Rc;
+
+pub(crate) struct Authorization {
+    pub client: Client,
+    /// For the time, which few policies ask for.
+    pub runtime: Runtime,
+    pub settings: Rc<Settings>,
+    /// Those of the request's own bucket.
+    pub policies: Option<Rc<BucketPolicies>>,
+    /// A condition depends on the object's tags or on the request's body, so the operation evaluates the policies again with what it reads.
+    pub is_provisional: bool,
+}
+
+impl Authorization {
+    pub(crate) fn new<O>(state: &ServerState<O>, client: Client, policies: Option<Rc<BucketPolicies>>) -> Authorization {
+        Authorization {
+            client,
+            runtime: state.runtime.clone(),
+            settings: state.settings(),
+            policies,
+            is_provisional: false,
+        }
+    }
+}

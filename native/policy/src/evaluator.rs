@@ -1,0 +1,111 @@
+//! Combines all policies that apply to a request, as AWS's "Policy evaluation logic" does within one account.
+
+use crate::codec::{DecodeError, Record};
+use crate::request::{AccessRequest, Principal};
+use crate::statement::{Policy, Verdict};
+
+/// No policy denies these to the root user, who can therefore always repair a bucket policy. In lower case.
+pub const ROOT_ONLY_ACTIONS: [&str; 3] = ["s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy"];
+
+/// The policies of a resource: a bucket's policy, ACL and public access block, or a role's trust policy.
+#[derive(Debug, Default)]
+pub struct ResourcePolicies {
+    policy: Policy,
+    acl: Policy,
+    /// RestrictPublicBuckets is on and the policy is public.
+    refuses_anonymous: bool,
+}
+
+impl ResourcePolicies {
+    /// Decodes each of the three records separately.
+    pub fn decode([policy, acl, public_access]: [&str; 3]) -> Result<ResourcePolicies, DecodeError> {
+        let (policy, acl, block) = (Record::decode(policy)?, Record::decode(acl)?, Record::decode(public_access)?);
+        Ok(ResourcePolicies {
+            refuses_anonymous: block.get("restrict").is_some() && policy.get("public").is_some(),
+            acl: if block.get("ignore-acls").is_some() {
+                Policy::default()
+            } else {
+                acl.policy
+            },
+            policy: policy.policy,
+        })
+    }
+    /// Stands in for records that cannot be decoded, which may have denied anything.
+    pub fn deny_all() -> ResourcePolicies {
+        ResourcePolicies {
+            policy: Policy::deny_all(),
+            ..ResourcePolicies::default()
+        }
+    }
+    fn evaluate(&self, request: &AccessRequest<'_>) -> Verdict {
+        match self.policy.evaluate(request).and(self.acl.evaluate(request)) {
+            Verdict::Allow if self.refuses_anonymous && request.principal == Principal::Anonymous => Verdict::ImplicitDeny,
+            verdict => verdict,
+        }
+    }
+}
+
+/// All policies that apply to a request.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Policies<'p> {
+    /// Those of the user and their groups, or of the role.
+    pub identity: Option<&'p Policy>,
+    /// Limits what temporary credentials may do.
+    pub session: Option<&'p Policy>,
+    pub resource: Option<&'p ResourcePolicies>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PolicyKind {
+    Identity,
+    Session,
+    Resource,
+}
+
+/// Whether a request is allowed, and if not, which kind of policy denies it or fails to allow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    Allow,
+    ExplicitDeny(PolicyKind),
+    ImplicitDeny(PolicyKind),
+}
+
+impl Policies<'_> {
+    pub fn evaluate(&self, request: &AccessRequest<'_>) -> Decision {
+        let is_root = request.principal == Principal::Root;
+        if is_root && ROOT_ONLY_ACTIONS.contains(&request.action) {
+            return Decision::Allow;
+        }
+        let resource = self.resource.map_or(Verdict::ImplicitDeny, |policies| policies.evaluate(request));
+        let identity = self.identity.map_or(Verdict::ImplicitDeny, |policy| policy.evaluate(request));
+        let session = self.session.map_or(Verdict::Allow, |policy| policy.evaluate(request));
+        match (resource, identity, session) {
+            (Verdict::ExplicitDeny, ..) => Decision::ExplicitDeny(PolicyKind::Resource),
+            (_, Verdict::ExplicitDeny, _) => Decision::ExplicitDeny(PolicyKind::Identity),
+            (.., Verdict::ExplicitDeny) => Decision::ExplicitDeny(PolicyKind::Session),
+            (Verdict::ImplicitDeny, Verdict::ImplicitDeny, _) if !is_root => Decision::ImplicitDeny(PolicyKind::Identity),
+            (.., Verdict::ImplicitDeny) => Decision::ImplicitDeny(PolicyKind::Session),
+            _ => Decision::Allow,
+        }
+    }
+    /// Whether any statement with this effect names the request's principal and action. Resources and conditions are not evaluated.
+    pub fn mention(&self, effect: Verdict, request: &AccessRequest<'_>) -> bool {
+        let of_resource = self.resource.into_iter().flat_map(|resource| [&resource.policy, &resource.acl]);
+        let mut all = of_resource.chain(self.identity).chain(self.session);
+        all.any(|policy| policy.mentions(effect, request))
+    }
+}
+
+impl Decision {
+    /// The end of AWS's message "User: ... is not authorized to perform: ... on resource: ...". Empty for `Allow`.
+    pub fn reason(self, action: &str) -> String {
+        match self {
+            Decision::Allow => String::new(),
+            Decision::ExplicitDeny(PolicyKind::Resource) => "with an explicit deny in a resource-based policy".to_owned(),
+            Decision::ExplicitDeny(PolicyKind::Identity) => "with an explicit deny in an identity-based policy".to_owned(),
+            Decision::ExplicitDeny(PolicyKind::Session) => "with an explicit deny in a session policy".to_owned(),
+            Decision::ImplicitDeny(PolicyKind::Session) => format!("because no session policy allows the {action} action"),
+            Decision::ImplicitDeny(_) => format!("because no identity-based policy allows the {action} action"),
+        }
+    }
+}

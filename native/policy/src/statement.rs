@@ -1,0 +1,155 @@
+//! Statements, and the verdict of one policy on a request.
+
+use crate::condition::Condition;
+use crate::glimpse::{Glimpse, Outline};
+use crate::pattern::Pattern;
+use crate::request::{AccessRequest, Principal};
+
+/// The result of evaluating one policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// No statement applies. Another policy may still allow the request.
+    ImplicitDeny,
+    Allow,
+    /// Overrides every Allow.
+    ExplicitDeny,
+}
+
+impl Verdict {
+    /// The verdict of two policies together.
+    #[must_use]
+    pub fn and(self, other: Verdict) -> Verdict {
+        match (self, other) {
+            (Verdict::ExplicitDeny, _) | (_, Verdict::ExplicitDeny) => Verdict::ExplicitDeny,
+            (Verdict::Allow, _) | (_, Verdict::Allow) => Verdict::Allow,
+            _ => Verdict::ImplicitDeny,
+        }
+    }
+}
+
+/// The statements of one record.
+#[derive(Clone, Debug, Default)]
+pub struct Policy {
+    statements: Vec<Statement>,
+    /// Of the resources of each statement. Most statements of a user with many policies are about other buckets.
+    outlines: Vec<Outline>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Statement {
+    denies: bool,
+    pub who: Option<Terms<Who>>,
+    pub actions: Option<Terms<Pattern>>,
+    pub resources: Option<Terms<Pattern>>,
+    pub conditions: Vec<Condition>,
+}
+
+/// What a statement applies to, or with `all_but` what it does not apply to.
+#[derive(Clone, Debug)]
+pub(crate) struct Terms<T> {
+    pub all_but: bool,
+    pub named: Vec<T>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Who {
+    Everyone,
+    Root,
+    User(String),
+    Role(String),
+}
+
+impl Policy {
+    pub(crate) fn new(statements: Vec<Statement>) -> Policy {
+        let outlines = statements.iter().map(Statement::outline).collect();
+        Policy { statements, outlines }
+    }
+    /// Denies every request.
+    pub(crate) fn deny_all() -> Policy {
+        let any = || {
+            let named = Vec::new();
+            Some(Terms { all_but: true, named })
+        };
+        Policy::new(vec![Statement {
+            actions: any(),
+            resources: any(),
+            ..Statement::new(true)
+        }])
+    }
+    pub fn evaluate(&self, request: &AccessRequest<'_>) -> Verdict {
+        let mut verdict = Verdict::ImplicitDeny;
+        let seen = Glimpse::of(request.resource);
+        for (statement, outline) in self.statements.iter().zip(&self.outlines) {
+            if !outline.may_be(seen) {
+                continue;
+            }
+            if (statement.denies || verdict == Verdict::ImplicitDeny) && statement.applies_to(request) {
+                if statement.denies {
+                    return Verdict::ExplicitDeny;
+                }
+                verdict = Verdict::Allow;
+            }
+        }
+        verdict
+    }
+    /// Whether a statement with this effect names the principal and the action, whatever its resources and conditions are.
+    pub(crate) fn mentions(&self, effect: Verdict, request: &AccessRequest<'_>) -> bool {
+        let denies = effect == Verdict::ExplicitDeny;
+        let mut statements = self.statements.iter();
+        statements.any(|one| one.denies == denies && one.is_for(request.principal) && matches(&one.actions, request.action, request))
+    }
+}
+
+impl Statement {
+    pub fn new(denies: bool) -> Statement {
+        Statement {
+            denies,
+            who: None,
+            actions: None,
+            resources: None,
+            conditions: Vec::new(),
+        }
+    }
+    fn outline(&self) -> Outline {
+        let named = self.resources.iter().filter(|terms| !terms.all_but).flat_map(|terms| &terms.named);
+        named.map(Pattern::outline).reduce(Outline::or).unwrap_or(Outline::NONE)
+    }
+    /// A Deny for the account applies to every principal in it. An Allow for the account applies to the root user, who can delegate it with
+    /// identity policies.
+    fn is_for(&self, principal: Principal<'_>) -> bool {
+        let Some(who) = &self.who else { return true };
+        let is_of_account = !matches!(principal, Principal::Anonymous);
+        let stands_for = |named: &Who| *named == Who::Root && is_of_account && self.denies && !who.all_but;
+        who.hold(|named| named.is(principal) || stands_for(named))
+    }
+    fn applies_to(&self, request: &AccessRequest<'_>) -> bool {
+        self.is_for(request.principal)
+            && matches(&self.actions, request.action, request)
+            && matches(&self.resources, request.resource, request)
+            && self.conditions.iter().all(|condition| match condition.is_settled(request.context) {
+                true => !self.denies,
+                false => condition.holds(request.context),
+            })
+    }
+}
+
+fn matches(terms: &Option<Terms<Pattern>>, text: &str, request: &AccessRequest<'_>) -> bool {
+    let terms = terms.as_ref();
+    terms.is_some_and(|terms| terms.hold(|pattern| pattern.matches(text, request.context)))
+}
+
+impl<T> Terms<T> {
+    fn hold(&self, is_it: impl Fn(&T) -> bool) -> bool {
+        self.named.iter().any(is_it) != self.all_but
+    }
+}
+
+impl Who {
+    fn is(&self, principal: Principal<'_>) -> bool {
+        match (self, principal) {
+            (Who::Everyone, _) | (Who::Root, Principal::Root) => true,
+            (Who::User(name), Principal::User(asked)) | (Who::Role(name), Principal::Role(asked)) => name == asked,
+            _ => false,
+        }
+    }
+}
