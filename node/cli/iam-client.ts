@@ -1,5 +1,6 @@
 /** Operations of IAM at an S3 endpoint, for commands. */
 import path from 'node:path';
+import { messageOf } from '../config/message-of.ts';
 import { parseXml, XmlElement } from '../s3/xml-reader.ts';
 import { type S3Access, sendS3 } from './s3-request.ts';
 
@@ -37,6 +38,16 @@ export class IamClient {
   /** One field of each member, or without a name the members themselves. */
   async names(action: string, field: string, words: Words = {}): Promise<readonly string[]> {
     return (await this.list(action, words)).map((member) => (field === '' ? member.ownText() : (member.text(field) ?? '')));
+  }
+
+  /** All users with their keys, groups and policies. Undefined if the caller lacks the permission for that call, or the node is too old for it. */
+  async userDetails(): Promise<readonly XmlElement[] | undefined> {
+    try {
+      return await this.list('GetAccountAuthorizationDetails', { 'Filter.member.1': 'User' });
+    } catch (error) {
+      if (/^\w+: (403 AccessDenied|400 InvalidAction):/.test(messageOf(error))) return undefined;
+      throw error;
+    }
   }
 
   async createKey(words: Words): Promise<NewKey> {

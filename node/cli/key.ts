@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { readDuration } from '../config/read-duration.ts';
 import { readDateTime } from '../config/read-time.ts';
+import type { XmlElement } from '../s3/xml-reader.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText, type Words } from './iam-client.ts';
 import { durationOption } from './option-values.ts';
@@ -34,18 +35,25 @@ type Order = {
   readonly json: boolean;
 };
 
+function keyOf(key: XmlElement) {
+  const expires = key.text('Expiration') ?? null;
+  const hasExpired = expires !== null && Date.parse(expires) <= Date.now();
+  const status = key.text('Status') === 'Active' ? 'Active' : hasExpired ? 'Expired' : 'Inactive';
+  return { user: key.text('UserName') ?? '', id: key.text('AccessKeyId') ?? '', status, created: key.text('CreateDate') ?? '', expires };
+}
+
 async function readKeys(iam: IamClient, user: string) {
-  return (await iam.list('ListAccessKeys', { UserName: user })).map((key) => {
-    const expires = key.text('Expiration') ?? null;
-    const hasExpired = expires !== null && Date.parse(expires) <= Date.now();
-    const status = key.text('Status') === 'Active' ? 'Active' : hasExpired ? 'Expired' : 'Inactive';
-    return { user, id: key.text('AccessKeyId') ?? '', status, created: key.text('CreateDate') ?? '', expires };
-  });
+  return (await iam.list('ListAccessKeys', { UserName: user })).map(keyOf);
+}
+
+async function readAllKeys(iam: IamClient) {
+  const details = await iam.userDetails();
+  if (details !== undefined) return details.flatMap((detail) => detail.only('AccessKeyMetadata').all('member').map(keyOf));
+  return (await askAll(await iam.names('ListUsers', 'UserName'), (one) => readKeys(iam, one))).flat();
 }
 
 async function show({ iam, user, json }: Order): Promise<string> {
-  const ofUsers = await askAll(user === undefined ? await iam.names('ListUsers', 'UserName') : [user], (one) => readKeys(iam, one));
-  const keys = await askAll(ofUsers.flat(), async (key) => {
+  const keys = await askAll(user === undefined ? await readAllKeys(iam) : await readKeys(iam, user), async (key) => {
     const use = await iam.call('GetAccessKeyLastUsed', { AccessKeyId: key.id });
     return { ...key, lastUsed: use.only('AccessKeyLastUsed').text('LastUsedDate') ?? null };
   });

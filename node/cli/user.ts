@@ -1,6 +1,7 @@
 /** `openlake user`: shows, makes and removes users, with nothing but an S3 endpoint and its keys. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import type { XmlElement } from '../s3/xml-reader.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
@@ -41,10 +42,27 @@ async function readUser(iam: IamClient, name: string) {
   return { name, keys, groups, own, attached };
 }
 
+function userOfDetail(detail: XmlElement): Awaited<ReturnType<typeof readUser>> {
+  const members = (list: string): readonly XmlElement[] => detail.only(list).all('member');
+  const names = (list: string, field: string): readonly string[] => members(list).map((member) => member.text(field) ?? '');
+  return {
+    name: detail.text('UserName') ?? '',
+    keys: names('AccessKeyMetadata', 'AccessKeyId'),
+    groups: members('GroupList').map((member) => member.ownText()),
+    own: names('UserPolicyList', 'PolicyName'),
+    attached: names('AttachedManagedPolicies', 'PolicyArn'),
+  };
+}
+
+async function readAllUsers(iam: IamClient) {
+  const details = await iam.userDetails();
+  return details?.map(userOfDetail) ?? (await askAll(await iam.names('ListUsers', 'UserName'), (one) => readUser(iam, one)));
+}
+
 const cell = (texts: readonly string[]): string => texts.join(', ') || '-';
 
 async function show({ iam, name, json }: Order): Promise<string> {
-  const users = await askAll(name === undefined ? await iam.names('ListUsers', 'UserName') : [name], (one) => readUser(iam, one));
+  const users = name === undefined ? await readAllUsers(iam) : [await readUser(iam, name)];
   const shown = users.map(({ own, attached, ...user }) => ({ ...user, policies: [...own, ...attached.map((arn) => path.basename(arn))] }));
   if (json) return JSON.stringify({ users: shown });
   const rows = shown.map((user) => [user.name, cell(user.keys), cell(user.groups), cell(user.policies)]);

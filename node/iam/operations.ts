@@ -3,6 +3,7 @@ import type { Operation } from './operation.ts';
 import { absent } from './operations/absent.ts';
 import { accessKeys } from './operations/access-keys.ts';
 import { attachedPolicies } from './operations/attached-policies.ts';
+import { authorizationDetails } from './operations/authorization-details.ts';
 import { callerIdentity } from './operations/caller-identity.ts';
 import { groups } from './operations/groups.ts';
 import { inlinePolicies } from './operations/inline-policies.ts';
@@ -28,6 +29,7 @@ export const iamOperations: readonly Operation[] = [
   ...attachedPolicies,
   ...tags,
   ...providers,
+  authorizationDetails,
   ...absent,
 ];
 

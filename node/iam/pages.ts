@@ -1,5 +1,5 @@
 /** Lists in pages, as all lists of IAM have them. */
-import type { Entity, Kind } from '../identity/identities.ts';
+import type { Entity } from '../identity/identities.ts';
 import type { XmlContent, XmlValue } from '../s3/xml.ts';
 import { invalidValue } from './errors.ts';
 import { numberFrom, optional, type Parameter } from './parameters.ts';
@@ -63,17 +63,18 @@ export function sortedByName<One>(members: readonly One[], nameOf: (one: One) =>
   return members.toSorted((left, right) => compareNames(nameOf(left), nameOf(right)));
 }
 
-type OfKind<K extends Kind, One> = { readonly kind: K; readonly one: One };
+type OfKind<K extends Section, One> = { readonly kind: K; readonly one: One };
 
-const KIND_WORDS = { groups: 'Group', policies: 'Policy', providers: 'Provider', roles: 'Role', users: 'User' } as const;
+const KIND_WORDS = { awsPolicies: 'AWSPolicy', groups: 'Group', policies: 'Policy', roles: 'Role', users: 'User' } as const;
+type Section = keyof typeof KIND_WORDS;
 
 /** The name of a member of a `chained` list. */
-export function chainedName({ kind, one }: OfKind<Kind, Entity>): string {
+export function chainedName({ kind, one }: OfKind<Section, Entity>): string {
   return `${KIND_WORDS[kind]} ${one.name}`;
 }
 
 /** One list for `pageFrom` out of those of several kinds. */
-export function chained<K extends Kind, One extends Entity>(
+export function chained<K extends Section, One extends Entity>(
   kinds: readonly K[],
   list: (kind: K, from: string) => Iterable<One>,
 ): (after: string) => Iterable<OfKind<K, One>> {

@@ -39,7 +39,7 @@ function withExpiration(accessKey: AccessKey, expiresMs: number | undefined, now
 const hasExpired = ({ expiresMs = Number.POSITIVE_INFINITY }: AccessKey, nowMs: number): boolean => expiresMs <= nowMs;
 
 /** One that has expired is shown as inactive: so tools that know nothing of that tell the truth too. */
-function keyContent(user: User, accessKey: AccessKey, nowMs: number): Record<string, string> {
+export function keyContent(user: User, accessKey: AccessKey, nowMs: number): Record<string, string> {
   const { id, isActive, createdMs, expiresMs } = accessKey;
   return {
     UserName: user.name,
