@@ -21,6 +21,11 @@ export function every(periodMs: number, task: () => void, options: { readonly ba
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
+/** Lets other requests run in the middle of a long computation. */
+export function yieldToEventLoop(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
 /** Calls `task` once after `delayMs`, unless the process ends before; that does not wait for it. */
 export function later(delayMs: number, task: () => void): void {
   setTimeout(task, delayMs).unref();
@@ -37,4 +42,9 @@ export async function within<T>(durationMs: number, promise: Promise<T>): Promis
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Resolves after `durationMs`. */
+export function pause(durationMs: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, durationMs));
 }

@@ -3,15 +3,17 @@ import { makeAccessKeys, randomLetters } from '../config/access-keys.ts';
 import { wallMs } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
 import type { ControlRequest } from '../engine/requests.ts';
-import type { Identities } from '../identity/identities.ts';
-import { IdentitiesFullError, type IdentityStore } from '../identity/identity-store.ts';
+import { findNamed, type Identities, ownerOfKey } from '../identity/identities.ts';
+import type { IdentityStore } from '../identity/identity-store.ts';
 import type { KeyUses, LastUse } from '../identity/key-uses.ts';
 import { makeTemporaryKeys, type Session } from '../identity/session-token.ts';
+import { IdentitiesFullError } from '../identity/store/capacity.ts';
 import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/web-tokens.ts';
 import type { XmlContent } from '../s3/xml.ts';
 import { authorize } from './authorization.ts';
 import { refuseDuringUpgrade } from './documents.ts';
 import { IamError, type IamErrorCode } from './errors.ts';
+import { policyOfArn } from './find.ts';
 import type { Caller, Context, Operation, Outcome } from './operation.ts';
 import type { Form } from './parameters.ts';
 
@@ -40,9 +42,11 @@ export async function carryOut(
   const work = operation.read(form);
   await refuseDuringUpgrade(operation, form, service.clusterVersion);
   const nowMs = wallMs();
-  const present = await service.identities.read();
+  const isReadOnly = /^(Get|List|Assume)/.test(operation.name);
+  const about = (identities: Identities): string | undefined => entityOf(operation, form, { identities, account: service.account });
+  const present = await service.identities.read(isReadOnly ? about : undefined);
   const caller = operation.subject === 'bearer' ? await bearerOf(form, { present, service, nowMs }) : callerOf(sender);
-  const uses = operation.showsUse ? await service.uses.read() : new Map<string, LastUse>();
+  const uses = operation.showsUse ? await usesOf(form.get('AccessKeyId') ?? about(present), service) : new Map<string, LastUse>();
   const common = {
     uses,
     account: service.account,
@@ -59,11 +63,27 @@ export async function carryOut(
     authorize(operation, form, context);
     return work(context);
   };
-  const { identities, result } = attempt(present);
-  if (identities === undefined) return result;
-  // Others may have changed them meanwhile.
-  const outcome = await service.identities.change((known) => ({ identities: known, ...attempt(known) }));
+  if (isReadOnly) return attempt(present).result;
+  // Unauthorized calls do not queue up with the changes.
+  authorize(operation, form, { ...common, identities: present });
+  const outcome = await service.identities.change((known) => ({ identities: known, ...attempt(known) }), about);
   return outcome.result;
+}
+
+/** The id of the entity that a call is about. Adding a user to a group is about the user. */
+function entityOf({ subject }: Operation, form: Form, context: Pick<Context, 'identities' | 'account'>): string | undefined {
+  const { identities } = context;
+  const named = (parameter: string): string => form.get(parameter) ?? '';
+  if (subject === 'policy') return policyOfArn(context, named('PolicyArn'))?.id;
+  if (form.has('UserName')) return findNamed(identities.users, named('UserName'))?.id;
+  const entity = findNamed(identities.groups, named('GroupName')) ?? findNamed(identities.roles, named('RoleName'));
+  return (entity ?? ownerOfKey(identities, named('AccessKeyId')))?.id;
+}
+
+/** `who`: an access key, or the id of a role. */
+async function usesOf(who: string | undefined, { uses }: IamService): Promise<ReadonlyMap<string, LastUse>> {
+  const use = who === undefined ? undefined : await uses.read(who);
+  return new Map(who === undefined || use === undefined ? [] : [[who, use]]);
 }
 
 /** If they were ignored, a user might have more rights than he was meant to have. */
@@ -110,6 +130,7 @@ export function toIamError(error: unknown): IamError | undefined {
   if (error instanceof IamError) return error;
   if (error instanceof IdentitiesFullError) return new IamError('LimitExceeded', error.message);
   if (!(error instanceof EngineError)) return undefined;
+  if (error.code === 'InsufficientStorage') return new IamError(error.code, error.message);
   const isConflict = error.code === 'ConditionalRequestConflict';
   return new IamError(isConflict ? 'ConcurrentModification' : 'ServiceUnavailable', error.message);
 }

@@ -7,6 +7,7 @@ const statuses = {
   EntityAlreadyExists: 409,
   ExpiredTokenException: 400,
   IDPCommunicationError: 400,
+  InsufficientStorage: 507,
   InvalidAction: 400,
   InvalidClientTokenId: 403,
   InvalidIdentityToken: 400,

@@ -1,206 +1,150 @@
 /**
- * Reads and changes the identities of the cluster, so that a change is in force on every node when it returns. Any number of nodes may do so
- * at once, and any of them may die in between. A change takes three steps:
+ * Reads and changes the identities of the cluster. Any number of nodes may do so at once, and any of them may crash at any step.
  *
- * 1. Replace the document, if it is still the one that was read. It names the records that have to follow from it (signers.ts).
- * 2. Write these records.
- * 3. Take their names out of the document.
- *
- * Whoever reads a document with such names does that first, as its writer may have died.
- *
- * Several may write the same record. So each notes the record's ETag before it reads the document, and replaces only that version: whoever is
- * late finds another one, and never brings back old rights. For that a record exists before the document names its key or role.
+ * 1. A change is committed by replacing the root (store/root.ts), together with a task for the signer records that it affects.
+ * 2. Its node writes these records, which makes every node enforce the change. Only then does the call return.
+ * 3. A later write of the root drops the task. If a task makes no progress, another node takes it over.
  */
+import { randomInt } from 'node:crypto';
+import { pause } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
-import type { Condition, Primitives } from '../engine/primitives.ts';
-import { Turns } from '../engine/turns.ts';
 import type { Identities } from './identities.ts';
-import {
-  changedSigners,
-  decodeDocument,
-  encodeDocument,
-  type IdentityDocument,
-  noDocument,
-  pendingRecords,
-  type Signers,
-  signersOf,
-} from './identity-document.ts';
-import { isKey, signerText } from './signers.ts';
+import { DEFAULT_LIMIT_BYTES } from './store/capacity.ts';
+import { type Commit, Committer } from './store/committer.ts';
+import { HiddenSettings, type StorePrimitives, unless } from './store/hidden-settings.ts';
+import type { State } from './store/legacy-document.ts';
+import { Records } from './store/records.ts';
+import { Replica } from './store/replica.ts';
+import { TaskRunner } from './store/task-runner.ts';
+import { keyOfTask, type Task } from './store/tasks.ts';
 
-const HIDDEN = '.openlake.';
-const DOCUMENT = { bucket: `${HIDDEN}identities`, setting: 'identities' } as const;
-const SIGNER = 'signer';
-/** A setting of a bucket has no more. */
-const MOST_BYTES = 1 << 20;
-/** Records that are read or written at once. */
-const RECORDS_AT_ONCE = 16;
-/** Each time, somebody else was faster. */
-const MOST_ATTEMPTS = 50;
+/** How often a serving node calls `maintain`. */
+export const MAINTENANCE_INTERVAL_MS = 2000;
+/** A task that stays unchanged for this many intervals has lost its node. */
+const TAKEOVER_INTERVALS = 2;
+/** A node without IAM calls catches up this often, so that its next call has little to read. */
+const REFRESH_INTERVALS = 30;
+const MAX_BACKOFF_MS = 40;
 
-type StorePrimitives = Pick<Primitives, 'createBucket' | 'deleteBucket' | 'readBucketSettings' | 'writeBucketSettings'>;
-type Found = { readonly document: IdentityDocument; readonly etag: string | undefined };
+/** The id of the entity that a call is about. */
+type About = (identities: Identities) => string | undefined;
 
-/** There is no room for more identities. */
-export class IdentitiesFullError extends Error {}
+type Options = { readonly limitBytes?: number; readonly backOff?: () => Promise<void> };
 
 export class IdentityStore {
-  readonly #primitives: StorePrimitives;
-  /** Changes of this node go one after the other. */
-  readonly #changes = new Turns(1);
-  readonly #records = new Turns(RECORDS_AT_ONCE);
+  readonly #settings: HiddenSettings;
+  readonly #replica: Replica;
+  readonly #runner: TaskRunner;
+  readonly #committer: Committer;
+  /** For how many intervals each pending task has been unchanged, by its key and progress. */
+  #idle = new Map<string, number>();
+  #intervals = 0;
 
-  constructor(primitives: StorePrimitives) {
-    this.#primitives = primitives;
-  }
-
-  /** The identities as they are in force. */
-  async read(): Promise<Identities> {
-    const { document } = await this.#find();
-    return pendingRecords(document).length === 0 ? document : await this.#changes.run(async () => (await this.#settle()).document);
+  constructor(primitives: StorePrimitives, options: Options = {}) {
+    const { limitBytes = DEFAULT_LIMIT_BYTES, backOff = () => pause(randomInt(MAX_BACKOFF_MS)) } = options;
+    const settings = new HiddenSettings(primitives);
+    const [replica, records] = [new Replica(settings), new Records(settings)];
+    const runner = new TaskRunner(records, () => replica.cached);
+    this.#committer = new Committer({ settings, replica, records, runner, limitBytes, backOff });
+    [this.#settings, this.#replica, this.#runner] = [settings, replica, runner];
   }
 
   /**
-   * Replaces the identities by what `edit` makes of them, which runs again if they have changed meanwhile. If it returns the same ones, or
-   * throws, nothing is written.
+   * The identities with every change that was committed before this call. With `about`, an unfinished change of that user or role is completed
+   * first if possible, so that a key that is shown as inactive no longer works.
    */
-  async change<Outcome extends { readonly identities: Identities }>(edit: (identities: Identities) => Outcome): Promise<Outcome> {
-    return await this.#changes.run(async () => {
-      for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt += 1) {
-        const found = await this.#settle();
-        const outcome = edit(found.document);
-        if (outcome.identities === found.document) return outcome;
-        const [before, after] = [signersOf(found.document), signersOf(outcome.identities)];
-        const pending = changedSigners(before, after);
-        const change = found.document.change + 1;
-        const text = encode({ ...outcome.identities, change, recorded: change, pending });
-        await this.#each(pending, async (name) => (before.has(name) ? undefined : await this.#prepare(name)));
-        if (!(await this.#replace(found, text))) continue;
-        if (pending.length > 0) await afterChange(() => this.#settle());
-        return outcome;
+  async read(about?: About): Promise<Identities> {
+    const state = await this.#replica.read();
+    const subject = state.tasks.length === 0 ? undefined : about?.(state.identities);
+    const own = state.tasks.filter((task) => task.subject === subject && namesItsRecords(task));
+    if (own.length > 0) await unless('any', this.#complete(own, state));
+    return state.identities;
+  }
+
+  /**
+   * Replaces the identities by what `edit` makes of them, which runs again after a conflict. When this resolves, every node enforces the change.
+   *
+   * An edit that changes nothing or throws may be the retry of a call whose node crashed. So it too returns only when that change is enforced:
+   * any change of a user or role, and one of the group or policy that `about` names.
+   */
+  async change<Outcome extends { readonly identities: Identities }>(
+    edit: (identities: Identities) => Outcome,
+    about?: About,
+  ): Promise<Outcome> {
+    let finish: () => Outcome;
+    const commit = await this.#committer.commit((identities) => {
+      try {
+        const outcome = edit(identities);
+        finish = () => outcome;
+        return outcome.identities;
+      } catch (error) {
+        finish = () => {
+          throw error;
+        };
+        return identities;
       }
-      throw conflict();
     });
-  }
-
-  async #find(): Promise<Found> {
-    const settings = await unlessGone(this.#primitives.readBucketSettings(DOCUMENT.bucket, DOCUMENT.setting));
-    return settings === undefined ? { document: noDocument, etag: undefined } : { ...settings, document: decodeDocument(settings.text) };
-  }
-
-  /** False: it is another one by now. */
-  async #replace({ etag }: Found, text: string): Promise<boolean> {
-    if (etag === undefined) await this.#createBucket(DOCUMENT.bucket);
-    return await this.#write(DOCUMENT, text, etag === undefined ? { kind: 'absent' } : { kind: 'matches', etag });
-  }
-
-  /** Has all records follow from the document. */
-  async #settle(): Promise<Found> {
-    let found = await this.#find();
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt += 1) {
-      const pending = pendingRecords(found.document);
-      if (pending.length === 0) return found;
-      await this.#follow(pending);
-      found = await this.#find();
-    }
-    throw conflict();
-  }
-
-  async #follow(names: readonly string[]): Promise<void> {
-    const etags = new Map<string, string | undefined>();
-    await this.#each(names, async (name) => {
-      const record = await unlessGone(this.#primitives.readBucketSettings(HIDDEN + name, SIGNER));
-      etags.set(name, record?.etag);
+    const tasks = awaitedTasks(commit, about);
+    await this.#complete(tasks, commit.state).catch((error: unknown) => {
+      throw notEnforced(error);
     });
-    const found = await this.#find();
-    const signers = signersOf(found.document);
-    const done = new Set<string>();
-    await this.#each(names, async (name) => {
-      if (await this.#writeSigner(name, etags.get(name), { signers, change: found.document.change })) done.add(name);
-    });
-    const before = pendingRecords(found.document);
-    const pending = before.filter((name) => !done.has(name));
-    if (pending.length === before.length) return;
-    await this.#replace(found, encode({ ...found.document, pending, recorded: found.document.change }));
+    // Older nodes would write the records again on their next read.
+    if (commit.isLegacy && tasks.length > 0) await unless('any', this.#committer.commit());
+    return finish!();
   }
 
-  /** False: somebody else wrote it, perhaps from an older document. */
-  async #writeSigner(
-    name: string,
-    etag: string | undefined,
-    { signers, change }: { readonly signers: Signers; readonly change: number },
-  ): Promise<boolean> {
-    const parts = signers.get(name);
-    if (etag === undefined) return parts === undefined;
-    const place = { bucket: HIDDEN + name, setting: SIGNER };
-    const isWritten = await this.#write(place, signerText(change, parts ?? []), { kind: 'matches', etag });
-    // The empty record is the revocation. Deleting its bucket only frees space, and fails if the bucket holds an object.
-    if (isWritten && parts === undefined && isKey(name)) await unlessGone(this.#primitives.deleteBucket(place.bucket));
-    return isWritten;
-  }
-
-  /** Makes the record of a new key or role. If the change then fails, it stays, and gives nobody any rights. */
-  async #prepare(name: string): Promise<void> {
-    await this.#createBucket(HIDDEN + name);
-    await this.#write({ bucket: HIDDEN + name, setting: SIGNER }, signerText(0, []), { kind: 'absent' });
-  }
-
-  async #createBucket(bucket: string): Promise<void> {
-    try {
-      await this.#primitives.createBucket(bucket);
-    } catch (error) {
-      if (!isRefused(error)) throw error;
+  /**
+   * One round of background work: saves the progress of this node's tasks, takes over abandoned ones, and migrates a legacy document. `onError`
+   * hears of a task that fails after this has returned.
+   */
+  async maintain(onError: (error: unknown) => void): Promise<void> {
+    const pending = await this.#replica.peek();
+    this.#runner.prune(pending);
+    const abandoned = this.#abandoned(pending.tasks);
+    if (abandoned.size > 0 || pending.isLegacy || this.#intervals % REFRESH_INTERVALS === 0) {
+      const state = await this.#replica.read();
+      for (const task of state.tasks) if (abandoned.has(keyOfTask(task))) this.#runner.complete(task, state).catch(onError);
     }
+    this.#intervals += 1;
+    const hasProgress =
+      this.#runner.withProgress(pending.tasks).filter((task) => pending.tasks.includes(task)).length < pending.tasks.length;
+    if (hasProgress || (pending.isLegacy && (await this.#settings.mayUsePages()))) await this.#committer.commit();
   }
 
-  /** False: the condition does not hold. */
-  async #write(place: { readonly bucket: string; readonly setting: string }, text: string, condition: Condition): Promise<boolean> {
-    try {
-      await this.#primitives.writeBucketSettings(place.bucket, place.setting, text, condition);
-      return true;
-    } catch (error) {
-      if (isRefused(error) || isGone(error)) return false;
-      throw error;
-    }
+  #abandoned(tasks: readonly Task[]): ReadonlySet<string> {
+    this.#idle = new Map(tasks.map(progressOf).map((progress) => [progress, (this.#idle.get(progress) ?? -1) + 1]));
+    // Nobody waits for the sweep of orphans, so it starts without delay.
+    const isDue = (task: Task): boolean =>
+      (task.records === 'orphans' && task.heartbeat === undefined) || (this.#idle.get(progressOf(task)) ?? 0) >= TAKEOVER_INTERVALS;
+    return new Set(tasks.filter(isDue).map(keyOfTask));
   }
 
-  async #each(names: readonly string[], task: (name: string) => Promise<void>): Promise<void> {
-    await Promise.all(names.map((name) => this.#records.run(() => task(name))));
-  }
-}
-
-function encode(document: IdentityDocument): string {
-  const text = encodeDocument(document);
-  if (text.length <= MOST_BYTES) return text;
-  throw new IdentitiesFullError(`The identities take ${text.length} bytes, and have room for ${MOST_BYTES}.`);
-}
-
-function isRefused(error: unknown): boolean {
-  return error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict');
-}
-
-function isGone(error: unknown): boolean {
-  return error instanceof EngineError && error.code === 'NoSuchBucket';
-}
-
-async function unlessGone<Result>(work: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (isGone(error)) return undefined;
-    throw error;
+  async #complete(tasks: readonly Task[], state: State): Promise<void> {
+    await Promise.all(tasks.map((task) => this.#runner.complete(task, state)));
   }
 }
 
-/** Whatever fails now, the change is made, and the client has to know that. */
-async function afterChange(work: () => Promise<unknown>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!(error instanceof EngineError)) throw error;
-    throw new EngineError('ServiceUnavailable', `The outcome is unknown: the change is stored, but not in force everywhere. ${error.text}`);
-  }
+/** A legacy document shows progress only by a shorter list. */
+function progressOf(task: Task): string {
+  return `${keyOfTask(task)} ${task.heartbeat} ${task.records.length}`;
 }
 
-function conflict(): EngineError {
-  return new EngineError('ConditionalRequestConflict', 'Others change identities all the time.');
+function namesItsRecords({ records }: Task): boolean {
+  return typeof records !== 'string';
+}
+
+/** No call waits for the members of a group that it does not change. A legacy document has a single task, which covers everything. */
+function awaitedTasks({ state, isLegacy, differences }: Commit, about: About | undefined): readonly Task[] {
+  if (isLegacy) return state.tasks;
+  const subjects = new Set(differences.length === 0 ? [about?.(state.identities)] : differences.map(({ id }) => id));
+  // A change of a group or policy also has to hold for a user who has just left it.
+  const awaitsAllUsers = !differences.some(({ kind }) => kind === 'users' || kind === 'roles');
+  return state.tasks.filter((task) => subjects.has(task.subject) || (awaitsAllUsers && namesItsRecords(task)));
+}
+
+/** The change is committed, and the client has to know that. */
+function notEnforced(error: unknown): unknown {
+  if (!(error instanceof EngineError)) return error;
+  const code = error.code === 'InsufficientStorage' ? error.code : 'ServiceUnavailable';
+  return new EngineError(code, `The outcome is unknown: the change is stored, but not yet enforced on every node. ${error.text}`);
 }

@@ -1,84 +1,92 @@
 /**
- * When keys and roles were last used, so that people can find those that nobody needs. The data plane tells of each once an hour. Nobody waits
- * for what is stored here: it may be an hour old, and is lost if it can't be stored.
+ * When access keys and roles were last used, so that administrators can find unused ones. The data plane reports each at most once an hour. This
+ * is best effort: an entry may be an hour old, and is lost if it cannot be stored. Entries are spread over shards, so that reading or writing one
+ * costs little however many there are.
  */
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { EngineError } from '../engine/errors.ts';
-import type { Primitives } from '../engine/primitives.ts';
+import { createHash } from 'node:crypto';
 import type { ControlRequest } from '../engine/requests.ts';
 import { Turns } from '../engine/turns.ts';
+import { HiddenSettings, type Place, pack, type StorePrimitives, unless, unpack } from './store/hidden-settings.ts';
 
-const PLACE = { bucket: '.openlake.uses', setting: 'uses' } as const;
-/** Several cores and nodes tell of the same use. */
+/** Below cluster version 3, all entries are in one document. Afterwards it still answers for keys that have not been used since. */
+const LEGACY: Place = { bucket: 'uses', setting: 'uses' };
+/** Only the most recent entries are kept. */
+const MAX_LEGACY_ENTRIES = 20_000;
+const MAX_SHARD_ENTRIES = 1000;
+/** Several cores and nodes report the same use. */
 const HOUR_SECONDS = 3600;
-/** Only the newest are kept. That many take half of the room of a setting. */
-const MOST_USES = 20_000;
-const MOST_ATTEMPTS = 5;
+const CONCURRENT_WRITES = 4;
 
 export type LastUse = { readonly atSeconds: number; readonly service: string; readonly region: string };
 /** By access key, or by the id of a role. */
 type Uses = ReadonlyMap<string, LastUse>;
 
-type StorePrimitives = Pick<Primitives, 'createBucket' | 'readBucketSettings' | 'writeBucketSettings'>;
-
-/** What the data plane tells; undefined for a request of a client. Those have an id. */
+/** A report of the data plane; undefined for a request of a client, which has an id. */
 export function readUse({ requestId, method, accessKey, query }: ControlRequest): readonly [who: string, use: LastUse] | undefined {
   if (requestId !== '' || method !== 'USED') return undefined;
   return [accessKey, { atSeconds: Number(query.get('at')), service: query.get('service') ?? '', region: query.get('region') ?? '' }];
 }
 
 export class KeyUses {
-  readonly #primitives: StorePrimitives;
-  readonly #writes = new Turns(1);
-  #noted = new Map<string, LastUse>();
+  readonly #settings: HiddenSettings;
+  readonly #writes = new Turns(CONCURRENT_WRITES);
+  /** By bucket: the entries that wait for a write, and the last write, which the next one follows. */
+  readonly #queued = new Map<string, Map<string, LastUse>>();
+  readonly #lastWrites = new Map<string, Promise<void>>();
+  /** `isFinal`: it was read when nodes no longer wrote it. */
+  #legacy: { readonly etag: string | undefined; readonly uses: Uses; readonly isFinal: boolean } | undefined;
 
   constructor(primitives: StorePrimitives) {
-    this.#primitives = primitives;
+    this.#settings = new HiddenSettings(primitives);
   }
 
-  /** Resolves once it is stored, or can't be. */
+  /** Resolves once the use is stored, or cannot be. */
   async note(who: string, use: LastUse): Promise<void> {
-    if (use.atSeconds > (this.#noted.get(who)?.atSeconds ?? 0)) this.#noted.set(who, use);
-    await this.#writes.run(async () => {
-      const noted = this.#noted;
-      this.#noted = new Map();
-      // Another turn has stored them.
-      if (noted.size > 0) await unlessRefused(this.#store(noted));
-    });
-  }
-
-  /** All that is known. */
-  async read(): Promise<Uses> {
-    return (await this.#find()).uses;
-  }
-
-  async #find(): Promise<{ readonly uses: Uses; readonly etag?: string }> {
-    const found = await unlessRefused(this.#primitives.readBucketSettings(PLACE.bucket, PLACE.setting));
-    if (found === undefined) return { uses: new Map() };
-    const entries = JSON.parse(inflateRawSync(Buffer.from(found.text, 'base64')).toString()) as readonly (readonly [string, LastUse])[];
-    return { uses: new Map(entries), etag: found.etag };
-  }
-
-  async #store(noted: Uses): Promise<void> {
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt += 1) {
-      const { uses, etag } = await this.#find();
-      const newer = [...noted].filter(([who, { atSeconds }]) => atSeconds >= (uses.get(who)?.atSeconds ?? 0) + HOUR_SECONDS);
-      if (newer.length === 0) return;
-      const entries = [...new Map([...uses, ...newer])].toSorted(([, left], [, right]) => right.atSeconds - left.atSeconds);
-      const text = deflateRawSync(JSON.stringify(entries.slice(0, MOST_USES))).toString('base64');
-      if (etag === undefined) await unlessRefused(this.#primitives.createBucket(PLACE.bucket));
-      const condition = etag === undefined ? ({ kind: 'absent' } as const) : ({ kind: 'matches', etag } as const);
-      const write = this.#primitives.writeBucketSettings(PLACE.bucket, PLACE.setting, text, condition).then(() => true);
-      if ((await unlessRefused(write)) === true) return;
+    const place = (await this.#settings.mayUsePages()) ? shardOf(who) : LEGACY;
+    const { bucket } = place;
+    const queued = this.#queued.get(bucket) ?? new Map<string, LastUse>();
+    if (use.atSeconds > (queued.get(who)?.atSeconds ?? 0)) queued.set(who, use);
+    if (!this.#queued.has(bucket)) {
+      this.#queued.set(bucket, queued);
+      const write = (): Promise<void> => this.#writes.run(() => this.#store(place, queued));
+      this.#lastWrites.set(bucket, this.#lastWrites.get(bucket)?.then(write, write) ?? write());
     }
+    await this.#lastWrites.get(bucket);
+  }
+
+  /** Undefined if no use is known. */
+  async read(who: string): Promise<LastUse | undefined> {
+    const shard = await unless('any', this.#settings.read(shardOf(who)));
+    return decode(shard?.text).get(who) ?? (await unless('any', this.#readLegacy()))?.get(who);
+  }
+
+  async #readLegacy(): Promise<Uses> {
+    if (this.#legacy?.isFinal === true) return this.#legacy.uses;
+    const isFinal = await this.#settings.mayUsePages();
+    const stored = await this.#settings.read(LEGACY);
+    const uses = this.#legacy !== undefined && this.#legacy.etag === stored?.etag ? this.#legacy.uses : decode(stored?.text);
+    this.#legacy = { etag: stored?.etag, uses, isFinal };
+    return uses;
+  }
+
+  async #store(place: Place, noted: Uses): Promise<void> {
+    this.#queued.delete(place.bucket);
+    const merge = (text: string | undefined): string | undefined => {
+      const uses = decode(text);
+      const newer = [...noted].filter(([who, { atSeconds }]) => atSeconds >= (uses.get(who)?.atSeconds ?? 0) + HOUR_SECONDS);
+      if (newer.length === 0) return undefined;
+      const entries = [...new Map([...uses, ...newer])].toSorted(([, left], [, right]) => right.atSeconds - left.atSeconds);
+      return pack(entries.slice(0, place === LEGACY ? MAX_LEGACY_ENTRIES : MAX_SHARD_ENTRIES));
+    };
+    await unless('any', this.#settings.update(place, merge, { create: true }));
   }
 }
 
-async function unlessRefused<Result>(work: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (error instanceof EngineError) return undefined;
-    throw error;
-  }
+/** One of 256. */
+function shardOf(who: string): Place {
+  return { bucket: `uses.${createHash('sha256').update(who).digest('hex').slice(0, 2)}`, setting: 'uses' };
+}
+
+function decode(text: string | undefined): Uses {
+  return new Map(text === undefined ? [] : (unpack(text) as readonly (readonly [string, LastUse])[]));
 }

@@ -30,6 +30,7 @@ import { controlRouter } from './control-router.ts';
 import { driveWatch } from './drive-watch.ts';
 import type { FirstFiles } from './first-files.ts';
 import type { HostCluster, Opening } from './host-cluster.ts';
+import { maintainIdentities } from './identity-maintenance.ts';
 import { type GoodFiles, judgeFiles } from './judge-files.ts';
 import type { Log } from './log.ts';
 import { openLoopback } from './loopback.ts';
@@ -175,6 +176,7 @@ export class StorageNode {
     this.#phase = 'serving';
     log.info('ready', { s3: config.listen.s3, admin: config.listen.admin });
     hosts?.watchWhole(() => this.#config);
+    if (this.#iam !== undefined) maintainIdentities(this.#iam.identities, () => this.#phase === 'serving', log);
   }
 
   /** Takes what the data plane tells unasked. */

@@ -1,133 +1,230 @@
-/**
- * Whatever several nodes change at once, and wherever one of them dies: the records by which the data plane judges say what the identities
- * say, and never go back to old rights.
- */
+/** What reads and changes of identities cost, how large changes are completed, and what still works at the size limit. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
-import { makeAccessKeys, randomLetters } from '../../../node/config/access-keys.ts';
+import { setImmediate } from 'node:timers/promises';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
-import { type Identities, nobody, type User, withEntity } from '../../../node/identity/identities.ts';
-import { decodeDocument, encodeDocument, noDocument, signersOf } from '../../../node/identity/identity-document.ts';
-import { IdentitiesFullError, IdentityStore } from '../../../node/identity/identity-store.ts';
-import { type MemoryBucket, memoryPrimitives } from '../s3/memory-primitives.ts';
-import { anyBursts, anyLife, NodesByTurns } from './nodes-by-turns.ts';
-import { anyChanges, apply, type Change, firstChanges } from './random-changes.ts';
+import { findNamed, type User, withEntity } from '../../../node/identity/identities.ts';
+import { KeyUses } from '../../../node/identity/key-uses.ts';
+import { managedPolicies } from '../../../node/identity/managed-policies.ts';
+import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
+import { memoryPrimitives } from '../s3/memory-primitives.ts';
+import {
+  type Buckets,
+  type Cost,
+  changeStaff,
+  changeUser,
+  dump,
+  employee,
+  HIDDEN,
+  hire,
+  inlinePolicy,
+  maintainAWhile,
+  metered,
+  newKey,
+  rethrow,
+  staleRecords,
+  storeOver,
+} from './store-fixture.ts';
 
-type Buckets = Map<string, MemoryBucket>;
+const DENY = inlinePolicy('none', 'Deny');
+const deactivated = ({ keys }: User): Partial<User> => ({ keys: keys.map((key) => ({ ...key, isActive: false })) });
+const unavailable = (): Promise<never> => Promise.reject(new EngineError('ServiceUnavailable', 'down'));
 
-const HIDDEN = '.openlake.';
-
-const only = (users: readonly User[]): Identities => users.reduce((known, user) => withEntity(known, 'users', user), nobody);
-
-/** Texts of the records that give rights, by name, without the line that says when they were written. */
-function rightsIn(buckets: Buckets): ReadonlyMap<string, string> {
-  const found = new Map<string, string>();
-  for (const [name, { settings }] of buckets) {
-    const text = settings.get('signer')?.text.replace(/^as-of \d+\n/, '') ?? '';
-    if (text !== '') found.set(name.slice(HIDDEN.length), text);
-  }
-  return found;
+async function company(users: number): Promise<{ readonly buckets: Buckets; readonly memory: Primitives }> {
+  const buckets: Buckets = new Map();
+  const memory = memoryPrimitives(buckets);
+  const store = storeOver(memory);
+  await hire(store, users);
+  await store.maintain(rethrow);
+  return { buckets, memory };
 }
 
-function rightsOf(identities: Identities): ReadonlyMap<string, string> {
-  return new Map([...signersOf(identities)].flatMap(([name, parts]) => (parts.length === 0 ? [] : [[name, parts.join('')]])));
-}
-
-/** The change that a record follows from. */
-const changeOf = (text: string | undefined): number => Number(/^as-of (\d+)/.exec(text ?? '')?.[1] ?? 0);
-
-/** Refuses a record that is older than the one in its place. */
-function withoutReturn(primitives: Primitives): Primitives {
+/** `intercept` runs before each write of a signer record. */
+function beforeRecords(memory: Primitives, intercept: (bucket: string) => Promise<void>): Primitives {
   return {
-    ...primitives,
+    ...memory,
     writeBucketSettings: async (bucket, name, text, condition) => {
-      const before = changeOf((await primitives.readBucketSettings(bucket, name))?.text);
-      await primitives.writeBucketSettings(bucket, name, text, condition);
-      assert.ok(changeOf(text) >= before, `${bucket} went back from change ${before} to ${changeOf(text)}`);
+      if (name === 'signer') await intercept(bucket);
+      await memory.writeBucketSettings(bucket, name, text, condition);
     },
   };
 }
 
-const anyLives = fc.tuple(anyLife, anyLife, anyLife);
-
-test('the records follow from the identities, whoever changes them at once and dies over it', async () => {
-  let [fresh, changed] = [0, 0];
-  const property = fc.asyncProperty(anyChanges, anyLives, anyBursts, async (changes, lives, bursts) => {
-    const buckets: Buckets = new Map();
-    const primitives = withoutReturn(memoryPrimitives(buckets));
-    const turns = new NodesByTurns();
-    const checkAnswer = (): void => {
-      const text = buckets.get(`${HIDDEN}identities`)?.settings.get('identities')?.text;
-      const document = text === undefined ? noDocument : decodeDocument(text);
-      // Otherwise another node is about to change them.
-      if (document.pending.length === 0) assert.deepEqual(rightsIn(buckets), rightsOf(document), 'in force when the call returns');
-    };
-    const run = async (own: readonly Change[], store: IdentityStore): Promise<void> => {
-      for (const change of own) {
-        fresh += 1;
-        const number = fresh;
-        await store.change((identities) => ({ identities: apply(identities, change, number) }));
-        checkAnswer();
-        changed += 1;
+test('a new key costs a bounded number of calls and bytes, and 2,000 concurrent reads cost one, with 100 users and with 20,000', async () => {
+  const KEYS = 100;
+  const costs: Cost[] = [];
+  for (const users of [100, 20_000]) {
+    const { buckets, memory } = await company(users);
+    const { primitives, costOf } = metered(memory);
+    const [store, other] = [storeOver(primitives), storeOver(primitives)];
+    await Promise.all([store.read(), other.read()]);
+    const addKeys = async (): Promise<void> => {
+      // Spread over all pages, which is the worst case for checkpoints.
+      for (let index = 0; index < KEYS; index += 1) {
+        await changeUser(store, `user-${(index * users) / KEYS}`, ({ keys }) => ({ keys: [...keys, newKey(0)] }));
       }
     };
-    await run(firstChanges, new IdentityStore(primitives));
-    const runs = changes.map((own, node) => run(own, new IdentityStore(turns.primitivesOf(node, lives[node] ?? lives[0], primitives))));
-    const ends = Promise.allSettled(runs);
-    await turns.run(bursts);
-    for (const end of await ends) {
-      if (end.status === 'rejected' && !(end.reason instanceof EngineError && end.reason.code === 'ServiceUnavailable')) throw end.reason;
-    }
-    assert.deepEqual(rightsOf(await new IdentityStore(primitives).read()), rightsIn(buckets));
+    costs.push(await costOf(addKeys));
+    await other.read();
+    await changeUser(store, 'user-1', deactivated);
+    const burst = await costOf(() => Promise.all(Array.from({ length: 2000 }, () => other.read())));
+    assert.deepEqual([burst.reads, burst.writes], [1, 0]);
+    assert.ok(burst.bytes < 16_000, `the root has ${burst.bytes} bytes`);
+    const loaded = await storeOver(memory).read();
+    assert.deepEqual([loaded.users.byId.size, staleRecords(buckets, loaded)], [users, []]);
+    assert.deepEqual(dump(loaded), dump(await other.read()));
+  }
+  // The root, the record, and at most one page.
+  for (const { reads, writes, bytes } of costs) {
+    assert.ok(reads <= 3.1 * KEYS && writes <= 3.1 * KEYS && bytes < 20_000 * KEYS, JSON.stringify(costs));
+  }
+});
+
+test('concurrent changes on one node share writes of the root, and fail individually', async () => {
+  const { primitives, costOf } = metered((await company(50)).memory);
+  const store = storeOver(primitives);
+  await store.change((identities) => ({ identities }));
+  let results: PromiseSettledResult<void>[] = [];
+  const { writes } = await costOf(async () => {
+    results = await Promise.allSettled(Array.from({ length: 51 }, (_, index) => changeUser(store, `user-${50 - index}`, deactivated)));
   });
-  await fc.assert(property, { numRuns: 300 });
-  assert.ok(changed > 500, `only ${changed} changes`);
+  assert.deepEqual(
+    results.map(({ status }) => status),
+    ['rejected', ...Array.from({ length: 50 }, () => 'fulfilled')],
+  );
+  assert.ok(writes <= 50 + 2, `${writes} writes`);
 });
 
-test('there is room for 5,000 users with a key each', async () => {
-  const anyUser = (_: unknown, number: number): User => {
-    const { accessKey, secretKey } = makeAccessKeys();
-    const createdMs = 1_767_000_000_000 + number * 1_234_567;
-    const keys = [{ id: accessKey, secret: secretKey, isActive: true, createdMs }];
-    const entity = { id: `AIDA${randomLetters(17)}`, name: `user-${randomLetters(5)}`, path: '/', createdMs };
-    return { ...entity, inline: [], attached: [], tags: [], keys, groups: [] };
-  };
-  const users = Array.from({ length: 5000 }, anyUser);
-  const bytes = encodeDocument({ ...noDocument, ...only(users) }).length;
-  assert.ok(bytes < 1 << 20, `they take ${bytes} bytes`);
-  const store = new IdentityStore(memoryPrimitives());
-  const tooMany = store.change(() => ({ identities: only(Array.from({ length: 15_000 }, anyUser)) }));
-  await assert.rejects(tooMany, IdentitiesFullError);
-  assert.equal((await store.read()).users.byId.size, 0);
+test('a change of a large group stalls nobody, and another node resumes it where its node crashed', async () => {
+  const { buckets, memory } = await company(5000);
+  const { promise: crash, reject } = Promise.withResolvers<void>();
+  let written = 0;
+  const writer = storeOver(beforeRecords(memory, async () => ((written += 1) > 3000 ? await crash : undefined)));
+  const change = changeStaff(writer, [DENY]);
+  const isStuck = (): boolean => written > 3000;
+  while (!isStuck()) await setImmediate();
+
+  const { primitives, costOf } = metered(memory);
+  const other = storeOver(primitives);
+  assert.equal((await costOf(() => other.read((known) => findNamed(known.groups, 'staff')?.id))).writes, 0);
+  assert.ok((await costOf(() => changeUser(other, 'user-7', deactivated))).writes <= 3);
+  for (let round = 0; round < 5; round += 1) {
+    await writer.maintain(rethrow);
+    assert.ok((await costOf(() => other.maintain(rethrow).then(() => setImmediate()))).writes <= 1, 'a live task was taken over');
+  }
+
+  reject(new EngineError('ServiceUnavailable', 'down'));
+  await assert.rejects(change, /the change is stored, but not yet enforced/);
+  const { reads } = await costOf(() => maintainAWhile(other));
+  assert.ok(reads < 2100, `${reads} reads for 2,000 remaining records`);
+  assert.deepEqual(staleRecords(buckets, await other.read()), []);
 });
 
-test('records that an older node wrote are written again', async () => {
-  const buckets: Buckets = new Map();
-  const primitives = memoryPrimitives(buckets);
-  const keys = [{ id: 'AKIAOLD', secret: 's', isActive: true, createdMs: 0 }];
-  const alice: User = { id: 'AIDA1', name: 'alice', path: '/', createdMs: 0, inline: [], attached: [], tags: [], keys, groups: [] };
-  await new IdentityStore(primitives).change(() => ({ identities: only([alice]) }));
-  const setting = (name: string): Promise<{ readonly text: string } | undefined> =>
-    primitives.readBucketSettings(HIDDEN + name, name === 'identities' ? name : 'signer');
-  const now = await setting('key.AKIAOLD');
-  const document = decodeDocument((await setting('identities'))?.text ?? '');
-  // It counts its change, and knows nothing of what else there is to note.
-  const { change } = document;
-  await primitives.writeBucketSettings(`${HIDDEN}identities`, 'identities', encodeDocument({ ...document, change: change + 1 }));
-  await primitives.writeBucketSettings(`${HIDDEN}key.AKIAOLD`, 'signer', `as-of ${change + 1}\nuser alice\nsecret s\n`);
-  assert.deepEqual([...(await new IdentityStore(primitives).read()).users.byId.values()], [alice]);
-  assert.equal((await setting('key.AKIAOLD'))?.text, now?.text.replace(/^as-of \d+/, `as-of ${change + 1}`));
+test('a change of a group survives transient errors, and a record that cannot be written does not protect the others', async () => {
+  const { buckets, memory } = await company(200);
+  let calls = 0;
+  await changeStaff(storeOver(beforeRecords(memory, async () => ((calls += 1) % 10 === 0 ? await unavailable() : undefined))), []);
+  const identities = await storeOver(memory).read();
+  assert.deepEqual(staleRecords(buckets, identities), []);
+
+  const stuck = `key.${findNamed(identities.users, 'user-5')?.keys[0]?.id}`;
+  const store = storeOver(beforeRecords(memory, async (bucket) => (bucket === HIDDEN + stuck ? await unavailable() : undefined)));
+  await assert.rejects(changeStaff(store, [DENY]), { code: 'ServiceUnavailable' });
+  assert.deepEqual(staleRecords(buckets, await store.read()), [stuck]);
+  // The retry changes nothing, and still succeeds only when the change is enforced.
+  await assert.rejects(changeStaff(store, [DENY]), { code: 'ServiceUnavailable' });
+  await changeStaff(storeOver(memory), [DENY]);
+  assert.deepEqual(staleRecords(buckets, await store.read()), []);
+});
+
+test('after a crash, a retry that finds the key gone revokes it, and so does a read of its user', async () => {
+  const { buckets, memory } = await company(3);
+  const [crashing, other] = [storeOver(beforeRecords(memory, unavailable)), storeOver(memory)];
+  await assert.rejects(changeUser(crashing, 'user-0', () => ({ keys: [] })));
+  assert.equal(staleRecords(buckets, await other.read()).length, 1);
+  await assert.rejects(
+    other.change(() => assert.fail('no such key')),
+    /no such key/,
+  );
+  assert.deepEqual(staleRecords(buckets, await other.read()), []);
+
+  await assert.rejects(changeUser(crashing, 'user-1', deactivated));
+  const { id } = findNamed((await other.read()).users, 'user-1') ?? {};
+  // Where nothing can be written, the read still answers.
+  assert.equal(staleRecords(buckets, await crashing.read(() => id)).length, 1);
+  assert.deepEqual(staleRecords(buckets, await other.read(() => id)), []);
+});
+
+test('a user who leaves a group is not missed by the unfinished change of that group', async () => {
+  const { buckets, memory } = await company(1);
+  await assert.rejects(changeStaff(storeOver(beforeRecords(memory, unavailable)), []));
+  const other = storeOver(memory);
+  await changeUser(other, 'user-0', () => ({ groups: [] }));
+  assert.deepEqual(staleRecords(buckets, await other.read()), []);
 });
 
 test('a deleted key is revoked even if the bucket of its record cannot be deleted', async () => {
-  const buckets: Buckets = new Map();
-  const store = new IdentityStore({ ...memoryPrimitives(buckets), deleteBucket: async () => false });
-  const keys = [{ id: 'AKIAONE', secret: 'secret', isActive: true, createdMs: 0 }];
-  const user: User = { id: 'AIDAONE', name: 'alice', path: '/', createdMs: 0, inline: [], attached: [], tags: [], groups: [], keys };
-  await store.change(() => ({ identities: only([user]) }));
-  assert.equal(rightsIn(buckets).size, 1);
-  await store.change(() => ({ identities: nobody }));
-  assert.equal(rightsIn(buckets).size, 0);
+  const { buckets, memory } = await company(2);
+  await changeUser(storeOver({ ...memory, deleteBucket: async () => false }), 'user-0', () => ({ keys: [] }));
+  await changeUser(storeOver({ ...memory, deleteBucket: unavailable }), 'user-1', () => ({ keys: [] }));
+  assert.deepEqual(staleRecords(buckets, await storeOver(memory).read()), []);
+});
+
+test('at the size limit, additions are refused and everything that removes or restricts succeeds', async () => {
+  const { buckets, memory } = await company(100);
+  const store = storeOver(memory, 20_000);
+  const addUser = (): Promise<unknown> => store.change((known) => ({ identities: withEntity(known, 'users', employee(100)) }));
+  for (const addition of [
+    addUser,
+    () => changeUser(store, 'user-0', ({ keys }) => ({ keys: [...keys, newKey(0)] })),
+    () => changeUser(store, 'user-0', () => ({ tags: [{ key: 'a', value: 'b' }] })),
+    () => changeUser(store, 'user-0', () => ({ inline: [inlinePolicy('more', 'Allow')] })),
+  ]) {
+    await assert.rejects(addition(), IdentitiesFullError);
+  }
+  // Far beyond the limit, and in one batch with an addition.
+  const batch = await Promise.allSettled([addUser(), addUser(), changeUser(store, 'user-0', deactivated)]);
+  assert.deepEqual(
+    batch.map(({ status }) => status),
+    ['rejected', 'rejected', 'fulfilled'],
+  );
+  await changeUser(store, 'user-1', ({ keys }) => ({ keys: keys.map((key) => ({ ...key, expiresMs: 1_800_000_000_000 })) }));
+  await changeUser(store, 'user-2', () => ({ attached: managedPolicies.slice(0, 1).map(({ id }) => id) }));
+  await changeStaff(store, []);
+
+  const atLimit = storeOver(memory, JSON.stringify(dump(await store.read())).length - 1000);
+  await assert.rejects(hire(atLimit, 101), IdentitiesFullError);
+  await changeUser(atLimit, 'user-3', () => ({ inline: [DENY] }));
+  await changeStaff(atLimit, [DENY]);
+  assert.deepEqual(staleRecords(buckets, await store.read()), []);
+});
+
+test('on a full store, a key that cannot be created does not fail a revocation beside it', async () => {
+  const { buckets, memory } = await company(3);
+  const store = storeOver({ ...memory, createBucket: () => Promise.reject(new EngineError('InsufficientStorage', '')) });
+  const addKey = (): Promise<void> => changeUser(store, 'user-0', ({ keys }) => ({ keys: [...keys, newKey(0)] }));
+  const results = await Promise.allSettled([addKey(), addKey(), changeUser(store, 'user-1', deactivated)]);
+  const outcomes = results.map((result) => (result.status === 'rejected' ? (result.reason as EngineError).code : 'done'));
+  assert.deepEqual(outcomes, ['InsufficientStorage', 'InsufficientStorage', 'done']);
+  assert.deepEqual(staleRecords(buckets, await store.read()), []);
+});
+
+test('the last use of one key among 20,000 is read and written in a small shard, and older entries stay readable', async () => {
+  const memory = memoryPrimitives();
+  const use = { atSeconds: 10_000, service: 's3', region: 'here' };
+  await new KeyUses({ ...memory, clusterVersion: async () => 2 }).note('AKIAOLD', use);
+  assert.ok((await memory.readBucketSettings(`${HIDDEN}uses`, 'uses')) !== undefined);
+  const { primitives, costOf } = metered(memory);
+  const uses = new KeyUses(primitives);
+  const keys = Array.from({ length: 20_000 }, () => newKey(0).id);
+  const all = await costOf(() => Promise.all(keys.map((key) => uses.note(key, use))));
+  assert.ok(all.writes < 300, `${all.writes} writes`);
+  assert.deepEqual([await uses.read('AKIAOLD'), await uses.read(keys[7] ?? ''), await uses.read('AKIANEVER')], [use, use, undefined]);
+  const later = { ...use, atSeconds: 20_000 };
+  const one = await costOf(async () => {
+    await uses.note('AKIAOLD', later);
+    assert.deepEqual(await uses.read('AKIAOLD'), later);
+  });
+  assert.ok(one.bytes < 10_000, `${one.bytes} bytes`);
 });

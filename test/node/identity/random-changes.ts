@@ -1,6 +1,7 @@
 /** Random changes of identities, for tests. Names and numbers come from small sets, so that changes meet each other. */
 import fc from 'fast-check';
 import {
+  countMembers,
   type EntityOf,
   entitiesOf,
   findNamed,
@@ -22,7 +23,11 @@ type Place = { readonly identities: Identities; readonly who: number; readonly w
 const entity = (place: Place, name: string): Holder => {
   return { id: `id${place.fresh}`, name: `${name}${place.who}`, path: '/', createdMs: 0, inline: [], attached: [] };
 };
-const policyText = (fresh: number): PolicyText => ({ document: '{}', statements: `allow\naction s3:a${fresh}\nresource *\n` });
+/** Sizes vary so much that a few changes fill the log, and move entities between pages. */
+const policyText = (fresh: number): PolicyText => ({
+  document: '{}'.padEnd([2, 5000, 14_000, 30_000][fresh % 4] ?? 0),
+  statements: `allow\naction s3:a${fresh}\nresource *\n`,
+});
 
 function edit<K extends HolderKind>(
   { identities, who }: Place,
@@ -69,17 +74,30 @@ const changes = {
   join: (place: Place) =>
     edit(place, 'users', () => ({ groups: [...listEntities(place.identities, 'groups')].slice(0, place.whom).map(({ id }) => id) })),
   attach: (place: Place) => edit(place, 'groups', () => ({ attached: [`policy${place.whom}`] })),
+  renameUser: (place: Place) => {
+    const other = { ...place, who: place.whom };
+    return isThere(other, 'users') ? place.identities : edit(place, 'users', () => ({ name: `users${place.whom}` }));
+  },
   userPolicy: (place: Place) => ownPolicy(place, 'users'),
   groupPolicy: (place: Place) => ownPolicy(place, 'groups'),
   rolePolicy: (place: Place) => ownPolicy(place, 'roles'),
   dropUser: (place: Place) => remove(place, 'users'),
-  dropGroup: (place: Place) => remove(place, 'groups'),
+  dropGroup: (place: Place) => {
+    const id = findNamed(place.identities.groups, `groups${place.who}`)?.id ?? '';
+    return countMembers(place.identities, id) > 0 ? place.identities : remove(place, 'groups');
+  },
   dropRole: (place: Place) => remove(place, 'roles'),
 } as const satisfies Record<string, (place: Place) => Identities>;
 
 const names = Object.keys(changes) as (keyof typeof changes)[];
 
-const anyKinds = fc.oneof(fc.subarray(names, { minLength: 2, maxLength: 4 }), fc.constant(['newRole', 'dropRole'] as const));
+const RIVALS: readonly (readonly Change['what'][])[] = [
+  ['newRole', 'dropRole'],
+  ['groupPolicy', 'join', 'attach', 'newPolicy'],
+  ['userPolicy', 'groupPolicy', 'rolePolicy', 'renameUser', 'newUser'],
+];
+
+const anyKinds = fc.oneof(fc.subarray(names, { minLength: 2, maxLength: 6 }), fc.constantFrom(...RIVALS));
 
 /** For each node, changes of few kinds, so that they undo each other. */
 export const anyChanges: fc.Arbitrary<readonly (readonly Change[])[]> = anyKinds.chain((some) => {

@@ -1,0 +1,165 @@
+/** Commits edits by compare-and-swap on the root. The edits that queue up on a node during one write share the next (group commit). */
+import { isDeepStrictEqual } from 'node:util';
+import { EngineError } from '../../engine/errors.ts';
+import { type Difference, differences, type Identities } from '../identities.ts';
+import { recordsOf } from '../signers.ts';
+import { IdentitiesFullError, isAddition, requireCapacity } from './capacity.ts';
+import { checkpoint, migrate } from './checkpoints.ts';
+import { conflict, type HiddenSettings, unless } from './hidden-settings.ts';
+import { encodeDocument, mergeTasks, type State } from './legacy-document.ts';
+import { emptyLayout, logEntries } from './pages.ts';
+import type { Records } from './records.ts';
+import type { Replica, Snapshot } from './replica.ts';
+import { encodeRoot, needsCheckpoint, ROOT, truncated } from './root.ts';
+import type { TaskRunner } from './task-runner.ts';
+import { type Transition, withTasksOf } from './tasks.ts';
+
+const MAX_BATCH_SIZE = 64;
+/** Each failed attempt means that another node committed. */
+const MAX_ATTEMPTS = 100;
+const MAX_MIGRATIONS = 3;
+const NO_PAGES = { ...emptyLayout, root: { change: 0, pages: [], log: [], tasks: [] } };
+
+/** Pure, and does not throw: it runs again after each conflict. */
+export type Edit = (identities: Identities) => Identities;
+
+export type Commit = {
+  /** Includes the edit, and perhaps later ones. */
+  readonly state: State;
+  readonly isLegacy: boolean;
+  /** What this edit changed. */
+  readonly differences: readonly Difference[];
+};
+
+/** Without an edit, the request only saves the progress of tasks, and migrates. */
+type Request = PromiseWithResolvers<Commit> & { readonly edit: Edit | undefined };
+
+type Parts = {
+  readonly settings: HiddenSettings;
+  readonly replica: Replica;
+  readonly records: Records;
+  readonly runner: TaskRunner;
+  readonly limitBytes: number;
+  /** Waits a short, random time. */
+  readonly backOff: () => Promise<void>;
+};
+
+export class Committer {
+  readonly #parts: Parts;
+  readonly #queue: Request[] = [];
+  #isBusy = false;
+  /** The pages are known to include all changes up to this one. */
+  #checkpoint = 0;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  commit(edit?: Edit): Promise<Commit> {
+    const request = { ...Promise.withResolvers<Commit>(), edit };
+    this.#queue.push(request);
+    if (!this.#isBusy) void this.#drain();
+    return request.promise;
+  }
+
+  async #drain(): Promise<void> {
+    this.#isBusy = true;
+    while (this.#queue.length > 0) {
+      await this.#settle(this.#queue.splice(0, MAX_BATCH_SIZE));
+      // A node that committed back to back would starve the others.
+      if (this.#queue.length > 0) await this.#parts.backOff();
+    }
+    this.#isBusy = false;
+  }
+
+  /** Never rejects. */
+  async #settle(batch: readonly Request[]): Promise<void> {
+    try {
+      await this.#commit(batch);
+    } catch (error) {
+      const isFull = error instanceof IdentitiesFullError || error instanceof NoSpaceForRecord;
+      // An edit that does not fit must not fail a revocation in the same batch.
+      if (isFull && batch.length > 1) for (const request of batch) await this.#settle([request]);
+      else for (const { reject } of batch) reject(error);
+    }
+  }
+
+  async #commit(batch: readonly Request[]): Promise<void> {
+    const prepared = new Set<string>();
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
+      const snapshot = await this.#housekeep();
+      const isLegacy = snapshot.paging === undefined;
+      let after = snapshot.identities;
+      const own = batch.map(({ edit }) => {
+        const before = after;
+        after = edit?.(before) ?? before;
+        return realDifferences(before, after);
+      });
+      const changed = realDifferences(snapshot.identities, after);
+      const transition = { change: snapshot.change + Number(changed.length > 0), before: snapshot.identities, after, differences: changed };
+      const isWanted = changed.length > 0 || (batch.some(({ edit }) => edit === undefined) && snapshot.tasks.length > 0);
+      const { state, text } = isWanted ? this.#encode(snapshot, transition) : { state: snapshot, text: undefined };
+      if (text !== undefined && text !== snapshot.stored?.text) {
+        await this.#prepare(changed, { prepared, isLegacy });
+        if (snapshot.stored === undefined) await this.#parts.settings.createBucket(ROOT.bucket);
+        if (!(await this.#parts.settings.replace(ROOT, snapshot.stored?.etag, text))) continue;
+      }
+      for (const [index, { resolve }] of batch.entries()) resolve({ state, isLegacy, differences: own[index] ?? [] });
+      return;
+    }
+    throw conflict();
+  }
+
+  /** The current snapshot, after a migration or a checkpoint that is due. If that fails, changes go on without it. */
+  async #housekeep(): Promise<Snapshot> {
+    const { settings, replica } = this.#parts;
+    let snapshot = await replica.read();
+    if (snapshot.stored === undefined) return (await settings.mayUsePages()) ? { ...snapshot, paging: NO_PAGES } : snapshot;
+    // A legacy write after a lost race would in turn fail the migration on another node.
+    for (let attempt = 0; attempt < MAX_MIGRATIONS && snapshot.paging === undefined && (await settings.mayUsePages()); attempt += 1) {
+      if ((await unless('any', migrate(settings, snapshot))) === undefined) return snapshot;
+      snapshot = await replica.read();
+    }
+    if (snapshot.paging === undefined || !needsCheckpoint(snapshot.paging.root, this.#checkpoint)) return snapshot;
+    const { change } = snapshot;
+    const done = checkpoint(settings, snapshot, this.#checkpoint).then(() => change);
+    this.#checkpoint = (await unless('any', done)) ?? this.#checkpoint;
+    return await replica.read();
+  }
+
+  /** Throws IdentitiesFullError. */
+  #encode({ paging, tasks: pending }: Snapshot, transition: Transition): { readonly state: State; readonly text: string } {
+    const { change, after: identities, differences: changed } = transition;
+    const state = { change, identities, tasks: withTasksOf(this.#parts.runner.withProgress(pending), transition) };
+    if (paging === undefined) {
+      const merged = { ...state, tasks: mergeTasks(state) };
+      return { state: merged, text: encodeDocument(merged, { isAddition: changed.some(isAddition) }) };
+    }
+    const { entries, sizes } = logEntries(paging, changed, change);
+    const bytes = sizes.reduce((sum, size) => sum + size, 0);
+    requireCapacity(changed, bytes, this.#parts.limitBytes);
+    const { pages, log } = truncated(paging.root, this.#checkpoint);
+    const root = { change, pages: sizes.map((_, page) => pages[page] ?? 0), log: [...log, ...entries], tasks: state.tasks };
+    return { state, text: encodeRoot(root) };
+  }
+
+  async #prepare(changed: readonly Difference[], options: { readonly prepared: Set<string>; readonly isLegacy: boolean }): Promise<void> {
+    const added = changed.flatMap(({ kind, before, after }) =>
+      kind === 'users' || kind === 'roles' ? recordsOf(after).filter((name) => !recordsOf(before).includes(name)) : [],
+    );
+    const prepare = async (name: string): Promise<void> => {
+      await this.#parts.records.prepare(name, options);
+      options.prepared.add(name);
+    };
+    await Promise.all(added.filter((name) => !options.prepared.has(name)).map(prepare)).catch((error: unknown) => {
+      throw error instanceof EngineError && error.code === 'InsufficientStorage' ? new NoSpaceForRecord(error.code, error.text) : error;
+    });
+  }
+}
+
+/** The drives are full, and nothing was committed. */
+class NoSpaceForRecord extends EngineError {}
+
+function realDifferences(before: Identities, after: Identities): readonly Difference[] {
+  return differences(before, after).filter((difference) => !isDeepStrictEqual(difference.before, difference.after));
+}

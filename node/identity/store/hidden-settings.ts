@@ -1,0 +1,99 @@
+/** Compare-and-swap on the settings of hidden buckets, in which everything about identities is stored. */
+import { deflateRawSync, inflateRawSync, type ZlibOptions } from 'node:zlib';
+import { EngineError, type EngineErrorCode } from '../../engine/errors.ts';
+import type { BucketSettings, Primitives } from '../../engine/primitives.ts';
+
+const HIDDEN = '.openlake.';
+/** The largest setting that the data plane stores. */
+export const MAX_SETTING_BYTES = 1 << 20;
+/** Each failed attempt means that another writer succeeded. */
+const MAX_ATTEMPTS = 20;
+
+export type StorePrimitives = Pick<
+  Primitives,
+  'clusterVersion' | 'createBucket' | 'deleteBucket' | 'listBuckets' | 'readBucketSettings' | 'writeBucketSettings'
+>;
+
+/** `bucket` is the name without the hidden prefix. */
+export type Place = { readonly bucket: string; readonly setting: string };
+
+export class HiddenSettings {
+  readonly #primitives: StorePrimitives;
+
+  constructor(primitives: StorePrimitives) {
+    this.#primitives = primitives;
+  }
+
+  /** False while nodes of cluster version 2, which know only the single documents, may still be serving. */
+  async mayUsePages(): Promise<boolean> {
+    return (await this.#primitives.clusterVersion()) >= 3;
+  }
+
+  async read({ bucket, setting }: Place): Promise<BucketSettings | undefined> {
+    return await unless(['NoSuchBucket'], this.#primitives.readBucketSettings(HIDDEN + bucket, setting));
+  }
+
+  /** Also succeeds if the bucket exists. */
+  async createBucket(bucket: string): Promise<void> {
+    await unless(['PreconditionFailed', 'ConditionalRequestConflict'], this.#primitives.createBucket(HIDDEN + bucket));
+  }
+
+  /** False: the bucket is not empty. */
+  async deleteBucket(bucket: string): Promise<boolean> {
+    return (await unless(['NoSuchBucket'], this.#primitives.deleteBucket(HIDDEN + bucket))) ?? true;
+  }
+
+  /** One page of the names that start with `prefix`, in order; empty at the end. */
+  async listBuckets(prefix: string, after: string): Promise<readonly string[]> {
+    const names = (await this.#primitives.listBuckets()).map(({ name }) => name).filter((name) => name.startsWith(HIDDEN + prefix));
+    return names
+      .map((name) => name.slice(HIDDEN.length))
+      .filter((name) => name > after)
+      .toSorted();
+  }
+
+  /** Writes `text` if the setting still has this ETag, or without one is absent. False: it has changed. Rejects with NoSuchBucket. */
+  async replace({ bucket, setting }: Place, etag: string | undefined, text: string): Promise<boolean> {
+    const condition = etag === undefined ? ({ kind: 'absent' } as const) : ({ kind: 'matches', etag } as const);
+    const write = this.#primitives.writeBucketSettings(HIDDEN + bucket, setting, text, condition).then(() => true);
+    return (await unless(['PreconditionFailed', 'ConditionalRequestConflict'], write)) ?? false;
+  }
+
+  /**
+   * Writes what `next` makes of the stored text, unless that is undefined. Without `create`, a bucket that does not exist stays absent, so that
+   * a late writer cannot bring back what was deleted.
+   */
+  async update(place: Place, next: (text: string | undefined) => string | undefined, { create = false } = {}): Promise<void> {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
+      const found = await this.read(place);
+      const text = next(found?.text);
+      if (text === undefined) return;
+      if (create && found === undefined) await this.createBucket(place.bucket);
+      if ((await unless(['NoSuchBucket'], this.replace(place, found?.etag, text))) !== false) return;
+    }
+    throw conflict();
+  }
+}
+
+export function conflict(): EngineError {
+  return new EngineError('ConditionalRequestConflict', 'Too many concurrent changes of identities. Try again.');
+}
+
+/** Undefined if the data plane rejects with one of these codes, or with `any` of its codes. */
+export async function unless<Result>(codes: readonly EngineErrorCode[] | 'any', work: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof EngineError && (codes === 'any' || codes.includes(error.code))) return undefined;
+    throw error;
+  }
+}
+
+/** JSON, deflated, in Base64. */
+export function pack(value: unknown, options: ZlibOptions = {}): string {
+  return deflateRawSync(JSON.stringify(value), options).toString('base64');
+}
+
+export function unpack(text: string): unknown {
+  return JSON.parse(inflateRawSync(Buffer.from(text, 'base64')).toString());
+}
