@@ -41,7 +41,7 @@ function denies({ document }: PolicyText): boolean {
   return /"Effect"\s*:\s*"Deny"/.test(document);
 }
 
-const isSmall = ({ before, after }: Difference): boolean => sizeOf(after) - sizeOf(before) <= SMALL_GROWTH_BYTES;
+export const isSmall = ({ before, after }: Difference): boolean => sizeOf(after) - sizeOf(before) <= SMALL_GROWTH_BYTES;
 
 /** Throws IdentitiesFullError. `bytes`: the total after these differences. */
 export function requireCapacity(differences: readonly Difference[], bytes: number, limitBytes: number): void {

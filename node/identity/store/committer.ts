@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { EngineError } from '../../engine/errors.ts';
 import { type Difference, differences, type Identities } from '../identities.ts';
 import { recordsOf } from '../signers.ts';
-import { IdentitiesFullError, isAddition, requireCapacity } from './capacity.ts';
+import { IdentitiesFullError, isAddition, isSmall, requireCapacity } from './capacity.ts';
 import { checkpoint, migrate } from './checkpoints.ts';
 import { conflict, type HiddenSettings, unless } from './hidden-settings.ts';
 import { encodeDocument, mergeTasks, type State } from './legacy-document.ts';
@@ -140,7 +140,7 @@ export class Committer {
     requireCapacity(changed, bytes, this.#parts.limitBytes);
     const { pages, log } = truncated(paging.root, this.#checkpoint);
     const root = { change, pages: sizes.map((_, page) => pages[page] ?? 0), log: [...log, ...entries], tasks: state.tasks };
-    return { state, text: encodeRoot(root) };
+    return { state, text: encodeRoot(root, { isGrowth: !changed.every(isSmall) }) };
   }
 
   async #prepare(changed: readonly Difference[], options: { readonly prepared: Set<string>; readonly isLegacy: boolean }): Promise<void> {

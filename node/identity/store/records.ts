@@ -3,14 +3,20 @@
  * number of nodes can write a record, and a late writer never restores withdrawn permissions.
  */
 import { Turns } from '../../engine/turns.ts';
-import { changeOfSigner, isKey, signerOf, signerText } from '../signers.ts';
-import { type HiddenSettings, type Place, unless } from './hidden-settings.ts';
+import { changeOfSigner, isKey, type Signer, signerOf, signerText } from '../signers.ts';
+import { type HiddenSettings, MAX_SETTING_BYTES, type Place, unless } from './hidden-settings.ts';
 import type { State } from './legacy-document.ts';
 
 /** Twice the batch of one task, so that a large task leaves room for others. */
 const CONCURRENT_WRITES = 64;
 
 const placeOf = (name: string): Place => ({ bucket: name, setting: 'signer' });
+
+/** If the policies of a signer exceed the size of a setting, it loses all permissions: keeping the old record would drop a revocation. */
+function storableText(change: number, signer: Signer | undefined): string {
+  const text = signerText(change, signer);
+  return Buffer.byteLength(text) <= MAX_SETTING_BYTES ? text : signerText(change, undefined);
+}
 
 export class Records {
   readonly #settings: HiddenSettings;
@@ -38,7 +44,7 @@ export class Records {
       let isWritten = false;
       await this.#settings.update(placeOf(name), (text) => {
         isWritten = text === undefined || changeOfSigner(text) < needed;
-        return isWritten ? signerText(change, signer) : undefined;
+        return isWritten ? storableText(change, signer) : undefined;
       });
       // The empty record is the revocation. Deleting its bucket only frees space, so the outcome does not matter.
       if (isWritten && signer === undefined && isKey(name)) await unless('any', this.#settings.deleteBucket(name));

@@ -38,10 +38,11 @@ export function isRoot(text: string): boolean {
   return text.startsWith(MAGIC);
 }
 
-/** Throws IdentitiesFullError for a single change that is too large. */
-export function encodeRoot(root: Root): string {
+/** Throws IdentitiesFullError for a single change that is too large. An entity may not grow so far that the next change of it has no room. */
+export function encodeRoot(root: Root, { isGrowth = false } = {}): string {
   const text = MAGIC + pack(root);
-  if (text.length > MAX_SETTING_BYTES) throw new IdentitiesFullError(text.length, MAX_SETTING_BYTES);
+  const limitBytes = isGrowth ? 0.75 * MAX_SETTING_BYTES : MAX_SETTING_BYTES;
+  if (text.length > limitBytes) throw new IdentitiesFullError(text.length, limitBytes);
   return text;
 }
 

@@ -1,5 +1,6 @@
 /** What reads and changes of identities cost, how large changes are completed, and what still works at the size limit. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { EngineError } from '../../../node/engine/errors.ts';
@@ -22,6 +23,7 @@ import {
   maintainAWhile,
   metered,
   newKey,
+  recordText,
   rethrow,
   staleRecords,
   storeOver,
@@ -198,6 +200,23 @@ test('at the size limit, additions are refused and everything that removes or re
   await changeUser(atLimit, 'user-3', () => ({ inline: [DENY] }));
   await changeStaff(atLimit, [DENY]);
   assert.deepEqual(staleRecords(buckets, await store.read()), []);
+});
+
+test('a user who has grown to the largest size can still be locked out, and oversized policies grant nothing', async () => {
+  const { buckets, memory } = await company(2);
+  const store = storeOver(memory);
+  for (let bytes = 1 << 19; bytes > 0; bytes >>= 1) {
+    const incompressible = { ...DENY, name: `p${bytes}`, document: randomBytes(bytes).toString('base64') };
+    const grow = changeUser(store, 'user-0', ({ inline }) => ({ inline: [...inline, incompressible] }));
+    await grow.catch((error: unknown) => assert.ok(error instanceof IdentitiesFullError));
+  }
+  await changeUser(store, 'user-1', () => ({ tags: [{ key: 'a', value: randomBytes(2000).toString('base64') }] }));
+  await changeUser(store, 'user-0', deactivated);
+  assert.deepEqual(staleRecords(buckets, await store.read()), []);
+
+  await changeStaff(store, [{ ...DENY, statements: DENY.statements.repeat(50_000) }]);
+  const key = findNamed((await store.read()).users, 'user-1')?.keys[0];
+  assert.match(recordText(buckets, `key.${key?.id}`) ?? '', /^as-of \d+\n$/);
 });
 
 test('on a full store, a key that cannot be created does not fail a revocation beside it', async () => {

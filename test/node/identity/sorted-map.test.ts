@@ -1,3 +1,4 @@
+/** The immutable sorted map, against a plain map as its model. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
