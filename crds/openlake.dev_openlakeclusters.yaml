@@ -642,6 +642,12 @@ spec:
                               - operator
                           maxItems: 16
                       description: "Labels of namespaces, with `from: Selector`."
+                    complianceLock:
+                      type: string
+                      enum:
+                        - Allow
+                        - Deny
+                      description: Whether other namespaces may lock objects in COMPLIANCE mode, which no administrator can undo. If absent, `Allow`. With `Deny`, a bucket keeps a default retention that it has.
                   default:
                     from: Same
                 encryption:

@@ -1055,6 +1055,12 @@ spec:
                               - operator
                           maxItems: 16
                       description: "Labels of namespaces, with `from: Selector`."
+                    complianceLock:
+                      type: string
+                      enum:
+                        - Allow
+                        - Deny
+                      description: Whether other namespaces may lock objects in COMPLIANCE mode, which no administrator can undo. If absent, `Allow`. With `Deny`, a bucket keeps a default retention that it has.
                   default:
                     from: Same
                 encryption:
@@ -2141,7 +2147,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: openlake-operator
-  namespace: openlake
+  namespace: "openlake"
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
@@ -2269,7 +2275,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: openlake-operator
-  namespace: openlake
+  namespace: "openlake"
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator

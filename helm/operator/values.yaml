@@ -16,6 +16,9 @@ replicas: 2
 # Namespaces whose clusters are managed; they must exist. Empty: the namespace of the release. Each gets a Role of its own.
 watchNamespaces: []
 
+# Further namespaces, for OpenLakeBuckets and OpenLakeUsers alone; they must exist. Each gets a small Role, and no cluster runs there.
+tenantNamespaces: []
+
 crds:
   # The CRD is part of the release, so that an upgrade of the chart upgrades it.
   enabled: true

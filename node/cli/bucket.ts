@@ -11,7 +11,8 @@ import { textTable } from './text-table.ts';
 const HELP = `openlake bucket [NAME]: shows what buckets use, and their quotas
 openlake bucket NAME --max-bytes SIZE --max-objects N: sets limits of its quota; a limit that is not named stays
 openlake bucket NAME --no-quota: removes the quota
-openlake bucket NAME --namespace NS: lets resources of this Kubernetes namespace manage the bucket
+openlake bucket NAME --namespace NS: lets resources of this Kubernetes namespace manage the bucket.
+  A bucket that leaves a namespace loses its policy and ACL, and the users of that namespace lose their permissions on it
 
   --max-bytes SIZE   what the bucket may hold: 4096, 500GB, 2TiB, or none
   --max-objects N    how many objects it may hold, or none

@@ -7,6 +7,7 @@ import { authorizationDetails } from './operations/authorization-details.ts';
 import { callerIdentity } from './operations/caller-identity.ts';
 import { groups } from './operations/groups.ts';
 import { inlinePolicies } from './operations/inline-policies.ts';
+import { listNamespaceUsers } from './operations/namespace-users.ts';
 import { policies } from './operations/policies.ts';
 import { policyVersions } from './operations/policy-versions.ts';
 import { providers } from './operations/providers.ts';
@@ -31,6 +32,7 @@ export const iamOperations: readonly Operation[] = [
   ...providers,
   authorizationDetails,
   ...absent,
+  listNamespaceUsers,
 ];
 
 export const apis: readonly Api[] = [

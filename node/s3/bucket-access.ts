@@ -19,7 +19,7 @@ export type BucketAccess = { readonly ownership: Ownership; readonly list: Acces
 /** Of a bucket that has no such setting. With this ownership, S3 says, ACLs are disabled. */
 export const DEFAULT_ACCESS: BucketAccess = { ownership: 'BucketOwnerEnforced', list: PRIVATE_LIST };
 
-const SETTING = 'acl';
+export const ACCESS_SETTING = 'acl';
 /** Each attempt fails only because another change was made. */
 const ATTEMPTS = 10;
 
@@ -28,7 +28,7 @@ export async function readBucketAccess(bucket: string, primitives: Primitives): 
 }
 
 async function readSetting(bucket: string, primitives: Primitives): Promise<BucketSettings | undefined> {
-  const found = await primitives.readBucketSettings(bucket, SETTING);
+  const found = await primitives.readBucketSettings(bucket, ACCESS_SETTING);
   // A served folder has no settings, and says so for any name.
   if (found === undefined) await primitives.headBucket(bucket);
   return found;
@@ -46,7 +46,7 @@ export async function changeBucketAccess(
     if (text === found?.text) return;
     const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
     try {
-      await primitives.writeBucketSettings(bucket, SETTING, text, unchanged);
+      await primitives.writeBucketSettings(bucket, ACCESS_SETTING, text, unchanged);
       return;
     } catch (error) {
       const isLate = error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict');

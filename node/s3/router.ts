@@ -10,6 +10,7 @@ import { checkBody } from './body.ts';
 import { errorText, S3Error, s3ErrorTable, toS3Error } from './errors.ts';
 import { checkHeaders, type HeaderRule, headerRules } from './header-rules.ts';
 import { describeMissing } from './missing-operations.ts';
+import { protectSettings } from './namespace/protected-settings.ts';
 import type { ObjectRequest, Operation } from './operation.ts';
 import { type OperationName, operations } from './operations.ts';
 import { RESERVED_PREFIX, withoutReservedBuckets } from './reserved-buckets.ts';
@@ -66,7 +67,7 @@ async function run(
     checkBody(request, operation);
     // The route saw to it that bucket and key are there where the operation needs them.
     const routed = request as ObjectRequest;
-    const primitives = await completeAuthorization(operation, routed, service.primitives);
+    const primitives = protectSettings(request, await completeAuthorization(operation, routed, service.primitives));
     return await operation.handler(routed, { ...service, primitives });
   } catch (error) {
     if (error instanceof S3Error && name !== 'CreateBucket') await requireBucket(request, service);

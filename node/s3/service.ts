@@ -13,7 +13,7 @@ export type S3Service = {
   /** Owner of all buckets and objects, as lists show it. */
   readonly owner: { readonly id: string; readonly displayName: string };
   /** Whom policies can name besides the owner; absent where there is nobody else. */
-  readonly identities?: Pick<IdentityStore, 'read'>;
+  readonly identities?: Pick<IdentityStore, 'read' | 'change'>;
   /** Whether objects can be encrypted by a key management service; absent: they can't. */
   readonly hasKeyService?: () => boolean;
 };

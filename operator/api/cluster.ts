@@ -175,6 +175,13 @@ export const SpecSchema = Type.Object(
             'those with the labels of `selector`.',
         }),
         selector: Type.Optional(LabelSelector('Labels of namespaces, with `from: Selector`.')),
+        complianceLock: Type.Optional(
+          Type.Enum(['Allow', 'Deny'], {
+            description:
+              'Whether other namespaces may lock objects in COMPLIANCE mode, which no administrator can undo. If absent, `Allow`. With `Deny`, ' +
+              'a bucket keeps a default retention that it has.',
+          }),
+        ),
       },
       { ...closed, default: {} },
     ),

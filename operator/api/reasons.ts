@@ -139,7 +139,7 @@ const table = {
   ClusterNotReady: { place: 'Bucket, User', impact: 'nothing is changed until the cluster serves' },
   NamespaceNotAllowed: {
     place: 'Bucket, User',
-    impact: 'the cluster is not open to this namespace: buckets stay as they are, users can use none',
+    impact: 'the cluster is not open to this namespace, or does not exist: buckets stay as they are, users can use none',
   },
   NodesTooOld: { place: 'Bucket, User', impact: 'nothing is changed: a newer spec.version of the cluster knows what is asked for' },
   StorageUnavailable: { place: 'Bucket, User', impact: 'changes wait, and are tried again' },
@@ -152,8 +152,10 @@ const table = {
   SecretTaken: { place: 'User', impact: 'no keys are made: the Secret belongs to somebody else, and stays as it is' },
   BucketCreated: { place: 'Event', impact: 'none' },
   BucketDeleted: { place: 'Event', impact: 'none: it was empty' },
+  BucketRetained: { place: 'Event', impact: 'the bucket stays although `deletionPolicy` is `Delete`: an administrator has restricted it' },
   SettingRestored: { place: 'Event', impact: 'none: somebody else had changed it' },
   UserLeft: { place: 'Event', impact: 'the cluster is gone, and its drives still know the user with his keys' },
+  UserLockedOut: { place: 'Event', impact: 'a user whose resource is gone can do nothing, and their access keys are inactive' },
   KeysMade: { place: 'Event', impact: 'pods that start from now on get the new keys' },
   KeysEnded: { place: 'Event', impact: 'programs that still use the old keys are refused' },
 } as const satisfies Readonly<Record<string, Entry>>;

@@ -1,7 +1,7 @@
 /**
  * The permissions of the operator. The chart's roles are made from them, and tests run with them.
  *
- * A Role in each watched namespace, and a ClusterRole that changes nothing but buckets and users. There is no wildcard, no right to change
+ * A Role in each watched namespace and each tenant namespace, and a ClusterRole that changes nothing but buckets and users. There is no wildcard, no right to change
  * Nodes, and no access to Secrets of other namespaces.
  */
 import { BUCKET_PLURAL } from '../api/bucket.ts';
@@ -48,6 +48,17 @@ export const namespaceRules: readonly PolicyRule[] = [
   rule('policy', ['poddisruptionbudgets'], own),
   // For S3 clients, where cert-manager is installed.
   rule('cert-manager.io', ['issuers', 'certificates'], ['get', 'create', 'patch']),
+];
+
+/** In each tenant namespace, which has buckets and users but no cluster. */
+export const tenantRules: readonly PolicyRule[] = [
+  rule(GROUP, [BUCKET_PLURAL, USER_PLURAL], [...watch, 'patch']),
+  rule(GROUP, [`${BUCKET_PLURAL}/status`, `${USER_PLURAL}/status`], ['patch']),
+  // For blockOwnerDeletion on the Secret of a user.
+  rule(GROUP, [`${USER_PLURAL}/finalizers`], ['update']),
+  // Only by name. RBAC cannot limit this to the Secrets of users, whose names the namespace chooses.
+  rule('', ['secrets'], ['get', 'create', 'patch']),
+  rule('', ['events'], ['create']),
 ];
 
 /** In the operator's own namespace. */

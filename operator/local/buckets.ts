@@ -34,7 +34,7 @@ export async function makeBuckets(
   for (const { metadata, spec } of buckets) {
     const bucket = { namespace: NAMESPACE, name: metadata.name, uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
     try {
-      const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, authority: undefined, closed: undefined });
+      const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, authority: undefined });
       print(ready.message);
     } catch (error) {
       print(`bucket ${metadata.name} is not as the file says: ${messageOf(error)}`);

@@ -93,6 +93,7 @@ export async function runOperator(options: OperatorOptions, edges: ProcessEdges)
     client,
     caches,
     namespaces: options.namespaces,
+    tenantNamespaces: options.tenantNamespaces,
     nowMs,
     isLeader: leadership.isLeader,
     record: (about, event) => {

@@ -9,6 +9,8 @@ import { DEFAULT_HEALTH_ADDRESS } from './help.ts';
 export type OperatorOptions = {
   readonly config: KubeConfig;
   readonly namespaces: readonly string[];
+  /** Further namespaces, for buckets and users alone. */
+  readonly tenantNamespaces?: readonly string[];
   /** The namespace of the Lease. */
   readonly leaseNamespace: string;
   readonly identity: string;
@@ -33,6 +35,7 @@ export function readOptions(args: readonly string[], sources: OptionSources): Op
     options: {
       kubeconfig: { type: 'string' },
       namespace: { type: 'string', multiple: true },
+      'tenant-namespace': { type: 'string', multiple: true },
       'health-address': { type: 'string', default: DEFAULT_HEALTH_ADDRESS },
     },
   });
@@ -57,6 +60,7 @@ export function readOptions(args: readonly string[], sources: OptionSources): Op
   return {
     config,
     namespaces,
+    tenantNamespaces: [...new Set(values['tenant-namespace'])].filter((name) => !namespaces.includes(name)),
     leaseNamespace: sources.env['POD_NAMESPACE'] ?? own ?? namespaces[0] ?? 'default',
     priorityClass: sources.env['STORAGE_PRIORITY_CLASS'] || undefined,
     identity: sources.env['POD_NAME'] ?? sources.fallbackIdentity,

@@ -7,6 +7,7 @@ import type { V1Namespace, V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { configSecretName } from '../desired/names.ts';
 import type { KubeClient } from '../kube/client.ts';
+import { isNotFound } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
 import { readAppliedSecrets } from '../observe/applied-config.ts';
@@ -30,8 +31,10 @@ export type FoundCluster = {
   readonly region: string;
   /** The certificates by which clients know the nodes over TLS, if they came with that of the nodes. */
   readonly authority: string | undefined;
-  /** Why the namespace may not use it; undefined if it may. */
-  readonly closed: Finding | undefined;
+  /** The bucket that gets the cluster's access log. */
+  readonly accessLogBucket?: string | undefined;
+  /** Whether the namespace is kept from locking objects in COMPLIANCE mode. */
+  readonly deniesComplianceLock?: boolean;
 };
 
 export type ClusterLookup =
@@ -39,16 +42,32 @@ export type ClusterLookup =
   /** `isGone`: there is no such resource, which may change. */
   | { readonly kind: 'unusable'; readonly finding: Finding; readonly isGone: boolean };
 
+type Sources = { readonly client: KubeClient; readonly caches: Caches; readonly nowMs: () => number };
+
+/** `closed`: set if the namespace is not allowed. It is then all that the namespace may learn, and the same whether or not the cluster exists. */
 export async function findCluster(
-  { namespace, clusterRef }: ClusterQuestion,
-  from: { readonly client: KubeClient; readonly caches: Caches; readonly nowMs: () => number },
-): Promise<ClusterLookup> {
+  question: ClusterQuestion,
+  from: Sources,
+): Promise<ClusterLookup & { readonly closed: Finding | undefined }> {
+  const { namespace, clusterRef } = question;
+  const home = clusterRef.namespace ?? namespace;
+  const cluster = from.caches.namespaces.get(home)?.clusters.get(clusterRef.name) as OpenLakeCluster | undefined;
+  const isOpen = cluster === undefined ? home === namespace : await isAllowed(cluster, namespace, from.client);
+  const why = `OpenLakeCluster ${home}/${clusterRef.name} does not exist, or its spec.allowedNamespaces does not allow the namespace ${namespace}`;
+  return { ...reachCluster(question, from), closed: isOpen ? undefined : no('NamespaceNotAllowed', why) };
+}
+
+/** The cluster, whether or not it allows the namespace. */
+export function reachCluster({ namespace, clusterRef }: ClusterQuestion, from: Omit<Sources, 'client'>): ClusterLookup {
   const home = clusterRef.namespace ?? namespace;
   const name = `${home}/${clusterRef.name}`;
   const inside = from.caches.namespaces.get(home);
   const cluster = inside?.clusters.get(clusterRef.name) as OpenLakeCluster | undefined;
   if (cluster === undefined) {
-    const why = inside === undefined ? `this operator does not watch the namespace ${home}` : `there is no OpenLakeCluster ${name}`;
+    const why =
+      inside === undefined
+        ? `this operator runs no OpenLakeCluster in the namespace ${home}: set spec.clusterRef.namespace in a new resource`
+        : `there is no OpenLakeCluster ${name}`;
     return { kind: 'unusable', finding: no('ClusterNotFound', why), isGone: true };
   }
   const applied = readApplied(cluster, inside?.secrets.get(configSecretName(cluster)));
@@ -59,11 +78,19 @@ export async function findCluster(
     return { kind: 'unusable', finding: no('ClusterNotReady', why), isGone: false };
   }
   const isHome = home === namespace;
-  const closed = isHome ? undefined : await whyClosed(cluster, namespace, from.client);
-  const endpoint = cluster.status?.endpoints?.s3 ?? '';
+  // A resource from before these fields has none.
+  const { allowedNamespaces, service } = cluster.spec as Partial<OpenLakeCluster['spec']>;
   return {
     kind: 'found',
-    cluster: { storage, isHome, endpoint, region: cluster.spec.region, authority: applied?.s3Tls?.authority, closed },
+    cluster: {
+      storage,
+      isHome,
+      endpoint: cluster.status?.endpoints?.s3 ?? '',
+      region: cluster.spec.region,
+      authority: applied?.s3Tls?.authority,
+      accessLogBucket: service?.accessLogBucket?.split('/')[0],
+      deniesComplianceLock: !isHome && allowedNamespaces?.complianceLock === 'Deny',
+    },
   };
 }
 
@@ -92,17 +119,20 @@ function reachStorage(
   });
 }
 
-async function whyClosed({ spec, metadata }: OpenLakeCluster, namespace: string, client: KubeClient): Promise<Finding | undefined> {
+/** Whether the cluster is open to the namespace. */
+export async function isAllowed({ spec, metadata }: OpenLakeCluster, namespace: string, client: KubeClient): Promise<boolean> {
   // A resource from before this field has none.
   const { from = 'Same', selector } = (spec as Partial<OpenLakeCluster['spec']>).allowedNamespaces ?? {};
-  const refuse = (why: string): Finding =>
-    no('NamespaceNotAllowed', `spec.allowedNamespaces of OpenLakeCluster ${metadata.namespace}/${metadata.name} ${why}`);
-  if (from === 'All') return undefined;
-  if (from === 'Same') return refuse(`does not allow the namespace ${namespace}`);
-  const found = (await getObject(client, resources.namespaces, { namespace: undefined, name: namespace })) as V1Namespace;
+  if (namespace === metadata.namespace || from === 'All') return true;
   // Without a selector nothing is selected, or a forgotten line would open the cluster to all.
-  const mismatch = selector === undefined ? 'selector is missing' : describeMismatch(found.metadata?.labels ?? {}, selector);
-  return mismatch === undefined ? undefined : refuse(`does not allow the namespace ${namespace}: ${mismatch}`);
+  if (from === 'Same' || selector === undefined) return false;
+  try {
+    const found = (await getObject(client, resources.namespaces, { namespace: undefined, name: namespace })) as V1Namespace;
+    return describeMismatch(found.metadata?.labels ?? {}, selector) === undefined;
+  } catch (error) {
+    if (isNotFound(error)) return false;
+    throw error;
+  }
 }
 
 function decode(secret: V1Secret | undefined): Record<string, string> {

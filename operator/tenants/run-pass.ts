@@ -7,7 +7,7 @@ import type { WorkResult } from '../kube/queue.ts';
 import type { Resource } from '../kube/resources.ts';
 import type { Caches } from '../observe/caches.ts';
 import { type Finding, no } from '../plan/conditions.ts';
-import { findCluster } from './find-cluster.ts';
+import { type ClusterLookup, findCluster } from './find-cluster.ts';
 import { type ReportContext, type Reported, reportOutcome, type TenantStatus } from './report-outcome.ts';
 import { NoAnswer, StorageRefusal } from './storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from './tenant.ts';
@@ -15,7 +15,10 @@ import type { Outcome, Tenant, TenantKind } from './tenant.ts';
 type TenantSpec = { readonly clusterRef: { readonly name: string; readonly namespace?: string | undefined } };
 type Place = { readonly namespace: string; readonly name: string };
 
-export type PassContext = ReportContext & { readonly caches: Caches };
+export type PassContext = ReportContext & { readonly caches: Caches; readonly onError: (what: string, error: unknown) => void };
+
+/** How soon a pass over a resource of a closed namespace is repeated if it could not finish. */
+const CLOSED_RETRY_MS = 5_000;
 
 export type PassOf<Spec, Status> = {
   readonly resource: Resource;
@@ -37,19 +40,40 @@ export async function runPass<Spec extends TenantSpec, Status extends TenantStat
 ): Promise<WorkResult> {
   const seen = await readTenant(of, place, context);
   if (seen === undefined || (seen.isDeleted && !seen.tenant.finalizers.includes(of.kind.finalizer))) return { kind: 'done' };
-  const outcome = await work(of, seen, context).catch((error: unknown) => unchanged<Status>(seen.status, ...explain(error)));
+  const outcome = await decide(of, seen, context);
   return outcome === 'gone' ? { kind: 'done' } : await reportOutcome(seen, outcome, context);
 }
 
-/** Carries the pass out. `gone`: the resource was deleted, and nothing keeps it any more. */
+/** `gone`: the resource was deleted, and nothing keeps it any more. */
+async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
+  of: PassOf<Spec, Status>,
+  seen: Seen<Spec, Status>,
+  context: PassContext,
+): Promise<Outcome<Status> | 'gone'> {
+  const { tenant, problems, isDeleted, status } = seen;
+  if (problems !== '' && !isDeleted) return unchanged(status, no('ResourceInvalid', problems), true);
+  const lookup = await findCluster({ namespace: tenant.namespace, clusterRef: tenant.spec.clusterRef }, context);
+  if (lookup.closed === undefined)
+    return await work(of, { ...seen, lookup }, context).catch((error: unknown) => unchanged<Status>(status, ...explain(error)));
+  // Whatever happens, the namespace reads the same status.
+  const closed = unchanged(status, lookup.closed, true);
+  try {
+    if (lookup.kind === 'found') await of.kind.close?.(tenant, lookup.cluster);
+    if (!isDeleted) return closed;
+    if ((await work(of, { ...seen, lookup }, context)) === 'gone') return 'gone';
+  } catch (error) {
+    context.onError(`${of.resource.plural}/${tenant.namespace}/${tenant.name}`, error);
+  }
+  return { ...closed, requeueAfterMs: CLOSED_RETRY_MS };
+}
+
+/** Applies the resource, or removes what it made. */
 async function work<Spec extends TenantSpec, Status extends TenantStatus>(
   of: PassOf<Spec, Status>,
-  { tenant, problems, isDeleted, status }: Seen<Spec, Status>,
+  { tenant, isDeleted, status, lookup }: Seen<Spec, Status> & { readonly lookup: ClusterLookup },
   context: PassContext,
 ): Promise<Outcome<Status> | 'gone'> {
   const { namespace, spec } = tenant;
-  if (problems !== '' && !isDeleted) return unchanged(status, no('ResourceInvalid', problems), true);
-  const lookup = await findCluster({ namespace, clusterRef: spec.clusterRef }, context);
   if (lookup.kind === 'unusable' && !(isDeleted && lookup.isGone)) return unchanged(status, lookup.finding);
   if (!isDeleted && lookup.kind === 'found') {
     // Before anything is made that would have to be removed.

@@ -32,6 +32,8 @@ export type TenantKind<Spec, Status> = {
   /** Whether something has to be removed from the cluster when the resource is deleted. */
   readonly leavesTraces: (spec: Spec) => boolean;
   readonly apply: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Outcome<Status>>;
+  /** Takes away what a namespace must not have once the cluster no longer allows it. */
+  readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
   /** Removes what the resource made. Returns what it waits for, if anything. */
   readonly remove: (
     tenant: Tenant<Spec, Status>,

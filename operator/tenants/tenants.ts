@@ -16,7 +16,10 @@ import { type Change, type Informer, startInformer } from '../kube/informer.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
 import { type Resource, resources } from '../kube/resources.ts';
 import { type BucketContext, bucketKind, bucketNameOf } from './bucket/bucket.ts';
+import { reachCluster } from './find-cluster.ts';
 import { type PassContext, type PassOf, runPass } from './run-pass.ts';
+import { pollSecrets } from './user/poll-secrets.ts';
+import { type RawUser, sweepUsers } from './user/sweep-users.ts';
 import { userKind } from './user/user.ts';
 
 export type Tenants = {
@@ -32,26 +35,37 @@ export type Tenants = {
 
 export type TenantOptions = PassContext & {
   readonly namespaces: readonly string[];
+  /** Further ones, with buckets and users alone. */
+  readonly tenantNamespaces?: readonly string[] | undefined;
   readonly isLeader: () => boolean;
-  readonly onError: (what: string, error: unknown) => void;
 };
 
 type RawBucket = KubernetesObject & { readonly spec: BucketSpec };
-type RawUser = KubernetesObject & { readonly spec: UserSpec };
 const LONGEST_RETRY_MS = 60_000;
+/** How often the users of a cluster are swept, and how long a sweep waits for further changes. */
+const SWEEP_PERIOD_MS = 300_000;
+const SWEEP_DELAY_MS = 1_000;
 
 export function startTenants(options: TenantOptions): Tenants {
-  const { client, caches } = options;
+  const { client, caches, tenantNamespaces = [] } = options;
   const buckets = new Map<string, Informer<RawBucket>>();
   const users = new Map<string, Informer<RawUser>>();
   const clusters = new Map<string, string>();
   let isWorking = false;
+  let isStopped = false;
+  let polling: ReturnType<typeof pollSecrets> | undefined;
 
   const add = (resource: Resource, { metadata }: KubernetesObject): void => {
     if (isWorking) queue.add(`${resource.plural}/${metadata?.namespace}/${metadata?.name}`);
   };
   const addUsers = (namespace: string, isMeant: (user: RawUser) => boolean = () => true): void => {
     for (const user of users.get(namespace)?.list() ?? []) if (isMeant(user)) add(resources.users, user);
+  };
+
+  const noteSecret: Tenants['noteSecret'] = ({ namespace, name }) =>
+    addUsers(namespace, (user) => (user.spec.secretName ?? user.metadata?.name) === name);
+  const addSweep = (clusterKey: string): void => {
+    if (isWorking) queue.addAfter(`${resources.clusters.plural}/${clusterKey}`, SWEEP_DELAY_MS);
   };
 
   const findRival: BucketContext['findRival'] = (bucket) => {
@@ -82,6 +96,7 @@ export function startTenants(options: TenantOptions): Tenants {
     if (!options.isLeader()) return { kind: 'done' };
     try {
       const place = { namespace, name };
+      if (plural === resources.clusters.plural) return await sweep(place, options, users);
       return await (plural === resources.buckets.plural ? runPass(bucketPass, place, options) : runPass(userPass, place, options));
     } catch (error) {
       options.onError(key, error);
@@ -90,7 +105,7 @@ export function startTenants(options: TenantOptions): Tenants {
   };
   const queue = createQueue({ work, workers: 1, firstRetryMs: 100, longestRetryMs: LONGEST_RETRY_MS });
 
-  for (const namespace of options.namespaces) {
+  for (const namespace of [...options.namespaces, ...tenantNamespaces]) {
     const onError = (error: unknown): void => options.onError('watch', error);
     buckets.set(
       namespace,
@@ -111,8 +126,12 @@ export function startTenants(options: TenantOptions): Tenants {
         resource: resources.users,
         namespace,
         onError,
-        onChange: ({ after }) => {
+        onChange: ({ before, after }) => {
           if (after !== undefined) add(resources.users, after);
+          // Its finalizer may have been removed by hand.
+          const { clusterRef } = before?.spec ?? {};
+          if (clusterRef !== undefined && before?.metadata?.uid !== after?.metadata?.uid)
+            addSweep(`${clusterRef.namespace ?? namespace}/${clusterRef.name}`);
         },
       }),
     );
@@ -129,8 +148,13 @@ export function startTenants(options: TenantOptions): Tenants {
     start: () => {
       // Without the complete lists, users would lose buckets that are merely not known yet.
       void Promise.all([...buckets.values(), ...users.values()].map((informer) => informer.synced)).then(() => {
+        if (isStopped) return;
         isWorking = true;
         for (const [resource, object] of all()) add(resource, object);
+        caches.keys().forEach(addSweep);
+        const list = (): ReturnType<typeof secretsOf> =>
+          tenantNamespaces.flatMap((namespace) => secretsOf(users.get(namespace)?.list() ?? []));
+        if (tenantNamespaces.length > 0) polling = pollSecrets(client, { list, onChange: noteSecret });
       });
     },
     noteCluster: (key) => {
@@ -141,19 +165,51 @@ export function startTenants(options: TenantOptions): Tenants {
       const seen = digest(cluster, config?.data?.[S3_AUTHORITY_FILE]);
       if (clusters.get(key) === seen) return;
       clusters.set(key, seen);
+      addSweep(key);
       for (const [resource, object] of all()) {
         const { clusterRef } = object.spec;
         if (clusterRef.name === name && (clusterRef.namespace ?? object.metadata?.namespace) === namespace) add(resource, object);
       }
     },
-    noteSecret: ({ namespace, name }) => addUsers(namespace, (user) => (user.spec.secretName ?? user.metadata?.name) === name),
+    noteSecret,
     states: () => all().map(([{ kind }, object]) => ({ kind, reason: readyOf(object)?.reason ?? 'Unknown' })),
     stop: async () => {
       isWorking = false;
-      await queue.stop();
+      isStopped = true;
+      await Promise.all([queue.stop(), polling?.stop()]);
       await Promise.all([...buckets.values(), ...users.values()].map((informer) => informer.stop()));
     },
   };
+}
+
+/** A cluster that is not ready gets its sweep when that changes. */
+async function sweep(
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+  options: TenantOptions,
+  users: ReadonlyMap<string, Informer<RawUser>>,
+): Promise<WorkResult> {
+  const cluster = options.caches.namespaces.get(namespace)?.clusters.get(name) as OpenLakeCluster | undefined;
+  const lookup = reachCluster({ namespace, clusterRef: { name } }, options);
+  if (cluster === undefined || lookup.kind !== 'found') return { kind: 'done', requeueAfterMs: cluster && SWEEP_PERIOD_MS };
+  const hasMore = await sweepUsers(cluster, {
+    client: options.client,
+    storage: lookup.cluster.storage,
+    cachedUsers: (of) => users.get(of)?.list(),
+    onOrphan: (user) => {
+      const message = `user ${user.name} has no OpenLakeUser, and is locked out: 'openlake user ${user.name} --delete' removes them`;
+      options.record(cluster, { type: 'Warning', reason: 'UserLockedOut', message });
+    },
+  });
+  return { kind: 'done', requeueAfterMs: hasMore ? 0 : SWEEP_PERIOD_MS };
+}
+
+/** The Secrets that hold keys, by the status of these users. */
+function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: string; readonly name: string }[] {
+  return users.flatMap((user) => {
+    const { secretName } = (user as { readonly status?: UserStatus }).status ?? {};
+    const isUsed = secretName !== undefined && readyOf(user)?.reason !== 'NamespaceNotAllowed';
+    return isUsed ? [{ namespace: user.metadata?.namespace ?? '', name: secretName }] : [];
+  });
 }
 
 /** Sorts resources by when they were made. */
@@ -176,5 +232,14 @@ function readyOf(object: KubernetesObject): Condition | undefined {
 function digest(cluster: OpenLakeCluster | undefined, authority: string | undefined): string {
   const { spec, status } = cluster ?? {};
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
-  return hashOf([spec?.allowedNamespaces, spec?.network.s3Port, spec?.tls, ready, status?.endpoints, status?.config?.hash, authority]);
+  return hashOf([
+    cluster?.metadata.uid,
+    spec?.allowedNamespaces,
+    spec?.network.s3Port,
+    spec?.tls,
+    ready,
+    status?.endpoints,
+    status?.config?.hash,
+    authority,
+  ]);
 }

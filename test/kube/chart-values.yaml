@@ -7,6 +7,7 @@ image:
 imagePullSecrets: [registry-login]
 replicas: 3
 watchNamespaces: [lake-a, lake-b]
+tenantNamespaces: [team-a]
 serviceAccount:
   name: lake-operator
   annotations:

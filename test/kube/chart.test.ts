@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { validateCluster } from '../../operator/api/validate.ts';
-import { clusterRules, leaseRules, namespaceRules } from '../../operator/kube/permissions.ts';
+import { clusterRules, leaseRules, namespaceRules, tenantRules } from '../../operator/kube/permissions.ts';
 import type { Json } from './api-client.ts';
 import { clusterChart, helm, helmMust, objectsOf, operatorChart, root } from './helm.ts';
 import { render, renderedFiles } from './render-chart.ts';
@@ -60,6 +60,25 @@ test('the operator gets a role in each watched namespace, and of the cluster as 
   ]);
 });
 
+test('a tenant namespace gets only the permissions for buckets and users, unless it is watched in full', async () => {
+  const objects = objectsOf(await render('--set', 'tenantNamespaces={team,openlake}', '--set', 'crds.enabled=false'));
+  const roles = objects.filter(({ kind, metadata }) => kind === 'Role' && metadata.name === 'openlake-operator');
+  assert.deepEqual(
+    roles.map(({ metadata, rules }) => [metadata.namespace, rules]),
+    [
+      ['openlake', namespaceRules],
+      ['team', tenantRules],
+    ],
+  );
+  const builtIn = tenantRules.filter(({ apiGroups }) => !apiGroups.includes('openlake.dev'));
+  assert.deepEqual(
+    builtIn.map(({ resources, verbs }) => `${resources.join()}: ${verbs.join()}`),
+    ['secrets: get,create,patch', 'events: create'],
+  );
+  const { args } = objects.find(({ kind }) => kind === 'Deployment')?.['spec'].template.spec.containers[0] ?? {};
+  assert.deepEqual(args, ['--namespace=openlake', '--tenant-namespace=team', '--health-address=:8081']);
+});
+
 test('the CRD is kept and carries the release; both can be switched off', async () => {
   assert.deepEqual(crd(await render())?.['metadata'].annotations, { 'helm.sh/resource-policy': 'keep' });
   assert.equal(crd(await render('--set', 'crds.keep=false'))?.['metadata'].annotations, undefined);
@@ -92,6 +111,7 @@ test('wrong values are refused with their name', async () => {
     ['replica=1', /replica/],
     ['image.digest=sha256:abc', /digest/],
     ['watchNamespaces={Upper}', /watchNamespaces/],
+    ['tenantNamespaces={Upper}', /tenantNamespaces/],
     ['image.pullPolicy=Sometimes', /pullPolicy/],
     ['replicas=9', /replicas/],
   ];

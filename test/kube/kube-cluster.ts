@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
-import { clusterRules, leaseRules, namespaceRules } from '../../operator/kube/permissions.ts';
+import { clusterRules, leaseRules, namespaceRules, tenantRules } from '../../operator/kube/permissions.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import type { ControlPlane } from './control-plane.ts';
@@ -27,7 +27,7 @@ export type KubeCluster = AsyncDisposable & {
   readonly nodes: readonly FakeNode[];
   readonly runner: PodRunner;
   readonly network: PodNetwork;
-  /** Makes another namespace, which operators that start afterwards watch too. */
+  /** Makes another namespace, in which operators that start afterwards serve buckets and users. */
   readonly addNamespace: (labels?: Readonly<Record<string, string>>) => Promise<string>;
   /** Starts another operator process. `podName` is its identity. */
   readonly startOperator: (podName?: string) => Promise<Service>;
@@ -128,7 +128,7 @@ export async function startKubeCluster(
           kubeconfig,
           '--health-address',
           '127.0.0.1:0',
-          ...watched.flatMap((name) => ['--namespace', name]),
+          ...watched.flatMap((name) => [name === namespace ? '--namespace' : '--tenant-namespace', name]),
         ],
         logFile: join(plane.folder, `operator-${namespace}-${number}.log`),
         env: { POD_NAME: podName ?? `operator-${number}`, POD_NAMESPACE: namespace, STORAGE_PRIORITY_CLASS: priorityClass },
@@ -215,7 +215,7 @@ export function operatorRights(namespace: string): object[] {
 function watchRights(namespace: string, home: string): object[] {
   const name = 'openlake-operator';
   const api = 'rbac.authorization.k8s.io';
-  const rules = namespace === home ? [...namespaceRules, ...leaseRules] : namespaceRules;
+  const rules = namespace === home ? [...namespaceRules, ...leaseRules] : tenantRules;
   return [
     { apiVersion: `${api}/v1`, kind: 'Role', metadata: { name, namespace }, rules },
     {

@@ -246,6 +246,34 @@ describe('buckets and users as resources', () => {
     assert.equal((await fetch(`${endpoint()}/red-data/file`)).status, 200);
   });
 
+  test("the administrator's public access block holds against a user to whom the bucket's policy allows everything", async () => {
+    const { arn } = await statusOf({ kind: 'OpenLakeUser', namespace: red, name: 'job' });
+    const Statement = [{ Effect: 'Allow', Principal: { AWS: arn }, Action: 's3:*', Resource: 'arn:aws:s3:::red-blocked' }];
+    const place: Place = { kind: 'OpenLakeBucket', namespace: red, name: 'red-blocked' };
+    await apply(place, { policy: { Version: '2012-10-17', Statement }, deletionPolicy: 'Delete' });
+    await waitFor(place, 'InForce');
+    const [owner, of] = [await ownerKeys(), ['--bucket', 'red-blocked']];
+    await aws(owner, 's3api', 'put-public-access-block', ...of, '--public-access-block-configuration', 'BlockPublicPolicy=true');
+    assert.match((await aws(await keysOf(red, 'job'), 's3api', 'delete-public-access-block', ...of)).text, /only an administrator/);
+    await cluster.plane.kubectlMust('delete', 'openlakebucket', 'red-blocked', '-n', red, '--timeout=60s');
+    assert.match((await aws(owner, 's3api', 'get-public-access-block', ...of)).text, /"BlockPublicPolicy": true/);
+  });
+
+  test('a user whose finalizer was removed is locked out when their resource is gone', async () => {
+    const user: Place = { kind: 'OpenLakeUser', namespace: red, name: 'left' };
+    await apply(user, { buckets: [{ name: 'red-data', access: 'ReadOnly' }] });
+    await waitFor(user, 'InForce');
+    const keys = await keysOf(red, 'left');
+    // While the namespace is closed, the operator does not add the finalizer again.
+    await cluster.apply(SPEC);
+    await waitFor(user, 'NamespaceNotAllowed');
+    await cluster.plane.kubectlMust('patch', 'openlakeuser', 'left', '-n', red, '--type=merge', '-p', '{"metadata":{"finalizers":null}}');
+    await cluster.plane.kubectlMust('delete', 'openlakeuser', 'left', '-n', red, '--timeout=60s');
+    await cluster.apply(OPEN_SPEC);
+    await cluster.waitUntil('the keys to end', async () => /InvalidAccessKeyId/.test((await aws(keys, 's3', 'ls', 's3://red-data/')).text));
+    await waitFor({ kind: 'OpenLakeUser', namespace: blue, name: 'job' }, 'InForce');
+  });
+
   test('a deleted user is refused at once; a bucket stays, or goes when it is empty, as its resource says', async () => {
     const keys = await keysOf(blue, 'job');
     await cluster.plane.kubectlMust('delete', 'openlakebucket', 'blue-data', '-n', blue, '--wait=false');

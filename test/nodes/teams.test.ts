@@ -39,7 +39,7 @@ describe('two teams', () => {
 
   const watch = async (namespaces: readonly string[]): Promise<void> => {
     const { code, stderr } = await lake.shell([
-      `helm upgrade openlake-operator helm/operator --namespace openlake --reuse-values --set 'watchNamespaces={${namespaces.join(',')}}'`,
+      `helm upgrade openlake-operator helm/operator --namespace openlake --reuse-values --set-json 'tenantNamespaces=${JSON.stringify(namespaces)}'`,
       'kubectl -n openlake rollout status deployment/openlake-operator',
     ]);
     assert.equal(code, 0, stderr);
@@ -48,7 +48,7 @@ describe('two teams', () => {
   before(async () => {
     lake = await sharedLake();
     for (const team of TEAMS) await lake.plane.kubectlMust('create', 'namespace', team);
-    await watch(['openlake', ...TEAMS]);
+    await watch(TEAMS);
     await lake.change({
       allowedNamespaces: {
         from: 'Selector',
@@ -60,7 +60,7 @@ describe('two teams', () => {
     for (const team of TEAMS) await lake?.plane.kubectlMust('delete', 'namespace', team, '--timeout=120s');
     await lake?.change({ allowedNamespaces: null, tls: null });
     await lake?.waitFor('TLS to be gone', isWhole);
-    await watch(['openlake']);
+    await watch([]);
   });
 
   /** Runs JOB for each team at the same time, and checks that it gets at the team's own bucket only. */

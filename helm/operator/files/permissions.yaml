@@ -90,6 +90,44 @@ watched:
       - get
       - create
       - patch
+tenant:
+  - apiGroups:
+      - openlake.dev
+    resources:
+      - openlakebuckets
+      - openlakeusers
+    verbs:
+      - get
+      - list
+      - watch
+      - patch
+  - apiGroups:
+      - openlake.dev
+    resources:
+      - openlakebuckets/status
+      - openlakeusers/status
+    verbs:
+      - patch
+  - apiGroups:
+      - openlake.dev
+    resources:
+      - openlakeusers/finalizers
+    verbs:
+      - update
+  - apiGroups:
+      - ""
+    resources:
+      - secrets
+    verbs:
+      - get
+      - create
+      - patch
+  - apiGroups:
+      - ""
+    resources:
+      - events
+    verbs:
+      - create
 own:
   - apiGroups:
       - coordination.k8s.io

@@ -46,6 +46,13 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ default (list .Release.Namespace) .Values.watchNamespaces | uniq | toJson }}
 {{- end -}}
 
+{{/* The namespaces for buckets and users alone, as JSON. One that is in both lists is watched in full. */}}
+{{- define "operator.tenantNamespaces" -}}
+{{- $tenants := default (list) .Values.tenantNamespaces -}}
+{{- range include "operator.namespaces" . | fromJsonArray }}{{ $tenants = without $tenants . }}{{ end -}}
+{{ $tenants | toJson }}
+{{- end -}}
+
 {{/* The PriorityClass of storage pods; empty: none. It belongs to no namespace, so its name holds the release's. */}}
 {{- define "operator.storagePriorityClass" -}}
 {{- if .Values.storagePriorityClass.name -}}

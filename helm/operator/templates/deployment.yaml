@@ -44,6 +44,9 @@ spec:
             {{- range include "operator.namespaces" . | fromJsonArray }}
             - --namespace={{ . }}
             {{- end }}
+            {{- range include "operator.tenantNamespaces" . | fromJsonArray }}
+            - --tenant-namespace={{ . }}
+            {{- end }}
             - --health-address=:8081
           env:
             - name: POD_NAME

@@ -4,23 +4,24 @@
 {{- $name := include "operator.fullname" . }}
 {{- $labels := include "operator.labels" . }}
 {{- $subject := dict "kind" "ServiceAccount" "name" (include "operator.serviceAccount" .) "namespace" .Release.Namespace }}
-{{- range $namespace := include "operator.namespaces" . | fromJsonArray }}
+{{- $tenants := include "operator.tenantNamespaces" . | fromJsonArray }}
+{{- range $namespace := concat (include "operator.namespaces" . | fromJsonArray) $tenants }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- $labels | nindent 4 }}
 rules:
-  {{- toYaml $permissions.watched | nindent 2 }}
+  {{- toYaml (ternary $permissions.tenant $permissions.watched (has $namespace $tenants)) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}
-  namespace: {{ $namespace }}
+  namespace: {{ $namespace | quote }}
   labels:
     {{- $labels | nindent 4 }}
 roleRef:

@@ -1,4 +1,5 @@
 /** The operations on the policies that a user, a group or a role has for itself: the same four for each of them. */
+import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../config/namespace-protocol.ts';
 import { type Holder, type HolderKind, type User, withPolicies } from '../../identity/identities.ts';
 import { encodeDocument } from '../contents.ts';
 import { lengthOf, readPolicy } from '../documents.ts';
@@ -15,7 +16,7 @@ const MOST_BYTES = { users: 2048, groups: 5120, roles: 10_240 } as const;
  * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), known by his tag and their names. A resource can say more
  * than fits into AWS's limit, so they are counted apart. Each may be as long as that of a bucket.
  */
-const OF_RESOURCE = { tag: 'openlake.dev/namespace', prefix: 'openlake.', mostBytes: 20_480, mostPolicies: 16 } as const;
+const OF_RESOURCE = { tag: NAMESPACE_TAG, prefix: RESOURCE_POLICY_PREFIX, mostBytes: 20_480, mostPolicies: 16 } as const;
 
 export const inlinePolicies = [...operationsOn('users'), ...operationsOn('groups'), ...operationsOn('roles')];
 

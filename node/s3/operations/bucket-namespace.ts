@@ -3,13 +3,14 @@
  * for the owner's keys, whatever a policy allows.
  */
 import { S3Error } from '../errors.ts';
+import { moveBucket } from '../namespace/move-bucket.ts';
+import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { parseDocument } from '../xml-documents.ts';
 import { afterCreation, makeBucket } from './create-bucket.ts';
 
 const ROOT = 'BucketNamespace';
-const SETTING = 'namespace';
 const selector = { name: 'namespace', value: '' } as const;
 
 export const bucketNamespace = [
@@ -21,7 +22,7 @@ export const bucketNamespace = [
     parameters: [],
     handler: async ({ bucket, principal }, { primitives }) => {
       requireOwner(principal);
-      const settings = await primitives.readBucketSettings(bucket, SETTING);
+      const settings = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
       if (settings === undefined) throw new S3Error('NoSuchConfiguration');
       return xmlReply(ROOT, { Name: settings.text });
     },
@@ -32,18 +33,19 @@ export const bucketNamespace = [
     target: 'bucket',
     selector,
     parameters: [],
-    handler: async ({ bucket, body, principal }, { primitives }) => {
+    handler: async ({ bucket, body, principal }, service) => {
       requireOwner(principal);
+      const { primitives } = service;
       const { name, isNew } = readNamespace(body);
       // In one request, so that hardly anything can come between, and leave a bucket that is nobody's.
       if (isNew && !(await makeBucket(bucket, primitives))) {
-        const owner = await primitives.readBucketSettings(bucket, SETTING);
+        const owner = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
         if (owner?.text !== name)
           throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, and belongs to another namespace or to none.');
         return emptyReply(200);
       }
-      const write = (): Promise<void> => primitives.writeBucketSettings(bucket, SETTING, name);
-      await (isNew ? afterCreation(write) : write());
+      if (isNew) await afterCreation(() => primitives.writeBucketSettings(bucket, NAMESPACE_SETTING, name));
+      else await moveBucket(bucket, name, service);
       return emptyReply(200);
     },
   },
@@ -53,9 +55,9 @@ export const bucketNamespace = [
     target: 'bucket',
     selector,
     parameters: [],
-    handler: async ({ bucket, principal }, { primitives }) => {
+    handler: async ({ bucket, principal }, service) => {
       requireOwner(principal);
-      await primitives.writeBucketSettings(bucket, SETTING, undefined);
+      await moveBucket(bucket, undefined, service);
       return emptyReply(204);
     },
   },

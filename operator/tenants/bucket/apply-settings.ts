@@ -53,7 +53,7 @@ function markOf(document: string, found: string): string {
 }
 
 /** What the cluster answers; empty if the bucket has no such setting. */
-async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
+export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
   try {
     return await storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter });
   } catch (error) {

@@ -1,4 +1,5 @@
 /** The policy that lets a user use buckets, in AWS's language. Pure. */
+import { bucketArns } from '../../../node/config/namespace-protocol.ts';
 import type { ACCESS_LEVELS } from '../../api/user.ts';
 
 type Access = (typeof ACCESS_LEVELS)[number];
@@ -23,14 +24,4 @@ export function accessPolicy(buckets: readonly BucketAccess[]): string {
     Resource: group.flatMap(({ name }) => bucketArns(name)),
   }));
   return statements.length === 0 ? '' : JSON.stringify({ Version: '2012-10-17', Statement: statements });
-}
-
-/** Whether such a policy gives any right to the bucket. */
-export function namesBucket(policy: string, bucket: string): boolean {
-  return bucketArns(bucket).some((arn) => policy.includes(JSON.stringify(arn)));
-}
-
-/** The bucket, and all objects in it. */
-function bucketArns(bucket: string): readonly string[] {
-  return [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
 }

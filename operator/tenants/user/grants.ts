@@ -1,10 +1,7 @@
 /** The policies that a resource gives its user, in the cluster. Others that the user has are left alone. */
+import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/config/namespace-protocol.ts';
 import { elementsOf, type StorageClient, StorageRefusal } from '../storage-client.ts';
-import { accessPolicy, type BucketAccess, namesBucket } from './access-policy.ts';
-
-/** All of ours begin so. Nodes give such policies more room than AWS does (node/iam/operations/inline-policies.ts). */
-const PREFIX = 'openlake.';
-export const BUCKETS_POLICY: string = `${PREFIX}buckets`;
+import { accessPolicy, type BucketAccess } from './access-policy.ts';
 
 export type Grant = {
   readonly name: string;
@@ -16,13 +13,14 @@ export type Grant = {
 };
 
 /**
- * For a user whose namespace is closed. Policies of buckets and roles can name him, and the owner can give him others, so it is not enough to
- * take ours away.
+ * Denies the user everything. Policies of buckets and roles can name them, and an administrator can attach others, so it is not enough to
+ * remove ours. Throws if the cluster refuses.
  */
-export const LOCKED_OUT: Grant = {
-  name: `${PREFIX}closed`,
-  document: JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }] }),
-};
+export async function lockOut(storage: StorageClient, name: string): Promise<void> {
+  const document = JSON.stringify({ Version: '2012-10-17', Statement: [{ Effect: 'Deny', Action: '*', Resource: '*' }] });
+  const [refusal] = await writeGrants(storage, { name, grants: [{ name: LOCKOUT_POLICY, document }] });
+  if (refusal !== undefined) throw new Error(`user ${name} is not locked out: ${refusal}`);
+}
 
 /** The policy for buckets, and those that the resource has in its own words. */
 export function grantsOf(buckets: readonly BucketAccess[], policies: readonly string[]): readonly Grant[] {
@@ -32,7 +30,11 @@ export function grantsOf(buckets: readonly BucketAccess[], policies: readonly st
     field: 'spec.buckets',
     remainder: (before) => accessPolicy(buckets.filter(({ name }) => namesBucket(before, name))),
   };
-  const own = policies.map((document, index) => ({ name: `${PREFIX}policy-${index}`, document, field: `spec.policies[${index}]` }));
+  const own = policies.map((document, index) => ({
+    name: `${RESOURCE_POLICY_PREFIX}policy-${index}`,
+    document,
+    field: `spec.policies[${index}]`,
+  }));
   return [forBuckets, ...own].filter(({ document }) => document !== '');
 }
 
@@ -46,7 +48,7 @@ export async function writeGrants(
   // What is taken away goes first.
   for (const PolicyName of await listPolicies(storage, UserName)) {
     const isWanted = user.grants.some(({ name }) => name === PolicyName);
-    if (PolicyName.startsWith(PREFIX) && !isWanted) await removePolicy(storage, { UserName, PolicyName });
+    if (PolicyName.startsWith(RESOURCE_POLICY_PREFIX) && !isWanted) await removePolicy(storage, { UserName, PolicyName });
   }
   for (const { name: PolicyName, document, field, remainder } of user.grants) {
     const place = { UserName, PolicyName };
@@ -99,11 +101,19 @@ export async function listAll(
   element: string,
   parameters: Readonly<Record<string, string>> = {},
 ): Promise<readonly string[]> {
+  return (await listPages(storage, action, parameters)).flatMap((page) => elementsOf(page, element));
+}
+
+export async function listPages(
+  storage: StorageClient,
+  action: string,
+  parameters: Readonly<Record<string, string>>,
+): Promise<readonly string[]> {
   const found: string[] = [];
   let marker: Readonly<Record<string, string>> | undefined = {};
   while (marker !== undefined) {
     const page: string = await storage.iam(action, { ...parameters, ...marker, MaxItems: '1000' });
-    found.push(...elementsOf(page, element));
+    found.push(page);
     const [next] = elementsOf(page, 'Marker');
     marker = next === undefined ? undefined : { Marker: next };
   }

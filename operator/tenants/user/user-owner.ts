@@ -1,10 +1,7 @@
 /** Which namespace a user belongs to. A tag of his says so; his name may be cut short. */
-import { GROUP } from '../../api/cluster.ts';
+import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
 import { elementsOf, type StorageClient } from '../storage-client.ts';
 import { isMissing } from './grants.ts';
-
-/** Nodes know it too (node/iam/operations/inline-policies.ts). */
-const NAMESPACE_TAG = `${GROUP}/namespace`;
 
 /** `namespace` is undefined for a user who was not made by a resource. */
 export type FoundUser = { readonly arn: string; readonly namespace: string | undefined };

@@ -16,7 +16,7 @@ import { policyText } from '../policy-text.ts';
 import { elementsOf, type StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import type { BucketAccess } from './access-policy.ts';
-import { grantsOf, LOCKED_OUT, listAll, listPolicies, removePolicy, unlessMissing, writeGrants } from './grants.ts';
+import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, writeGrants } from './grants.ts';
 import { type KeyPair, readKeysSecret, type SecretPlace, writeKeysSecret } from './keys-secret.ts';
 import { type KeysPlan, planKeys } from './plan-keys.ts';
 import { userNameOf } from './user-name.ts';
@@ -36,6 +36,10 @@ export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus>
     finalizer: `${GROUP}/user`,
     leavesTraces: () => true,
     apply: (user, cluster) => applyUser(user, { ...context, cluster }),
+    close: async (user, { storage }) => {
+      const userName = userNameOf(user);
+      if ((await findUser(storage, userName))?.namespace === user.namespace) await lockOut(storage, userName);
+    },
     remove: async (user, { storage }) => {
       const userName = userNameOf(user);
       if ((await findUser(storage, userName))?.namespace === user.namespace) await removeUser(storage, userName);
@@ -59,15 +63,7 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
     const message = `the cluster has a user ${userName} already, which no resource of the namespace ${user.namespace} made`;
     return { ready: no('NameTaken', message), isStalled: true, status: {} };
   }
-  if (seen === undefined && cluster.closed !== undefined) return { ready: cluster.closed, isStalled: true, status: {} };
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
-  if (cluster.closed !== undefined) {
-    const [refused] = await writeGrants(storage, { name: userName, grants: [LOCKED_OUT] });
-    const ready =
-      refused === undefined ? cluster.closed : no('PolicyRefused', `the namespace is closed, but the user is not locked out: ${refused}`);
-    const { conditions: _conditions, observedGeneration: _generation, ...before } = user.status;
-    return { ready, isStalled: true, status: { ...before, userName, arn } };
-  }
   const rights = await applyRights(user, context);
   const keys = await applyKeys(user, context);
   const ready = keys.problem ?? rights ?? yes('InForce', keys.note);

@@ -52,3 +52,12 @@ test('nobody but the owner may ask for it or change it, whatever a policy allows
   }
   assert.equal(bucket.settings.size, 0);
 });
+
+test("a setting without a recorded author is the namespace's only if its resource has applied it", async () => {
+  const bucket = emptyBucket();
+  for (const [name, text] of Object.entries({ namespace: 'red', quota: 'objects 1\n' })) bucket.settings.set(name, { text, etag: '1' });
+  const { send } = memoryRouter(new Map([['old', bucket]]));
+  const remove = async (applied: string): Promise<number> =>
+    (await send(controlRequest('DELETE', `/old?quota&x-openlake-namespace=red&x-openlake-applied=${applied}`))).status;
+  assert.deepEqual([await remove('policy'), await remove('policy.quota')], [403, 204]);
+});

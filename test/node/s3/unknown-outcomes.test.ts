@@ -179,6 +179,8 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
   const calls: (keyof Primitives)[] = [];
   const primitives = new Proxy(memoryPrimitives(buckets), {
     get: (memory, name: keyof Primitives) => {
+      // `await` asks for `then`.
+      if (!(name in memory)) return undefined;
       const call = memory[name] as (...values: readonly unknown[]) => Promise<unknown>;
       return async (...values: readonly unknown[]) => {
         calls.push(name);

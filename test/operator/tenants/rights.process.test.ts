@@ -8,19 +8,16 @@ import { grantsOf, writeGrants } from '../../../operator/tenants/user/grants.ts'
 import { createUser } from '../../../operator/tenants/user/user-owner.ts';
 import { bucket, HOME, mayList, runTenants, user } from './running-tenants.ts';
 
-test('a user who was left behind has no rights to the next bucket of a name, however long his namespace is', async () => {
+test('a user has no permissions on the next bucket of a name, however long their namespace is', async () => {
   const long = 'research-foundation-models-pretraining-eu';
   await using tenants = await runTenants([long, 'other']);
-  const { kube, storage } = tenants;
+  const { storage } = tenants;
   const left = user(long, 'nightly-evaluation-of-checkpoints');
   await tenants.apply(bucket(long, 'data'), {});
   await tenants.apply(left, { buckets: [{ name: 'data', access: 'ReadWrite' }] });
   const client = tenants.clientOf(left);
   assert.equal(await mayList(client, 'data'), true);
-  // As when somebody takes the finalizer away: the user stays in the cluster.
-  kube.store.put(left, { ...kube.store.get(left), metadata: { ...kube.store.get(left)?.metadata, finalizers: [] } });
-  for (const resource of [left, bucket(long, 'data')]) kube.store.remove(resource);
-  await tenants.apply(bucket(long, 'later'), {});
+  // The operator does not notice this before its next pass.
   await storage.s3({ method: 'DELETE', path: '/data' });
 
   await tenants.apply(bucket('other', 'data'), {});

@@ -54,7 +54,11 @@ async function run(from: {
   };
   const caches = { namespaces: new Map([['ml', inside]]) } as unknown as Caches;
   const client = { request } as KubeClient;
-  await runPass(pass, { namespace: 'ml', name: 'data' }, { client, caches, nowMs: Date.now, record: () => undefined });
+  await runPass(
+    pass,
+    { namespace: 'ml', name: 'data' },
+    { client, caches, nowMs: Date.now, record: () => undefined, onError: () => undefined },
+  );
   return written;
 }
 const readyOf = (written: readonly unknown[]): readonly string[] =>

@@ -29,12 +29,20 @@ const resourceOf =
 export const bucket: (namespace: string, name: string) => Resource = resourceOf('OpenLakeBucket');
 export const user: (namespace: string, name: string) => Resource = resourceOf('OpenLakeUser');
 
+/** Further fields of `allowedNamespaces`, and why the cluster is not ready. */
+type ClusterChange = { readonly complianceLock?: string; readonly selector?: object; readonly notReady?: string };
+
 export type RunningTenants = AsyncDisposable & {
   readonly kube: FakeKube;
   /** With the owner's keys. */
   readonly storage: StorageClient;
   /** Sets `allowedNamespaces.from` of the cluster, which is `All` at first. */
-  readonly allow: (from: 'All' | 'Same') => void;
+  readonly allow: (from: 'All' | 'Same' | 'Selector', more?: ClusterChange) => void;
+  /** Of the S3 port. */
+  readonly port: number;
+  readonly region: string;
+  /** Each Event so far, as `reason: message`. */
+  readonly events: readonly string[];
   /** Creates or changes a resource, and waits until its condition Ready has this reason. */
   readonly apply: (resource: Resource, spec: object, reason?: string) => Promise<UserStatus>;
   readonly waitFor: (resource: Resource, reason: string) => Promise<UserStatus>;
@@ -51,9 +59,10 @@ export async function runTenants(namespaces: readonly string[]): Promise<Running
   const node = started.use(new NodeProcess(folder.path, config));
   await node.ready();
   const kube = started.use(await startFakeKube());
-  const allow = (from: string): void => putCluster(kube, node, from);
+  const allow = (from: string, more: ClusterChange = {}): void => putCluster(kube, node, { from, ...more });
   allow('All');
-  started.defer(await startWork(kube, [HOME, ...namespaces]));
+  const events: string[] = [];
+  started.defer(await startWork(kube, namespaces, events));
 
   const waitFor = async (resource: Resource, reason: string): Promise<UserStatus> => {
     const status = (): UserStatus => kube.store.get(resource)?.status ?? {};
@@ -70,6 +79,9 @@ export async function runTenants(namespaces: readonly string[]): Promise<Running
     kube,
     storage: createStorageClient({ nodes: ['127.0.0.1'], port: portOf(node), signer, tls: undefined, nowMs: Date.now }),
     allow,
+    port: portOf(node),
+    region: signer.region,
+    events,
     apply: (resource, spec, reason = 'InForce') => {
       const { kind, namespace, name } = resource;
       const fresh = { apiVersion: 'openlake.dev/v1alpha2', kind, metadata: { namespace, name } };
@@ -105,13 +117,23 @@ function portOf({ config }: NodeProcess): number {
 }
 
 /** The resource of a cluster in service, and the configuration of its node. */
-function putCluster({ store }: FakeKube, node: NodeProcess, from: string): void {
+function putCluster(
+  { store }: FakeKube,
+  node: NodeProcess,
+  { notReady, ...allowedNamespaces }: ClusterChange & { readonly from: string },
+): void {
+  const ready = { type: 'Ready', status: notReady === undefined ? 'True' : 'False', message: notReady ?? '' };
   const { metadata } = store.put(
     { collection: `/apis/openlake.dev/v1alpha1/namespaces/${HOME}/openlakeclusters`, name: 'lake' },
     {
       metadata: { namespace: HOME, name: 'lake' },
-      spec: { region: node.config.cluster.region, network: { s3Port: portOf(node) }, allowedNamespaces: { from } },
-      status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [{ type: 'Ready', status: 'True', message: '' }] },
+      spec: {
+        region: node.config.cluster.region,
+        network: { s3Port: portOf(node) },
+        allowedNamespaces,
+        service: { accessLogBucket: 'audit/all/' },
+      },
+      status: { members: [{ address: '127.0.0.1', state: 'Serving' }], conditions: [ready] },
     },
   );
   const owner = { apiVersion: 'openlake.dev/v1alpha1', kind: 'OpenLakeCluster', name: 'lake', uid: metadata?.uid ?? '' };
@@ -124,15 +146,16 @@ function putCluster({ store }: FakeKube, node: NodeProcess, from: string): void 
   );
 }
 
-/** For errors and Events: a pass that failed is tried again, and tests wait for its outcome. */
+/** For errors: a pass that failed is tried again, and tests wait for its outcome. */
 const ignore = (): void => undefined;
 
 /** Returns what ends it. */
-async function startWork(kube: FakeKube, namespaces: readonly string[]): Promise<() => Promise<void>> {
+async function startWork(kube: FakeKube, tenantNamespaces: readonly string[], events: string[]): Promise<() => Promise<void>> {
+  const namespaces = [HOME];
   const client = createClient(kube.config);
   const caches = startCaches(client, { namespaces, onKey: (key) => tenants.noteCluster(key), onError: ignore });
-  const options = { client, caches, namespaces, nowMs: Date.now, isLeader: () => true, record: ignore, onError: ignore };
-  const tenants: Tenants = startTenants(options);
+  const options = { client, caches, namespaces, tenantNamespaces, nowMs: Date.now, isLeader: () => true, onError: ignore };
+  const tenants: Tenants = startTenants({ ...options, record: (_about, { reason, message }) => events.push(`${reason}: ${message}`) });
   await caches.synced;
   tenants.start();
   return async () => {

@@ -1,0 +1,28 @@
+/** The names by which the operator and the nodes tell what belongs to a Kubernetes namespace. */
+
+/** The tag of a user whom an OpenLakeUser made. Its value is the namespace. */
+export const NAMESPACE_TAG = 'openlake.dev/namespace';
+/** The names of the inline policies that the operator writes begin with this. */
+export const RESOURCE_POLICY_PREFIX = 'openlake.';
+/** Grants the buckets of `spec.buckets`. */
+export const BUCKETS_POLICY: string = `${RESOURCE_POLICY_PREFIX}buckets`;
+/** Denies everything. */
+export const LOCKOUT_POLICY: string = `${RESOURCE_POLICY_PREFIX}closed`;
+
+/** Query parameter: the root user makes this request on behalf of the namespace that it names. Older nodes ignore it. */
+export const ON_BEHALF_OF = 'x-openlake-namespace';
+/** Query parameter beside it: the settings that the namespace's resource has applied before, separated by dots. */
+export const APPLIED_SETTINGS = 'x-openlake-applied';
+
+/** The refusal of a change that would lift a restriction begins with this. */
+export const SET_BY_ADMINISTRATOR = 'An administrator has set the';
+
+/** The bucket, and all objects in it. */
+export function bucketArns(bucket: string): readonly string[] {
+  return [`arn:aws:s3:::${bucket}`, `arn:aws:s3:::${bucket}/*`];
+}
+
+/** Whether the document of a BUCKETS_POLICY grants any permission on the bucket. */
+export function namesBucket(policy: string, bucket: string): boolean {
+  return bucketArns(bucket).some((arn) => policy.includes(JSON.stringify(arn)));
+}

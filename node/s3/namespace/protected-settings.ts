@@ -1,0 +1,138 @@
+/**
+ * Keeps a Kubernetes namespace from lifting what an administrator has set on its bucket (docs/decisions/0047-tenants.md).
+ *
+ * The operator writes a namespace's bucket policy with the root user's credentials, so that policy can allow anything. The check is therefore
+ * made where operations write: they get primitives that refuse the change.
+ */
+import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../config/namespace-protocol.ts';
+import { isAllowed } from '../../engine/access.ts';
+import type { Primitives } from '../../engine/primitives.ts';
+import type { ControlRequest } from '../../engine/requests.ts';
+import { textOf } from '../../policy/statement.ts';
+import { s3Arn } from '../authorization.ts';
+import { ACCESS_SETTING, parseAccess } from '../bucket-access.ts';
+import { ENCRYPTION_SETTING } from '../encryption-setting.ts';
+import { S3Error } from '../errors.ts';
+import { LOCK_ENABLED, LOCK_SETTING } from '../lock-setting.ts';
+import { LOGGING_SETTING } from '../logging-setting.ts';
+import { PUBLIC_ACCESS_SETTING } from '../public-access.ts';
+import { type Author, type Authors, NAMESPACE_SETTING, readAuthors, recordAuthors } from './setting-authors.ts';
+
+const VERSIONING = 'versioning';
+type Protection = { readonly title: string; readonly restricts: (text: string) => boolean };
+const always = (): boolean => true;
+
+/** A setting that restricts nothing is anybody's to replace. So an administrator releases one by removing it. */
+const PROTECTED: ReadonlyMap<string, Protection> = new Map<string, Protection>([
+  [PUBLIC_ACCESS_SETTING, { title: 'public access block', restricts: (text) => text !== '' }],
+  ['quota', { title: 'quota', restricts: always }],
+  [LOGGING_SETTING, { title: 'logging configuration', restricts: always }],
+  [ENCRYPTION_SETTING, { title: 'default encryption', restricts: always }],
+  ['lifecycle', { title: 'lifecycle configuration', restricts: always }],
+  [VERSIONING, { title: 'versioning', restricts: (text) => text === 'Enabled' }],
+  [LOCK_SETTING, { title: 'default retention', restricts: (text) => text !== LOCK_ENABLED }],
+  ['policy', { title: 'policy with a Deny statement', restricts: hasDeny }],
+]);
+
+/** The authors of a bucket that a namespace gets: all that it has so far is an administrator's. */
+export const INHERITED_AUTHORS: Authors = new Map([...PROTECTED.keys()].map((setting) => [setting, 'administrator']));
+
+type Caller = {
+  readonly bucket: string;
+  readonly primitives: Primitives;
+  /** Settings that count as the namespace's if no author is recorded. */
+  readonly applied: readonly string[];
+};
+
+/** The primitives for a request. Those that would lift a restriction of an administrator throw AccessDenied. */
+export function protectSettings(request: ControlRequest, primitives: Primitives): Primitives {
+  const { bucket, key, method, principal, query } = request;
+  if (bucket === undefined || key !== undefined || (method !== 'PUT' && method !== 'DELETE') || query.has('namespace')) return primitives;
+  const onBehalfOf = principal === 'root' ? query.get(ON_BEHALF_OF) : undefined;
+  const isAdministrator = principal === 'root' ? onBehalfOf === undefined : isAllowedByIdentity(request, bucket);
+  const caller = { bucket, primitives, applied: onBehalfOf === undefined ? [] : (query.get(APPLIED_SETTINGS) ?? '').split('.') };
+
+  /** Read only when an operation writes, as CreateBucket has no bucket before. */
+  const hasNamespace = async (): Promise<boolean> => {
+    const namespace = (await primitives.readBucketSettings(bucket, NAMESPACE_SETTING))?.text;
+    if (onBehalfOf === undefined || onBehalfOf === namespace) return namespace !== undefined;
+    throw new S3Error('AccessDenied', `The bucket does not belong to the namespace ${onBehalfOf}.`);
+  };
+  const admit = async (setting: string, text: string | undefined): Promise<void> => {
+    if (isAdministrator) {
+      if (restricts(setting, text) && (await hasNamespace()))
+        await recordAuthors(bucket, primitives, () => new Map([[setting, 'administrator']]));
+    } else if (await hasNamespace()) await admitChange(caller, setting, text);
+  };
+  return {
+    ...primitives,
+    writeBucketSettings: async (name, setting, text, ...rest) => {
+      await admit(setting, text);
+      await primitives.writeBucketSettings(name, setting, text, ...rest);
+    },
+    writeVersioning: async (name, status) => {
+      await admit(VERSIONING, status);
+      await primitives.writeVersioning(name, status);
+    },
+    writeObjectLock: async (name, text) => {
+      await admit(LOCK_SETTING, text);
+      await primitives.writeObjectLock(name, text);
+    },
+    deleteBucket: async (name) => {
+      if (!isAdministrator && (await hasNamespace())) await admitDeletion(caller);
+      return await primitives.deleteBucket(name);
+    },
+  };
+}
+
+/** Whether the caller's own policies allow the request without the bucket's. A namespace cannot write those. */
+function isAllowedByIdentity({ terms }: ControlRequest, bucket: string): boolean {
+  const permissions = (terms?.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket) }));
+  return terms !== undefined && permissions.length > 0 && isAllowed({ ...terms, resource: undefined }, ...permissions);
+}
+
+/** Throws AccessDenied. The author is recorded before the setting is written, so no setting of an administrator is ever the namespace's. */
+async function admitChange(caller: Caller, setting: string, text: string | undefined): Promise<void> {
+  const { bucket, primitives } = caller;
+  // The default is the most restrictive, and is not stored, so it has no author.
+  if (setting === ACCESS_SETTING && parseAccess(await readSetting(caller, setting)).ownership !== parseAccess(text).ownership)
+    throw new S3Error('AccessDenied', "Only an administrator can change the object ownership of a namespace's bucket.");
+  const protection = PROTECTED.get(setting);
+  if (protection === undefined) return;
+  await recordAuthors(bucket, primitives, async (authors) => {
+    const current = await readSetting(caller, setting);
+    const author = restricts(setting, current) ? authorOf(caller, authors, setting) : 'namespace';
+    if (author === 'namespace' || text === current) return new Map([[setting, author]]);
+    throw new S3Error(
+      'AccessDenied',
+      `${SET_BY_ADMINISTRATOR} ${protection.title} of this bucket, so only an administrator can change it.`,
+    );
+  });
+}
+
+/** A new bucket of the name would have none of the restrictions. */
+async function admitDeletion(caller: Caller): Promise<void> {
+  const authors = await readAuthors(caller.bucket, caller.primitives);
+  for (const [setting, { title }] of PROTECTED) {
+    if (authorOf(caller, authors, setting) === 'namespace' || !restricts(setting, await readSetting(caller, setting))) continue;
+    throw new S3Error('AccessDenied', `${SET_BY_ADMINISTRATOR} ${title} of this bucket, so only an administrator can delete the bucket.`);
+  }
+}
+
+function authorOf({ applied }: Caller, authors: Authors, setting: string): Author {
+  return authors.get(setting) ?? (applied.includes(setting) ? 'namespace' : 'administrator');
+}
+
+function restricts(setting: string, text: string | undefined): boolean {
+  return text !== undefined && PROTECTED.get(setting)?.restricts(text) === true;
+}
+
+async function readSetting({ bucket, primitives }: Caller, setting: string): Promise<string | undefined> {
+  return setting === VERSIONING ? await primitives.readVersioning(bucket) : (await primitives.readBucketSettings(bucket, setting))?.text;
+}
+
+function hasDeny(setting: string): boolean {
+  const source = textOf('source', setting) ?? '{}';
+  const { Statement = [] } = JSON.parse(source.trim()) as { readonly Statement?: object | readonly object[] };
+  return [Statement].flat().some((statement) => 'Effect' in statement && statement.Effect !== 'Allow');
+}

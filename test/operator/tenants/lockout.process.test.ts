@@ -1,0 +1,103 @@
+/** Users without a resource, and namespaces that a cluster does not allow, on a real node. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
+import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
+import { listNamespaceUsers } from '../../../operator/tenants/user/namespace-users.ts';
+import { revokeBucket } from '../../../operator/tenants/user/revoke-bucket.ts';
+import { createUser } from '../../../operator/tenants/user/user-owner.ts';
+import { eventually } from '../fake-kube/eventually.ts';
+import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
+
+const lockedOut = async ({ storage }: RunningTenants): Promise<readonly string[]> =>
+  ((await listNamespaceUsers(storage)) ?? []).filter(({ isLockedOut }) => isLockedOut).map(({ name }) => name);
+const waitForEvent = ({ events }: RunningTenants, start: string): Promise<void> =>
+  eventually(() => events.some((event) => event.startsWith(start)));
+
+test('a user whose resource went without its finalizer is locked out, and a later resource does not revive their keys', async () => {
+  const long = 'research-foundation-models-pretraining-eu';
+  await using tenants = await runTenants([long]);
+  const { kube, storage } = tenants;
+  const [left, kept] = [user(long, 'nightly-evaluation-of-checkpoints'), user(long, 'kept')];
+  const spec = { buckets: [{ name: 'data', access: 'ReadWrite' }] };
+  await tenants.apply(bucket(long, 'data'), {});
+  const { userName } = await tenants.apply(left, spec);
+  await tenants.apply(kept, spec);
+  await storage.iam('CreateUser', { UserName: 'alice', 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': long });
+  const client = tenants.clientOf(left);
+
+  kube.store.put(left, { ...kube.store.get(left), metadata: { ...kube.store.get(left)?.metadata, finalizers: [] } });
+  kube.store.remove(left);
+  await waitForEvent(tenants, 'UserLockedOut');
+  assert.deepEqual(await lockedOut(tenants), [userName]);
+  await assert.rejects(mayList(client, 'data'), { name: 'InvalidAccessKeyId' });
+
+  await tenants.apply(left, spec);
+  assert.equal(await mayList(tenants.clientOf(left), 'data'), true);
+  await assert.rejects(mayList(client, 'data'), { name: 'InvalidAccessKeyId' });
+});
+
+test('users of namespaces that are not watched are locked out when these are deleted or closed', async () => {
+  await using tenants = await runTenants([]);
+  const { kube, storage } = tenants;
+  for (const namespace of ['deleted', 'open', 'closed']) await createUser(storage, { name: `${namespace}.job`, namespace });
+  for (const name of ['open', 'closed']) {
+    kube.store.put({ collection: '/api/v1/namespaces', name }, { metadata: { name, labels: { state: name } } });
+    kube.store.put(user(name, 'job'), { metadata: { name: 'job' }, spec: { clusterRef: { name: 'lake', namespace: HOME } } });
+  }
+  tenants.allow('Selector', { selector: { matchLabels: { state: 'open' } } });
+  await waitForEvent(tenants, 'UserLockedOut: user deleted.job');
+  assert.deepEqual(await lockedOut(tenants), ['closed.job', 'deleted.job']);
+});
+
+test('the requests before a new bucket do not grow with the users', async () => {
+  await using tenants = await runTenants([]);
+  for (let index = 0; index < 10; index += 1) await createUser(tenants.storage, { name: `team.job-${index}`, namespace: 'team' });
+  const actions: string[] = [];
+  const iam: StorageClient['iam'] = (action, parameters) => {
+    actions.push(action);
+    return tenants.storage.iam(action, parameters);
+  };
+  await revokeBucket({ ...tenants.storage, iam }, { name: 'data', namespace: 'other' });
+  assert.deepEqual(actions, ['ListNamespaceUsers']);
+});
+
+test('a namespace that is not allowed reads the same, whether the cluster is ready, broken or absent', async () => {
+  await using tenants = await runTenants(['team']);
+  tenants.kube.store.put({ collection: '/api/v1/namespaces', name: 'team' }, { metadata: { name: 'team' } });
+  const selector = { matchLabels: { secret: 'label' } };
+  const seen = new Set<string>();
+  for (const [index, [name, notReady]] of (
+    [
+      ['lake', undefined],
+      ['lake', 'node-7 has lost a drive'],
+      ['none', undefined],
+    ] as const
+  ).entries()) {
+    tenants.allow('Selector', { selector, ...(notReady === undefined ? {} : { notReady }) });
+    // The operator has seen the change by the time that it has seen this resource.
+    await tenants.apply(bucket(HOME, `probe-${index}`), {}, notReady === undefined ? 'InForce' : 'ClusterNotReady');
+    for (const resource of [bucket('team', `data-${index}`), user('team', `job-${index}`)]) {
+      const { conditions = [], ...status } = await tenants.apply(
+        resource,
+        { clusterRef: { name, namespace: HOME } },
+        'NamespaceNotAllowed',
+      );
+      const texts = conditions.map((condition) => `${condition.status} ${condition.message.replace(name, 'NAME')}`);
+      seen.add(JSON.stringify([texts, status, tenants.kube.store.get(resource)?.metadata?.finalizers]));
+    }
+  }
+  assert.equal(seen.size, 1, [...seen].join('\n'));
+  assert.doesNotMatch([...seen].join(), /secret|label|node-7/);
+});
+
+test('in a tenant namespace no Secret is listed and no cluster is looked for, yet a deleted Secret is made again', async () => {
+  await using tenants = await runTenants(['team']);
+  const { store, requests } = tenants.kube;
+  await tenants.apply(user('team', 'job'), {});
+  const secret = { collection: '/api/v1/namespaces/team/secrets', name: 'job' };
+  store.remove(secret);
+  await eventually(() => store.get(secret) !== undefined);
+  const collections = requests.flatMap((request) => /^GET \S*\/namespaces\/team\/(\w+)(?:\?|$)/.exec(request)?.[1] ?? []);
+  assert.deepEqual(new Set(collections), new Set(['openlakebuckets', 'openlakeusers']));
+});
