@@ -1,12 +1,12 @@
 /** Who may call which operation: the owner all of them, everybody else what a policy allows, on the ARN of what the operation is about. */
 import { evaluate } from '../engine/access.ts';
-import type { Decision } from '../engine/access-terms.ts';
+import type { Decision, Facts } from '../engine/access-terms.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
-import { type Entity, findNamed, type Kind, ownerOfKey } from '../identity/identities.ts';
+import { type Entity, findNamed, type Kind, ownerOfKey, type Tag } from '../identity/identities.ts';
 import { IamError } from './errors.ts';
 import { policyOfArn } from './find.ts';
 import type { Context, Operation, Subject } from './operation.ts';
-import { type Form, tags } from './parameters.ts';
+import { type Form, tagKeys, tags } from './parameters.ts';
 
 type Names = Pick<Context, 'identities' | 'account' | 'caller'>;
 
@@ -24,7 +24,7 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
   }
   if (names.caller.kind === 'root') return;
   const resources = resourcesOf(subject, form, names);
-  const facts = tagFacts(subject, form, names);
+  const facts = factsOf(name, subject, form, names);
   const refusal = (action: string, reason: string): IamError =>
     new IamError(
       'AccessDenied',
@@ -55,6 +55,14 @@ export function callerArn({ identities, account, caller }: Names): string {
   return arnOf(account, kind, findNamed<Entity>(identities[kind], caller.name) ?? { name: caller.name, path: '/' });
 }
 
+/** The caller's unique id, as in `aws:userid`. */
+export function callerId({ identities, account, caller }: Names): string | undefined {
+  if (caller.kind === 'user') return findNamed(identities.users, caller.name)?.id;
+  if (caller.kind !== 'role') return account;
+  const id = findNamed(identities.roles, caller.name)?.id;
+  return caller.session === undefined || id === undefined ? id : `${id}:${caller.session}`;
+}
+
 /** The parameters that name an entity, and what it will be called. */
 const PARAMETERS = {
   user: { kind: 'users', name: 'UserName', newName: 'NewUserName' },
@@ -63,26 +71,33 @@ const PARAMETERS = {
   policy: { kind: 'policies', name: 'PolicyName', newName: '' },
 } as const satisfies Record<string, { readonly kind: Kind; readonly name: string; readonly newName: string }>;
 
-/** What conditions can ask about tags: keys and values in turn. */
-function tagFacts(subject: Subject, form: Form, { identities, account, caller }: Names): readonly string[] {
-  const asked = tags(form, 'Tags');
-  const keys = [
-    ...asked.map(({ key }) => key),
-    ...[...form].flatMap(([name, value]) => (name.startsWith('TagKeys.member.') ? [value] : [])),
-  ];
-  const arn = form.get('PolicyArn');
-  const named = (parameter: string): string => form.get(parameter) ?? '';
-  const about = {
-    user: () => findNamed(identities.users, named('UserName') || (caller.kind === 'user' ? caller.name : '')),
-    role: () => findNamed(identities.roles, named('RoleName')),
-    policy: () => policyOfArn({ identities, account }, arn ?? ''),
-  };
-  const target = subject === 'user' || subject === 'role' || subject === 'policy' ? about[subject]() : undefined;
+/** The condition keys of IAM, from the parameters as the operation parses them. */
+function factsOf(operation: string, subject: Subject, form: Form, names: Names): Facts {
+  const requested = tags(form, 'Tags');
+  const keys = operation.startsWith('Untag') ? tagKeys(form, 'TagKeys') : requested.map(({ key }) => key);
   return [
-    ...asked.flatMap(({ key, value }) => [`aws:requesttag/${key}`, value]),
+    ...requested.flatMap(({ key, value }) => [`aws:requesttag/${key}`, value]),
     ...keys.flatMap((key) => ['aws:tagkeys', key]),
-    ...(target?.tags ?? []).flatMap(({ key, value }) => [`aws:resourcetag/${key}`, value, `iam:resourcetag/${key}`, value]),
+    ...(/^(Attach|Detach)/.test(operation) ? ['iam:policyarn', form.get('PolicyArn') ?? ''] : []),
+    ...resourceTagFacts(resourceTags(subject, form, names)),
   ];
+}
+
+export function resourceTagFacts(ofResource: readonly Tag[]): Facts {
+  return ofResource.flatMap(({ key, value }) => [`aws:resourcetag/${key}`, value, `iam:resourcetag/${key}`, value]);
+}
+
+function resourceTags(subject: Subject, form: Form, { identities, account, caller }: Names): readonly Tag[] {
+  const named = (parameter: string): string => form.get(parameter) ?? '';
+  const providerArn = named('OpenIDConnectProviderArn');
+  const find: Partial<Record<Subject, () => { readonly tags: readonly Tag[] } | undefined>> = {
+    user: () => findNamed(identities.users, named('UserName') || (caller.kind === 'user' ? caller.name : '')),
+    'owner of a key': () => ownerOfKey(identities, named('AccessKeyId')),
+    role: () => findNamed(identities.roles, named('RoleName')),
+    policy: () => policyOfArn({ identities, account }, named('PolicyArn')),
+    provider: () => findNamed(identities.providers, providerArn.slice(providerArn.indexOf('/') + 1)),
+  };
+  return find[subject]?.()?.tags ?? [];
 }
 
 /** One that is renamed or moved has two ARNs, and who does that must be allowed both. */

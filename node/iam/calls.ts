@@ -50,6 +50,7 @@ export async function carryOut(
   const common = {
     uses,
     account: service.account,
+    clusterVersion: await service.clusterVersion(),
     caller,
     accessKey: sender.accessKey,
     isSession: sender.session !== undefined,

@@ -12,7 +12,9 @@ import {
   type Tag,
   type User,
 } from '../identity/identities.ts';
+import { withCurrentPrincipals } from '../identity/people.ts';
 import type { XmlContent } from '../s3/xml.ts';
+import type { Context } from './operation.ts';
 
 /** `2026-01-31T12:00:00Z` */
 export function time(timeMs: number): string {
@@ -42,10 +44,10 @@ export function groupContent(account: string, group: Group): XmlContent {
   return common(account, 'groups', group, 'Group');
 }
 
-export function roleContent(account: string, role: Role): XmlContent {
+export function roleContent(context: Pick<Context, 'identities' | 'account'>, role: Role): XmlContent {
   return {
-    ...common(account, 'roles', role, 'Role'),
-    AssumeRolePolicyDocument: encodeDocument(role.trust),
+    ...common(context.account, 'roles', role, 'Role'),
+    AssumeRolePolicyDocument: encodeDocument(withCurrentPrincipals(context, role.trust, role.trustBindings ?? {})),
     Description: role.description === '' ? undefined : role.description,
     MaxSessionDuration: role.sessionSeconds,
   };

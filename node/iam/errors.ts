@@ -19,6 +19,7 @@ const statuses = {
   MissingParameter: 400,
   NoSuchEntity: 404,
   PackedPolicyTooLarge: 400,
+  PolicyNotAttachable: 400,
   ServiceFailure: 500,
   ServiceUnavailable: 503,
   ValidationError: 400,

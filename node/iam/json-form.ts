@@ -23,11 +23,14 @@ function pairsOf(name: string, value: unknown, depth: number): (readonly [string
   return members.flatMap(([key, one]) => pairsOf(isList ? `${name}.member.${Number(key) + 1}` : `${name}.${key}`, one, depth + 1));
 }
 
-/** Lists are lists, and policies are not encoded. */
+type MapEntry = { readonly key: string; readonly value: XmlValue };
+
+/** Lists are lists, maps are objects, and policies are not encoded. */
 export function jsonOfResult(value: XmlValue, name = ''): unknown {
   if (typeof value === 'string' && name.endsWith('Document')) return JSON.parse(decodeURIComponent(value));
   if (typeof value !== 'object') return value;
   if (Array.isArray(value)) return value.map((one: XmlValue) => jsonOfResult(one));
   if ('member' in value) return jsonOfResult(value['member']);
+  if ('entry' in value) return Object.fromEntries((value['entry'] as readonly MapEntry[]).map((entry) => [entry.key, entry.value]));
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, jsonOfResult(one, key)]));
 }

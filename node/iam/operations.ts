@@ -2,6 +2,7 @@
 import type { Operation } from './operation.ts';
 import { absent } from './operations/absent.ts';
 import { accessKeys } from './operations/access-keys.ts';
+import { accountSummary } from './operations/account-summary.ts';
 import { attachedPolicies } from './operations/attached-policies.ts';
 import { authorizationDetails } from './operations/authorization-details.ts';
 import { callerIdentity } from './operations/caller-identity.ts';
@@ -33,6 +34,7 @@ export const iamOperations: readonly Operation[] = [
   authorizationDetails,
   ...absent,
   listNamespaceUsers,
+  accountSummary,
 ];
 
 export const apis: readonly Api[] = [

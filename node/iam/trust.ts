@@ -1,15 +1,17 @@
 /**
- * Whether somebody may take a role. The role's trust policy must say so. If it names himself, that is enough; if it names the account, a policy
- * of his own has to allow it, too. Whatever denies it, wins.
+ * Whether a caller may assume a role. The trust policy must allow it. If it names the caller, that is enough; if it names the account, the
+ * caller's identity policies must allow it too. An explicit deny in either wins.
  */
 import { isAllowed } from '../engine/access.ts';
+import type { AccessTerms } from '../engine/access-terms.ts';
 import { arnOf, rootArn } from '../identity/arns.ts';
 import type { Role } from '../identity/identities.ts';
+import { boundId } from '../identity/people.ts';
 import { claimValues } from '../identity/web-tokens.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { encodeStatements } from '../policy/statement.ts';
 import { isProviderKey, readTrustPolicy, type TrustedName, type TrustStatement } from '../policy/trust-policy.ts';
-import { callerArn } from './authorization.ts';
+import { callerArn, callerId, resourceTagFacts } from './authorization.ts';
 import type { Context } from './operation.ts';
 
 type Fact = readonly [key: string, value: string];
@@ -22,22 +24,26 @@ type Wish = {
 };
 
 export function mayTake(context: Context, { role, action, facts }: Wish): boolean {
-  const { account, caller, terms } = context;
+  const { account, caller } = context;
+  const terms = caller.kind === 'bearer' && context.terms !== undefined ? withoutSigner(context.terms) : context.terms;
   const statements = statementsOf(role);
   if (terms === undefined || statements === undefined) return false;
-  const himself = namesOf(context);
-  const accountItself = caller.kind === 'bearer' ? [] : [account, rootArn(account)];
-  const naming = (names: readonly string[]): readonly TrustStatement[] =>
-    statements.filter((one) => one.names.some((name) => names.includes(textOf(name)) || (one.effect === 'deny' && isEveryone(name))));
-  const [ofHim, ofAccount] = [naming(himself), naming(accountItself)];
-  const known = [...claimFacts(context, statements), ...facts].flat();
+  const isAccount = ({ kind, name }: TrustedName): boolean =>
+    caller.kind !== 'bearer' && kind === 'AWS' && [account, rootArn(account)].includes(name);
+  const ofAccount = statements.filter(({ names }) => names.some(isAccount));
+  const ofCaller = statements.filter(({ effect, names }) =>
+    names.some((name) => isCaller(context, role, name) || (effect === 'deny' && isEveryone(name))),
+  );
+  const known = [...[...claimFacts(context, statements), ...facts].flat(), ...resourceTagFacts(role.tags)];
   const permission = { action, resource: arnOf(account, 'roles', role), facts: known };
-  const trustAlone = { principal: terms.principal, facts: terms.facts, resource: { policy: encodeTrust([...ofHim, ...ofAccount]) } };
+  const trustAlone = { principal: terms.principal, facts: terms.facts, resource: { policy: encodeTrust([...ofCaller, ...ofAccount]) } };
   const denied = ofAccount.filter(({ effect }) => effect === 'deny');
-  return isAllowed(trustAlone, permission) && isAllowed({ ...terms, resource: { policy: encodeTrust([...ofHim, ...denied]) } }, permission);
+  return (
+    isAllowed(trustAlone, permission) && isAllowed({ ...terms, resource: { policy: encodeTrust([...ofCaller, ...denied]) } }, permission)
+  );
 }
 
-/** Undefined: nobody can judge by them. */
+/** Undefined: this node cannot evaluate the policy. */
 function statementsOf({ trust }: Role): readonly TrustStatement[] | undefined {
   try {
     return readTrustPolicy(trust);
@@ -47,16 +53,21 @@ function statementsOf({ trust }: Role): readonly TrustStatement[] | undefined {
   }
 }
 
-/** What a trust policy can call the caller himself. */
-function namesOf(context: Context): readonly string[] {
-  if (context.caller.kind === 'bearer') return [`Federated ${callerArn(context)}`];
-  return ['*', callerArn(context), arnWithoutSession(context)];
+function isCaller(context: Context, { trustBindings = {} }: Role, principal: TrustedName): boolean {
+  const { kind, name } = principal;
+  if (context.caller.kind === 'bearer') return kind === 'Federated' && name === callerArn(context);
+  if (kind !== 'AWS' || isEveryone(principal)) return isEveryone(principal);
+  const [id, own] = [boundId(context, name, trustBindings), callerId(context)];
+  // A role stands for all of its sessions.
+  return id !== undefined && (id === own || id === own?.split(':')[0]);
 }
 
-/** Of somebody who has taken a role: that of the role. */
-function arnWithoutSession(context: Context): string {
-  const { caller } = context;
-  return callerArn({ ...context, caller: caller.kind === 'role' ? { ...caller, session: undefined } : caller });
+/** Only the token authenticates AssumeRoleWithWebIdentity. Some clients sign the request too, which must not change the decision. */
+function withoutSigner({ facts }: AccessTerms): AccessTerms {
+  const isOfSigner = /^aws:(principal(account|arn|tag\/|type)|user(id|name))/;
+  const ofRequest = facts.filter((_, index) => !isOfSigner.test(facts[index - (index % 2)] ?? ''));
+  const anonymous = ['aws:principaltype', 'Anonymous', 'aws:principalaccount', 'anonymous', 'aws:userid', 'anonymous'];
+  return { principal: 'anonymous', facts: [...ofRequest, ...anonymous] };
 }
 
 /** The claims that the statements ask for. The data plane supplies all other keys. */
@@ -69,10 +80,6 @@ function claimFacts({ caller }: Context, statements: readonly TrustStatement[]):
 /** The evaluator ignores the case of condition keys, but `team` and `Team` are different claims. */
 function evaluatedKey(key: string): string {
   return isProviderKey(key) ? `claim:${Buffer.from(key).toString('hex')}` : key;
-}
-
-function textOf({ kind, name }: TrustedName): string {
-  return kind === 'AWS' ? name : `${kind} ${name}`;
 }
 
 function isEveryone({ kind, name }: TrustedName): boolean {

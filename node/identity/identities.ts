@@ -36,7 +36,16 @@ export type AccessKey = {
   readonly expiresMs?: number | undefined;
 };
 
-export type User = Holder & {
+/** A user or a role, which bucket policies and trust policies can name. */
+type Principal = Holder & {
+  /**
+   * The path and name by which policies without bindings (people.ts) refer to it. Absent: its current ones. Empty: it is newer than all such
+   * policies.
+   */
+  readonly legacyName?: string;
+};
+
+export type User = Principal & {
   readonly tags: readonly Tag[];
   readonly keys: readonly AccessKey[];
   /** Ids. */
@@ -45,11 +54,13 @@ export type User = Holder & {
 
 export type Group = Holder;
 
-export type Role = Holder & {
+export type Role = Principal & {
   readonly tags: readonly Tag[];
   readonly description: string;
   /** Who may take the role: a document like a policy. */
   readonly trust: string;
+  /** The unique ids of the principals in `trust`. */
+  readonly trustBindings?: Readonly<Record<string, string>>;
   /** The longest time for which somebody can have it at once. */
   readonly sessionSeconds: number;
 };
@@ -123,21 +134,26 @@ function nameKey(kind: Kind, name: string): string {
 /** Key prefixes of the secondary indexes. Ids, names and paths contain no spaces. */
 const prefixes = {
   key: (accessKey: string) => `key ${accessKey}`,
+  legacy: (kind: Kind, legacyName: string) => `legacy ${kind} ${legacyName}`,
   members: (groupId: string) => `member ${groupId} `,
   holders: (policyId: string, kind?: Kind) => `holder ${policyId} ${kind === undefined ? '' : `${kind} `}`,
   folder: (kind: Kind, folder: string) => `folder ${kind} ${folder} `,
 } as const;
 
-function indexKeys(kind: Kind, entity: (Entity & Partial<Pick<User, 'keys' | 'groups' | 'attached'>>) | undefined): readonly string[] {
+function indexKeys(
+  kind: Kind,
+  entity: (Entity & Partial<Pick<User, 'keys' | 'groups' | 'attached' | 'legacyName'>>) | undefined,
+): readonly string[] {
   if (entity === undefined) return [];
-  const { name, path, keys = [], groups = [], attached = [] } = entity;
+  const { name, path, keys = [], groups = [], attached = [], legacyName = '' } = entity;
   const folders = [...path.matchAll(/(?<!^)\//g)].map(({ index }) => path.slice(0, index + 1));
   const lists = [
     ...groups.map(prefixes.members),
     ...attached.map((id) => prefixes.holders(id, kind)),
     ...folders.map((folder) => prefixes.folder(kind, folder)),
   ];
-  return [...keys.map(({ id }) => prefixes.key(id)), ...lists.map((prefix) => prefix + nameKey(kind, name))];
+  const legacy = legacyName === '' ? [] : [prefixes.legacy(kind, legacyName)];
+  return [...legacy, ...keys.map(({ id }) => prefixes.key(id)), ...lists.map((prefix) => prefix + nameKey(kind, name))];
 }
 
 export function entitiesOf<K extends Kind>(identities: Identities, kind: K): Entities<EntityOf<K>> {
@@ -154,6 +170,17 @@ export function findNamed<One extends Entity>(entities: Entities<One>, name: str
 
 export function ownerOfKey({ users, index }: Identities, accessKey: string): User | undefined {
   return findById(users, index.get(prefixes.key(accessKey)));
+}
+
+export function legacyNameOf({ path, name, legacyName = path + name }: Principal): string {
+  return legacyName;
+}
+
+export function findByLegacyName(identities: Identities, kind: 'users' | 'roles', legacyName: string): Principal | undefined {
+  const entities: Entities<Principal> = identities[kind];
+  const renamed = findById(entities, identities.index.get(prefixes.legacy(kind, legacyName)));
+  const found = renamed ?? findNamed(entities, legacyName.slice(legacyName.lastIndexOf('/') + 1));
+  return found !== undefined && legacyNameOf(found) === legacyName ? found : undefined;
 }
 
 /** The lists below are lazy and ordered by name, ignoring case. They begin at the name `from`. */

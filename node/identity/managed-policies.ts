@@ -15,6 +15,11 @@ export const managedPolicies: readonly Policy[] = [
     what: 'read-only access to all buckets',
     actions: ['s3:Get*', 's3:List*', 's3:Describe*', 's3-object-lambda:Get*', 's3-object-lambda:List*'],
   }),
+  managed('IAMReadOnlyAccess', {
+    id: 'ANPAJKSO7NDY4T57MWDSQ',
+    what: 'read-only access to users, groups, roles and policies',
+    actions: ['iam:Generate*', 'iam:Get*', 'iam:List*', 'iam:Simulate*'],
+  }),
 ];
 
 type Rights = { readonly id: string; readonly what: string; readonly actions: string | readonly string[] };

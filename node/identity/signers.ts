@@ -6,6 +6,7 @@
  *     user alice             or `role trainer`
  *     id AIDA2Q7...          what never changes, so that sessions of a role end with it
  *     path /staff/           with the name, this makes the ARN
+ *     legacy-name alice      the name in bucket policies without bindings (people.ts), if it is not the current one; may be empty
  *     tag team               of his own; the value follows
  *     is vision
  *     secret wJalrXUtn...    only of a key
@@ -51,10 +52,11 @@ export function signerOf(identities: Identities, name: string): Signer | undefin
   ];
 }
 
-function linesAbout({ id, path, tags }: User | Role): readonly (readonly [string, string])[] {
+function linesAbout({ id, path, tags, legacyName }: User | Role): readonly (readonly [string, string])[] {
   return [
     ['id', id],
     ['path', path],
+    ...(legacyName === undefined ? [] : [['legacy-name', legacyName.slice(legacyName.lastIndexOf('/') + 1)] as const]),
     ...tags.flatMap(
       ({ key, value }) =>
         [

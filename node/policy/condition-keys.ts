@@ -31,8 +31,9 @@ type Row = readonly [names: string, actions?: string];
 const LISTS = 'ListBucket ListBucketVersions';
 const NEW_OBJECTS = 'PutObject BypassGovernanceRetention';
 const ACLS = `${NEW_OBJECTS} PutBucketAcl PutObjectAcl PutObjectVersionAcl`;
-/** All actions of IAM, which the control plane authorizes (`node/iam`, authorization.ts). */
-const IAM = 'iam:*';
+/** All actions of IAM and of STS, which the control plane authorizes (`node/iam`, authorization.ts and trust.ts). */
+const IAM = 'iam:';
+const STS = 'sts:';
 /** No request here replicates an object, or re-encrypts one, so these actions are never evaluated. */
 const REPLICATED = `${NEW_OBJECTS} ReplicateObject`;
 const ENCRYPTED = `${REPLICATED} UpdateObjectEncryption`;
@@ -88,7 +89,14 @@ const ALWAYS_ABSENT: readonly Row[] = [
 ];
 
 /** The tags of the entity that a request to IAM is about, and those that it sets. */
-const OF_IAM: readonly Row[] = [['aws:RequestTag/ aws:ResourceTag/ aws:TagKeys iam:ResourceTag/', IAM]];
+const OF_IAM: readonly Row[] = [
+  ['aws:RequestTag/ aws:ResourceTag/ aws:TagKeys iam:ResourceTag/', IAM],
+  ['sts:ExternalId sts:RoleSessionName', STS],
+];
+const OF_IAM_SINCE_VERSION_3: readonly Row[] = [
+  ['iam:PolicyARN', IAM],
+  ['aws:ResourceTag/ iam:ResourceTag/', STS],
+];
 
 const UNSUPPORTED: readonly Row[] = [
   [
@@ -108,17 +116,21 @@ type Entry = { readonly name: string; readonly isOf: (action: Pick<Action, 'name
 
 const sinceVersion3 = SUPPLIED_SINCE_VERSION_3.flatMap(entriesOf);
 const supplied = [...SUPPLIED.flatMap(entriesOf), ...sinceVersion3];
-const supported = [...supplied, ...[...ALWAYS_ABSENT, ...OF_IAM].flatMap(entriesOf)];
+const ofIamSinceVersion3 = OF_IAM_SINCE_VERSION_3.flatMap(entriesOf);
+const supported = [...supplied, ...ofIamSinceVersion3, ...[...ALWAYS_ABSENT, ...OF_IAM].flatMap(entriesOf)];
 const known = [...supported, ...UNSUPPORTED.flatMap(entriesOf)];
 
 function entriesOf([names, actions]: Row): readonly Entry[] {
   const having = new Set(actions?.split(' ').map((action) => `s3:${action.toLowerCase()}`));
-  const isOf: Entry['isOf'] = ({ name }) => actions === undefined || (actions === IAM ? name.startsWith('iam:') : having.has(name));
+  const isOf: Entry['isOf'] = ({ name }) => actions === undefined || (actions.endsWith(':') ? name.startsWith(actions) : having.has(name));
   return names.split(' ').map((name) => ({ name, isOf }));
 }
 
 /** The keys that have a value in some request to S3. */
 export const suppliedKeys: readonly string[] = [...new Set(supplied.map(({ name }) => name))];
+
+/** The keys that only requests to IAM and STS have. */
+export const iamKeys: readonly string[] = [...new Set([...OF_IAM, ...OF_IAM_SINCE_VERSION_3].flatMap(([names]) => names.split(' ')))];
 
 /** Whether conditions of this action can ask for the tags of the stored object. */
 export function hasExistingTags(action: string): boolean {
@@ -136,6 +148,6 @@ export function findKey(name: string): ConditionKey | undefined {
     name: found.endsWith('/') ? found + name.slice(found.length) : found,
     isOf: isIn(known),
     isSupportedFor: isIn(supported),
-    needsVersion3For: isIn(sinceVersion3),
+    needsVersion3For: isIn([...sinceVersion3, ...ofIamSinceVersion3]),
   };
 }

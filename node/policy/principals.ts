@@ -1,20 +1,23 @@
 /** Whom a bucket's policy names, in all the ways that AWS has for it. */
 import { accountIdOf } from './account-id.ts';
 import { type Field, isObject, shown, textsOf } from './document.ts';
+import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Who } from './statement.ts';
 
 /** What a policy calls somebody by, besides the owner's own names. */
 export type Name =
   | { readonly kind: 'user' | 'role'; readonly path: string; readonly name: string }
+  /** One session of the role `name`. */
+  | { readonly kind: 'session'; readonly name: string; readonly session: string }
   /** The id of a user or a role, or an access key of the owner. */
   | { readonly kind: 'id'; readonly name: string };
 /** Everyone whom a policy can name. */
 export type People = {
   /** The id of the cluster's owner, as lists of buckets show it. */
   readonly ownerId: string;
-  /** Who has a name; undefined if nobody has. */
-  readonly find: (name: Name) => Who | undefined;
+  /** Who has a name; undefined if nobody has. `principal`: the name as the policy spells it. */
+  readonly find: (name: Name, principal: string) => Who | undefined;
 };
 
 const KINDS = ['AWS', 'CanonicalUser', 'Federated', 'Service'];
@@ -50,9 +53,32 @@ function whoIs(name: string, { ownerId, find }: People): Who | undefined {
   const account = accountIdOf(ownerId);
   if (name === '*') return '*';
   if ([account, `arn:aws:iam::${account}:root`, ownerId].includes(name)) return 'root';
-  const [, number, kind, path = '', named] = /^arn:aws:iam::(\d+):(user|role)(\/(?:[^*?]*\/)?)([^/*?]+)$/.exec(name) ?? [];
-  if (named === undefined) return find({ kind: 'id', name });
-  return number === account ? find({ kind: kind as 'user' | 'role', path, name: named }) : undefined;
+  const parsed = parseName(name, account);
+  return parsed === undefined ? undefined : find(parsed, name);
+}
+
+/** Undefined for an ARN that cannot be that of a user, role or session of this account. */
+export function parseName(principal: string, account: string): Name | undefined {
+  if (/^[^:]+$/.test(principal)) return { kind: 'id', name: principal };
+  const [, owner, kind, path = '', name = ''] = /^arn:aws:iam::(\d+):(user|role)(\/(?:[^*?]*\/)?)([^/*?]+)$/.exec(principal) ?? [];
+  if (owner === account) return { kind: kind as 'user' | 'role', path, name };
+  const [, ofRole, role = '', session = ''] = /^arn:aws:sts::(\d+):assumed-role\/([^/]+)\/([\w+=,.@-]{2,64})$/.exec(principal) ?? [];
+  return ofRole === account ? { kind: 'session', name: role, session } : undefined;
+}
+
+/** A valid policy with other AWS principals. If none changes, it keeps its formatting. */
+export function replacePrincipals(document: string, replace: (principal: string) => string): string {
+  const inPrincipal = (value: Json): Json => {
+    if (typeof value === 'string') return replace(value);
+    if (isObject(value)) return value['AWS'] === undefined ? value : { ...value, AWS: inPrincipal(value['AWS']) };
+    return Array.isArray(value) ? value.map(inPrincipal) : value;
+  };
+  const inStatement = (statement: JsonObject): JsonObject =>
+    Object.fromEntries(Object.entries(statement).map(([name, value]) => [name, name.endsWith('Principal') ? inPrincipal(value) : value]));
+  const policy = JSON.parse(document) as { readonly Statement: JsonObject | JsonObject[] };
+  const Statement = Array.isArray(policy.Statement) ? policy.Statement.map(inStatement) : inStatement(policy.Statement);
+  const replaced = JSON.stringify({ ...policy, Statement });
+  return replaced === JSON.stringify(policy) ? document : replaced;
 }
 
 function nobody(named: string, { ownerId }: People, place: string): PolicyError {

@@ -30,8 +30,13 @@ export function lineOf(word: string, text: string): string {
 
 /** The text of the first line that begins with a word, if there is one. */
 export function textOf(word: string, lines: string): string | undefined {
-  const line = lines.split('\n').find((one) => one.startsWith(`${word} `));
-  return line?.slice(word.length + 1).replace(/%(25|0A|0D)/g, (escape) => decodeURIComponent(escape));
+  return textsOf(word, lines)[0];
+}
+
+/** The texts of all lines that begin with a word. */
+export function textsOf(word: string, lines: string): readonly string[] {
+  const found = lines.split('\n').filter((line) => line.startsWith(`${word} `));
+  return found.map((line) => line.slice(word.length + 1).replace(/%(25|0A|0D)/g, (escape) => decodeURIComponent(escape)));
 }
 
 function choiceLines(word: string, { isNot, values }: Choice): string {

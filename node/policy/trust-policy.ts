@@ -7,10 +7,10 @@ import type { Choice, Condition, Statement } from './statement.ts';
 const KINDS = ['AWS', 'Federated', 'Service'] as const;
 
 /** What can be asked of whoever wants the role. Besides, providers have keys of their own, like `id.example.com:sub`. */
-const KEYS = (
+export const TRUST_KEYS = (
   'aws:CurrentTime aws:EpochTime aws:PrincipalAccount aws:PrincipalArn aws:PrincipalIsAWSService aws:PrincipalTag/ aws:PrincipalType ' +
   'aws:referer aws:RequestedRegion aws:ResourceAccount aws:SecureTransport aws:SourceIp aws:UserAgent aws:userid aws:username aws:ViaAWSService ' +
-  'sts:ExternalId sts:RoleSessionName'
+  'aws:ResourceTag/ iam:ResourceTag/ sts:ExternalId sts:RoleSessionName'
 ).split(' ');
 
 /** Whom a statement names: somebody with an ARN, an identity provider or a service. */
@@ -96,6 +96,6 @@ export function isProviderKey(name: string): boolean {
 function keyOf(name: string, place: string): string {
   const lower = name.toLowerCase();
   const isIt = (key: string): boolean => (key.endsWith('/') ? lower.startsWith(key) : lower === key);
-  if (isProviderKey(name) || KEYS.some((key) => isIt(key.toLowerCase()))) return name;
+  if (isProviderKey(name) || TRUST_KEYS.some((key) => isIt(key.toLowerCase()))) return name;
   throw new PolicyError(`The condition key ${name} is not implemented here.`, `${place} has a condition on it.`, true);
 }

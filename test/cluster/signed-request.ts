@@ -105,7 +105,7 @@ type Exchange = {
   readonly agent: Agent;
 };
 
-async function exchange({ method, target, headers, body, endpoint, agent }: Exchange): Promise<Reply> {
+export async function exchange({ method, target, headers, body, endpoint, agent }: Exchange): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const options = { host: endpoint.hostname, port: endpoint.port, method, path: target, headers, agent };
     const outgoing = httpRequest(options, (incoming) => {

@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! user alice                  header lines, up to the first statement
+//! bound ID ARN user bob       one of them: in the statements, `user bob` stands for this unique id
 //! allow                       or `deny`; begins a statement
 //! who *                       everyone, signed or not; or `root`, `user NAME`, `role NAME`
 //! who-not user bob            everyone but these
@@ -23,6 +24,7 @@ use crate::canonical::canonical_resource;
 use crate::condition::Condition;
 use crate::pattern::Pattern;
 use crate::statement::{Policy, Statement, Terms, Who};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// A decoded record.
@@ -57,6 +59,7 @@ impl<'t> Record<'t> {
         let (mut header, mut header_bytes) = (Vec::new(), 0);
         let mut statements: Vec<Statement> = Vec::new();
         let mut is_in_condition = false;
+        let mut ids = BTreeMap::new();
         for (index, whole) in text.split_inclusive('\n').enumerate() {
             let line = whole.strip_suffix('\n').unwrap_or(whole);
             let (keyword, value) = line.split_once(' ').unwrap_or((line, ""));
@@ -64,11 +67,12 @@ impl<'t> Record<'t> {
                 ("allow" | "deny", _) => statements.push(Statement::new(line == "deny")),
                 (_, None) => {
                     header.push((keyword, value));
+                    ids.extend(binding(keyword, value));
                     header_bytes += whole.len();
                 }
                 (_, Some(statement)) => {
                     let line_number = index + 1;
-                    let added = add_line(statement, (keyword, &unescaped(value)), is_in_condition);
+                    let added = add_line(statement, (keyword, &unescaped(value)), is_in_condition, &ids);
                     added.map_err(|expected| DecodeError { line_number, expected })?;
                 }
             }
@@ -86,11 +90,22 @@ impl<'t> Record<'t> {
     }
 }
 
+/// A principal as statements name it, and its unique id.
+fn binding<'t>(keyword: &str, value: &'t str) -> Option<(&'t str, &'t str)> {
+    let (id, rest) = value.split_once(' ').filter(|_| keyword == "bound")?;
+    Some((rest.split_once(' ')?.1, id))
+}
+
 /// The error says what was expected.
-fn add_line(statement: &mut Statement, (keyword, value): (&str, &str), is_in_condition: bool) -> Result<(), &'static str> {
+fn add_line(
+    statement: &mut Statement,
+    (keyword, value): (&str, &str),
+    is_in_condition: bool,
+    ids: &BTreeMap<&str, &str>,
+) -> Result<(), &'static str> {
     let is_negated = keyword.ends_with("-not");
     match keyword {
-        "who" | "who-not" => add(&mut statement.who, is_negated, decode_who(value).ok_or("a principal")?),
+        "who" | "who-not" => add(&mut statement.who, is_negated, decode_who(value, ids).ok_or("a principal")?),
         "action" | "action-not" => add(&mut statement.actions, is_negated, Pattern::parse(value)),
         "resource" | "resource-not" => add(&mut statement.resources, is_negated, Pattern::parse(&canonical_resource(value))),
         "if" => {
@@ -116,7 +131,10 @@ fn add<T>(terms: &mut Option<Terms<T>>, all_but: bool, one: T) -> Result<(), &'s
         .ok_or("an element or its negation, not both")
 }
 
-fn decode_who(text: &str) -> Option<Who> {
+fn decode_who(text: &str, ids: &BTreeMap<&str, &str>) -> Option<Who> {
+    if let Some(id) = ids.get(text) {
+        return Some(Who::Id((*id).to_owned()));
+    }
     match text.split_once(' ') {
         Some(("user", name)) => Some(Who::User(name.to_owned())),
         Some(("role", name)) => Some(Who::Role(name.to_owned())),

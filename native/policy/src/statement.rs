@@ -3,7 +3,8 @@
 use crate::condition::Condition;
 use crate::glimpse::{Glimpse, Outline};
 use crate::pattern::Pattern;
-use crate::request::{AccessRequest, Principal};
+use crate::request::{AccessRequest, LEGACY_NAME, Principal};
+use std::cell::OnceCell;
 
 /// The result of evaluating one policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +56,9 @@ pub(crate) struct Terms<T> {
 pub(crate) enum Who {
     Everyone,
     Root,
+    /// A user, a role or one session of a role, as `aws:userid` has it.
+    Id(String),
+    /// By legacy name, in a record without bindings.
     User(String),
     Role(String),
 }
@@ -96,7 +100,7 @@ impl Policy {
     pub(crate) fn mentions(&self, effect: Verdict, request: &AccessRequest<'_>) -> bool {
         let denies = effect == Verdict::ExplicitDeny;
         let mut statements = self.statements.iter();
-        statements.any(|one| one.denies == denies && one.is_for(request.principal) && matches(&one.actions, request.action, request))
+        statements.any(|one| one.denies == denies && one.is_for(request) && matches(&one.actions, request.action, request))
     }
 }
 
@@ -116,14 +120,15 @@ impl Statement {
     }
     /// A Deny for the account applies to every principal in it. An Allow for the account applies to the root user, who can delegate it with
     /// identity policies.
-    fn is_for(&self, principal: Principal<'_>) -> bool {
+    fn is_for(&self, request: &AccessRequest<'_>) -> bool {
         let Some(who) = &self.who else { return true };
-        let is_of_account = !matches!(principal, Principal::Anonymous);
+        let is_of_account = !matches!(request.principal, Principal::Anonymous);
         let stands_for = |named: &Who| *named == Who::Root && is_of_account && self.denies && !who.all_but;
-        who.hold(|named| named.is(principal) || stands_for(named))
+        let caller = CallerNames::default();
+        who.hold(|named| named.is(request, &caller) || stands_for(named))
     }
     fn applies_to(&self, request: &AccessRequest<'_>) -> bool {
-        self.is_for(request.principal)
+        self.is_for(request)
             && matches(&self.actions, request.action, request)
             && matches(&self.resources, request.resource, request)
             && self.conditions.iter().all(|condition| match condition.is_settled(request.context) {
@@ -144,11 +149,26 @@ impl<T> Terms<T> {
     }
 }
 
+/// Read from the context once, however many principals a statement has.
+#[derive(Default)]
+struct CallerNames {
+    id: OnceCell<Option<String>>,
+    legacy_name: OnceCell<Option<String>>,
+}
+
 impl Who {
-    fn is(&self, principal: Principal<'_>) -> bool {
-        match (self, principal) {
+    fn is(&self, request: &AccessRequest<'_>, caller: &CallerNames) -> bool {
+        match (self, request.principal) {
             (Who::Everyone, _) | (Who::Root, Principal::Root) => true,
-            (Who::User(name), Principal::User(asked)) | (Who::Role(name), Principal::Role(asked)) => name == asked,
+            (Who::Id(id), Principal::User(_) | Principal::Role(_)) => {
+                let own = caller.id.get_or_init(|| request.context.values("aws:userid").pop());
+                let rest = own.as_ref().and_then(|own| own.strip_prefix(id.as_str()));
+                rest.is_some_and(|session| session.is_empty() || session.starts_with(':'))
+            }
+            (Who::User(name), Principal::User(current)) | (Who::Role(name), Principal::Role(current)) => {
+                let legacy = caller.legacy_name.get_or_init(|| request.context.values(LEGACY_NAME).pop());
+                name == legacy.as_deref().unwrap_or(current)
+            }
             _ => false,
         }
     }

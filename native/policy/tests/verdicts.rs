@@ -1,6 +1,6 @@
 //! Verdicts of policies in the format that the control plane stores.
 
-use openlake_policy::{AccessRequest, ConditionContext, Principal, Record, Verdict};
+use openlake_policy::{AccessRequest, ConditionContext, LEGACY_NAME, Principal, Record, Verdict};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -42,6 +42,26 @@ fn an_explicit_deny_wins_wherever_it_stands() {
                 "{action} {resource}"
             );
         }
+    }
+}
+
+#[test]
+fn principals_match_by_unique_id_or_else_by_legacy_name() {
+    const BINDINGS: &str = "bound AIDA1 arn user ann\nbound AROA1 arn role ci\nbound AROA2:job arn role etl/job\n";
+    const ALLOW: &str = "allow\nwho user ann\nwho role ci\nwho role etl/job\naction *\nresource *\n";
+    let (ann, bea) = (Principal::User("ann"), Principal::User("bea"));
+    for (header, principal, context, is_allowed) in [
+        (BINDINGS, bea, Known(&[("aws:userid", "AIDA1")]), true),
+        (BINDINGS, ann, Known(&[("aws:userid", "AIDA12")]), false),
+        (BINDINGS, Principal::Role("ci"), Known(&[("aws:userid", "AROA1:any")]), true),
+        (BINDINGS, Principal::Role("etl"), Known(&[("aws:userid", "AROA2:job")]), true),
+        (BINDINGS, Principal::Role("etl"), Known(&[("aws:userid", "AROA2:job2")]), false),
+        ("", ann, NOTHING, true),
+        ("", bea, Known(&[(LEGACY_NAME, "ann")]), true),
+        ("", ann, Known(&[(LEGACY_NAME, "")]), false),
+    ] {
+        let verdict = evaluate(&[header, ALLOW].concat(), principal, ("s3:getobject", "b/k"), &context);
+        assert_eq!(verdict == Verdict::Allow, is_allowed, "{principal} {:?}", context.0);
     }
 }
 

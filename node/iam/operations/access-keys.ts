@@ -3,16 +3,18 @@
  *
  * AWS's keys never expire. Here they can, by the parameter and the element `Expiration`, which AWS's tools neither send nor show.
  */
+
 import { readTime } from '../../config/read-time.ts';
 import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
 import { time } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findKey, userOrCaller } from '../find.ts';
-import { operation } from '../operation.ts';
+import { type Context, operation } from '../operation.ts';
 import { pageOf, pageParameters } from '../pages.ts';
 import { accessKeyId, anyName, demanded, oneOf, type Parameter, unlessAbsent } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
-const MOST_KEYS = 2;
+const MOST_KEYS = QUOTAS.AccessKeysPerUserQuota;
 
 const owner = { UserName: unlessAbsent(anyName) } as const;
 const key = { ...owner, AccessKeyId: demanded(accessKeyId) } as const;
@@ -54,6 +56,13 @@ function withKeys(identities: Identities, user: User, keys: readonly AccessKey[]
   return withEntity(identities, 'users', { ...user, keys });
 }
 
+function keyOwner(context: Context, name: string | undefined): User {
+  if (name !== undefined || context.caller.kind !== 'root') return userOrCaller(context, name);
+  const where =
+    "The root user's access keys are not managed by IAM: they are in the cluster's configuration (on Kubernetes, in its credentials Secret).";
+  throw new IamError('ValidationError', `Must specify userName when calling with non-User credentials. ${where}`);
+}
+
 export const accessKeys = [
   operation({
     name: 'CreateAccessKey',
@@ -61,7 +70,7 @@ export const accessKeys = [
     parameters: { ...owner, Expiration: expiration },
     run: ({ UserName, Expiration }, context) => {
       const { identities, nowMs, fresh } = context;
-      const user = userOrCaller(context, UserName);
+      const user = keyOwner(context, UserName);
       if (user.keys.length >= MOST_KEYS) throw limitExceeded('AccessKeysPerUser', MOST_KEYS);
       const made = withExpiration({ id: fresh.accessKey, secret: fresh.secretKey, isActive: true, createdMs: nowMs }, Expiration, nowMs);
       const result = { AccessKey: { ...keyContent(user, made, nowMs), SecretAccessKey: made.secret } };
@@ -73,7 +82,7 @@ export const accessKeys = [
     subject: 'user',
     parameters: { ...owner, ...pageParameters },
     run: ({ UserName, ...page }, context) => {
-      const user = userOrCaller(context, UserName);
+      const user = keyOwner(context, UserName);
       const { members, end } = pageOf(user.keys, page, { nameOf: ({ id }) => id, show: (one) => keyContent(user, one, context.nowMs) });
       return { result: { AccessKeyMetadata: members, ...end } };
     },
@@ -83,7 +92,7 @@ export const accessKeys = [
     subject: 'user',
     parameters: { ...key, Status: demanded(oneOf('Active', 'Inactive')), Expiration: expiration },
     run: ({ UserName, AccessKeyId, Status, Expiration }, context) => {
-      const user = userOrCaller(context, UserName);
+      const user = keyOwner(context, UserName);
       const changed = withExpiration({ ...findKey(user, AccessKeyId), isActive: Status === 'Active' }, Expiration, context.nowMs);
       if (changed.isActive && hasExpired(changed, context.nowMs)) {
         const message = `The access key ${AccessKeyId} expired at ${time(changed.expiresMs ?? 0)}. To be active, it needs a later Expiration.`;
@@ -98,7 +107,7 @@ export const accessKeys = [
     subject: 'user',
     parameters: key,
     run: ({ UserName, AccessKeyId }, context) => {
-      const user = userOrCaller(context, UserName);
+      const user = keyOwner(context, UserName);
       const gone = findKey(user, AccessKeyId);
       const keys = user.keys.filter((one) => one !== gone);
       return { identities: withKeys(context.identities, user, keys) };

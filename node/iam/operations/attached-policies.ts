@@ -1,4 +1,5 @@
 /** The operations that give a user, a group or a role policies which many can have: the same three for each of them. */
+
 import { arnOf } from '../../identity/arns.ts';
 import { type Holder, type HolderKind, withPolicies } from '../../identity/identities.ts';
 import { policyById } from '../../identity/signers.ts';
@@ -7,9 +8,10 @@ import { findHolder, findPolicy, holderWords, uniqueName } from '../find.ts';
 import { type Operation, operation } from '../operation.ts';
 import { pageOf, pageParameters } from '../pages.ts';
 import { arn, holderName, policyPath, required, withDefault } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
-/** AWS has 10, and gives 20 to those who ask. */
-const MOST_POLICIES = 20;
+/** Nodes below cluster version 3 do not know these policies, and would drop their permissions. */
+const SINCE_VERSION_3 = ['arn:aws:iam::aws:policy/IAMReadOnlyAccess'];
 
 export const attachedPolicies = [...operationsOn('users'), ...operationsOn('groups'), ...operationsOn('roles')];
 
@@ -25,7 +27,11 @@ function operationsOn(kind: HolderKind): readonly Operation[] {
         const { id, attached }: Holder = findHolder(context.identities, kind, holder);
         const policy = findPolicy(context, PolicyArn);
         if (attached.includes(policy.id)) return {};
-        if (attached.length >= MOST_POLICIES) throw limitExceeded(`PoliciesPer${word}`, MOST_POLICIES);
+        if (context.clusterVersion < 3 && SINCE_VERSION_3.includes(PolicyArn)) {
+          throw new IamError('PolicyNotAttachable', `${PolicyArn} can be attached once all nodes are upgraded.`);
+        }
+        const quota = QUOTAS[`AttachedPoliciesPer${word}Quota`];
+        if (attached.length >= quota) throw limitExceeded(`PoliciesPer${word}`, quota);
         return { identities: withPolicies(context.identities, kind, { id, attached: [...attached, policy.id] }) };
       },
     }),

@@ -92,7 +92,7 @@ function groupDetail(group: Group, context: Context): XmlContent {
 
 function roleDetail(role: Role, context: Context): XmlContent {
   const policies = policiesContent('RolePolicyList', role, context);
-  return { ...roleContent(context.account, role), InstanceProfileList: { member: [] }, ...policies, ...tagsContent(role.tags) };
+  return { ...roleContent(context, role), InstanceProfileList: { member: [] }, ...policies, ...tagsContent(role.tags) };
 }
 
 function policyDetail(policy: Policy, { identities, account }: Context): XmlContent {

@@ -1,4 +1,5 @@
 /** The operations on groups, and on who is in them. */
+
 import { countMembers, findById, type Group, listEntities, listMembers, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { groupContent, userContent } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
@@ -6,8 +7,9 @@ import { findGroup, findUser, requireFree, requireNoPolicies } from '../find.ts'
 import { operation } from '../operation.ts';
 import { pageFrom, pageOf, pageParameters } from '../pages.ts';
 import { anyName, optional, path, pathPrefix, required, withDefault } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
-const MOST_GROUPS_OF_A_USER = 10;
+const MOST_GROUPS_OF_A_USER = QUOTAS.GroupsPerUserQuota;
 
 const group = { GroupName: required(anyName) } as const;
 const member = { ...group, UserName: required(anyName) } as const;

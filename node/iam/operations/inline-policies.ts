@@ -1,5 +1,6 @@
 /** The operations on the policies that a user, a group or a role has for itself: the same four for each of them. */
 import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../config/namespace-protocol.ts';
+
 import { type Holder, type HolderKind, type User, withPolicies } from '../../identity/identities.ts';
 import { encodeDocument } from '../contents.ts';
 import { lengthOf, readPolicy } from '../documents.ts';
@@ -8,9 +9,10 @@ import { findHolder, holderWords } from '../find.ts';
 import { type Operation, operation } from '../operation.ts';
 import { pageOf, pageParameters } from '../pages.ts';
 import { anyName, document, holderName, required } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
 /** All policies of one together. */
-const MOST_BYTES = { users: 2048, groups: 5120, roles: 10_240 } as const;
+const MOST_BYTES = { users: QUOTAS.UserPolicySizeQuota, groups: QUOTAS.GroupPolicySizeQuota, roles: QUOTAS.RolePolicySizeQuota } as const;
 
 /**
  * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), known by his tag and their names. A resource can say more

@@ -1,4 +1,5 @@
 /** The operations on versions of policies. One of them counts; the others are kept so that it can be taken back. */
+
 import { type Policy, type PolicyVersion, withEntity } from '../../identity/identities.ts';
 import { encodeDocument, versionContent } from '../contents.ts';
 import { lengthOf, readPolicy } from '../documents.ts';
@@ -7,9 +8,10 @@ import { findOwnPolicy, findPolicy } from '../find.ts';
 import { operation } from '../operation.ts';
 import { pageOf, pageParameters } from '../pages.ts';
 import { arn, document, flag, required, versionId } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
-const MOST_VERSIONS = 5;
-const MOST_BYTES = 6144;
+const MOST_VERSIONS = QUOTAS.VersionsPerPolicyQuota;
+const MOST_BYTES = QUOTAS.PolicySizeQuota;
 
 const policy = { PolicyArn: required(arn) } as const;
 const version = { ...policy, VersionId: required(versionId) } as const;

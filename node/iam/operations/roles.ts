@@ -1,11 +1,15 @@
 /** The operations on roles themselves. */
+
+import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { findPerson, legacyFields } from '../../identity/people.ts';
+import { parseName } from '../../policy/principals.ts';
 import { readTrustPolicy } from '../../policy/trust-policy.ts';
 import { roleContent, tagsContent, time } from '../contents.ts';
 import { lengthOf, readDocument } from '../documents.ts';
-import { limitExceeded } from '../errors.ts';
+import { IamError, limitExceeded } from '../errors.ts';
 import { findRole, requireFree, requireNoPolicies } from '../find.ts';
-import { operation } from '../operation.ts';
+import { type Context, operation } from '../operation.ts';
 import { pageFrom, pageParameters } from '../pages.ts';
 import {
   demanded,
@@ -20,9 +24,10 @@ import {
   tags,
   withDefault,
 } from '../parameters.ts';
+import { QUOTAS } from '../quotas.ts';
 
 /** Of a trust policy. */
-const MOST_BYTES = 2048;
+const MOST_BYTES = QUOTAS.AssumeRolePolicySizeQuota;
 const HOUR = 3600;
 
 export const roles = [
@@ -37,8 +42,9 @@ export const roles = [
       MaxSessionDuration: numberFrom(HOUR, 12 * HOUR, HOUR),
       Tags: tags,
     },
-    run: (input, { identities, account, nowMs, fresh }) => {
-      const trust = readTrust(input.AssumeRolePolicyDocument);
+    run: (input, context) => {
+      const { identities, clusterVersion, nowMs, fresh } = context;
+      const trust = readTrust(input.AssumeRolePolicyDocument, context);
       requireFree(identities, 'roles', input.RoleName);
       const entity = { id: `AROA${fresh.letters}`, name: input.RoleName, path: input.Path, createdMs: nowMs };
       const { Tags, Description, MaxSessionDuration } = input;
@@ -48,12 +54,13 @@ export const roles = [
         attached: [],
         tags: Tags,
         description: Description,
-        trust,
+        ...trust,
+        ...legacyFields(clusterVersion),
         sessionSeconds: MaxSessionDuration,
       };
       return {
         identities: withEntity(identities, 'roles', role),
-        result: { Role: { ...roleContent(account, role), ...tagsContent(Tags), RoleLastUsed: {} } },
+        result: { Role: { ...roleContent(context, role), ...tagsContent(Tags), RoleLastUsed: {} } },
       };
     },
   }),
@@ -62,20 +69,22 @@ export const roles = [
     subject: 'role',
     showsUse: true,
     parameters: { RoleName: demanded(roleName) },
-    run: ({ RoleName }, { identities, account, uses }) => {
+    run: ({ RoleName }, context) => {
+      const { identities, uses } = context;
       const role = findRole(identities, RoleName);
       const use = uses.get(role.id);
       const RoleLastUsed = use === undefined ? {} : { LastUsedDate: time(use.atSeconds * 1000), Region: use.region };
-      return { result: { Role: { ...roleContent(account, role), ...tagsContent(role.tags), RoleLastUsed } } };
+      return { result: { Role: { ...roleContent(context, role), ...tagsContent(role.tags), RoleLastUsed } } };
     },
   }),
   operation({
     name: 'ListRoles',
     subject: 'list',
     parameters: { PathPrefix: withDefault(pathPrefix, '/'), ...pageParameters },
-    run: ({ PathPrefix, ...page }, { identities, account }) => {
+    run: ({ PathPrefix, ...page }, context) => {
+      const { identities } = context;
       const found = (from: string) => listEntities(identities, 'roles', { from, pathPrefix: PathPrefix });
-      const { members, end } = pageFrom(found, page, { nameOf: (role) => role.name, show: (role) => roleContent(account, role) });
+      const { members, end } = pageFrom(found, page, { nameOf: (role) => role.name, show: (role) => roleContent(context, role) });
       return { result: { Roles: members, ...end } };
     },
   }),
@@ -93,9 +102,10 @@ export const roles = [
     name: 'UpdateAssumeRolePolicy',
     subject: 'role',
     parameters: { RoleName: required(roleName), PolicyDocument: required(document) },
-    run: ({ RoleName, PolicyDocument }, { identities }) => {
+    run: ({ RoleName, PolicyDocument }, context) => {
+      const { identities } = context;
       const role = findRole(identities, RoleName);
-      return { identities: withEntity(identities, 'roles', { ...role, trust: readTrust(PolicyDocument) }) };
+      return { identities: withEntity(identities, 'roles', { ...role, ...readTrust(PolicyDocument, context) }) };
     },
   }),
   operation({
@@ -110,8 +120,24 @@ export const roles = [
   }),
 ];
 
-function readTrust(text: string): string {
-  readDocument(() => readTrustPolicy(text));
-  if (lengthOf([text]) > MOST_BYTES) throw limitExceeded('ACLSizePerRole', MOST_BYTES);
-  return text;
+/** A principal that does not exist is refused: whoever got its name later would get the role, and a mistyped Deny would deny nothing. */
+function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trustBindings'> {
+  const { account } = context;
+  const statements = readDocument(() => readTrustPolicy(trust));
+  if (lengthOf([trust]) > MOST_BYTES) throw limitExceeded('ACLSizePerRole', MOST_BYTES);
+  const tagKey = statements.flatMap(({ conditions }) => conditions).find(({ key }) => /^(aws|iam):ResourceTag\//i.test(key))?.key;
+  if (tagKey !== undefined && context.clusterVersion < 3) {
+    throw new IamError('MalformedPolicyDocument', `The condition key ${tagKey} is not available until all nodes are upgraded.`);
+  }
+  const principals = statements.flatMap(({ names }) => names.filter(({ kind }) => kind === 'AWS').map(({ name }) => name));
+  const bindings = principals
+    .filter((principal) => !['*', account, rootArn(account)].includes(principal))
+    .map((principal) => {
+      const name = parseName(principal, account);
+      const person = name === undefined ? undefined : findPerson(context, name);
+      if (person !== undefined) return [principal, person.id] as const;
+      const detail = `Expected "*", "${rootArn(account)}", or the ARN (with its path) of an existing user, role or role session.`;
+      throw new IamError('MalformedPolicyDocument', `Invalid principal in policy: "AWS":"${principal}"`, detail);
+    });
+  return { trust, trustBindings: Object.fromEntries(bindings) };
 }

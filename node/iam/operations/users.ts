@@ -1,6 +1,7 @@
 /** The operations on users themselves. */
 import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type User, withEntity, withoutEntity } from '../../identity/identities.ts';
+import { legacyFields } from '../../identity/people.ts';
 import { tagsContent, userContent } from '../contents.ts';
 import { IamError } from '../errors.ts';
 import { findUser, requireFree, requireNoPolicies, userOrCaller } from '../find.ts';
@@ -15,10 +16,10 @@ export const users = [
     name: 'CreateUser',
     subject: 'user',
     parameters: { UserName: required(newName), Path: withDefault(path, '/'), Tags: tags },
-    run: ({ UserName: name, Path, Tags }, { identities, account, nowMs, fresh }) => {
+    run: ({ UserName: name, Path, Tags }, { identities, account, clusterVersion, nowMs, fresh }) => {
       requireFree(identities, 'users', name);
       const holder = { id: `AIDA${fresh.letters}`, name, path: Path, createdMs: nowMs, inline: [], attached: [] };
-      const user: User = { ...holder, tags: Tags, keys: [], groups: [] };
+      const user: User = { ...holder, ...legacyFields(clusterVersion), tags: Tags, keys: [], groups: [] };
       return {
         identities: withEntity(identities, 'users', user),
         result: { User: { ...userContent(account, user), ...tagsContent(Tags) } },
@@ -50,11 +51,12 @@ export const users = [
     name: 'UpdateUser',
     subject: 'user',
     parameters: { UserName: demanded(anyName), NewUserName: optional(newName), NewPath: optional(path) },
-    run: ({ UserName, NewUserName, NewPath }, { identities }) => {
+    run: ({ UserName, NewUserName, NewPath }, { identities, clusterVersion }) => {
       const user = findUser(identities, UserName);
       const name = NewUserName ?? user.name;
       if (name.toLowerCase() !== user.name.toLowerCase()) requireFree(identities, 'users', name);
-      return { identities: withEntity(identities, 'users', { ...user, name, path: NewPath ?? user.path }) };
+      const renamed = { ...user, ...legacyFields(clusterVersion, user), name, path: NewPath ?? user.path };
+      return { identities: withEntity(identities, 'users', renamed) };
     },
   }),
   operation({

@@ -116,3 +116,32 @@ test('policies can ask for tags: those of whom a request is about, and those tha
   await call('UntagUser', { UserName: 'dave', 'TagKeys.member.1': 'team' }, keys);
   assert.match(await refusal('UntagUser', { UserName: 'dave', 'TagKeys.member.1': 'cost' }, keys), /^403 AccessDenied/);
 });
+
+test('every operation on a tagged entity has its tags as condition keys', async () => {
+  const { call, refusal } = memoryIam();
+  const operations = apis.flatMap((api) => api.operations);
+  const wordsOf = (name: string, more: Words = {}): Words => {
+    const { parameters = [] } = operations.find((one) => one.name === name) ?? {};
+    return Object.fromEntries(Object.entries({ ...WORDS, ...more }).filter(([word]) => parameters.includes(word.split('.')[0] ?? '')));
+  };
+  const creations = ['CreateUser', 'CreateRole', 'CreatePolicy', 'CreateOpenIDConnectProvider'];
+  for (const name of creations) await call(name, wordsOf(name, team('vision')));
+  const { AccessKey: key } = (await call('CreateAccessKey', { UserName: 'alice' })) as { AccessKey: Result };
+  const tagged = operations.filter(
+    ({ name, subject }) => !['group', 'list', 'anything', 'bearer'].includes(subject) && !creations.includes(name),
+  );
+  assert.ok(tagged.length > 50);
+  for (const conditionKey of ['aws:ResourceTag/team', 'iam:ResourceTag/Team']) {
+    const denied = sender('bob', allow('*', '*') + ifVision(conditionKey).replace('allow', 'deny'));
+    for (const { name } of tagged) {
+      assert.match(await refusal(name, wordsOf(name, { AccessKeyId: String(key['AccessKeyId']) }), denied), /with an explicit deny/, name);
+    }
+  }
+});
+
+test('a tag key that the operation ignores satisfies no condition', async () => {
+  const { call, refusal } = memoryIam();
+  await call('CreateUser', { UserName: 'carol' });
+  const bob = sender('bob', `${allow('UntagUser', '*')}if ForAnyValue:StringEquals aws:TagKeys\nis own\n`);
+  assert.match(await refusal('UntagUser', { UserName: 'carol', 'TagKeys.member.1': 'team', 'TagKeys.member.9': 'own' }, bob), /^403/);
+});

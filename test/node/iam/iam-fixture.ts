@@ -18,6 +18,7 @@ export type Sender = { readonly principal: string; readonly terms?: AccessTerms;
 
 export type MemoryIam = {
   readonly buckets: ReadonlyMap<string, MemoryBucket>;
+  readonly identities: IdentityStore;
   readonly uses: KeyUses;
   /** The elements of the result. Fails if the answer is an error. */
   readonly call: (action: string, words?: Words, sender?: Sender) => Promise<Result>;
@@ -37,7 +38,7 @@ const parser = new XMLParser({
 export const OWNER_SECRET = 'secret of the owner';
 
 /** `fetchKeys`: those of OpenID providers. */
-export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error('none'))): MemoryIam {
+export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error('none')), clusterVersion = async () => 3): MemoryIam {
   const buckets = new Map<string, MemoryBucket>();
   const faults: unknown[] = [];
   const identities = new IdentityStore(memoryPrimitives(buckets));
@@ -49,7 +50,7 @@ export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error(
       account: ACCOUNT,
       webTokens: new WebTokens(fetchKeys),
       ownerSecretKey: () => OWNER_SECRET,
-      clusterVersion: async () => 3,
+      clusterVersion,
     },
     ({ fault }) => faults.push(fault),
   );
@@ -67,6 +68,7 @@ export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error(
   };
   return {
     buckets,
+    identities,
     uses,
     call: async (action, words, sender) => {
       const { status, document } = await send(action, words, sender);

@@ -19,7 +19,11 @@ for (const [action, words, expected] of [
   ['DeleteUser', {}, '400 MissingParameter: The request must contain the parameter UserName.'],
   ['ListUsers', { MaxItems: '0' }, constraint('maxItems', 'have value greater than or equal to 1')],
   ['ListUsers', { MaxItems: 'x' }, '400 MalformedInput: '],
-  ['CreateAccessKey', {}, '400 ValidationError: Must specify userName when calling with non-User credentials'],
+  [
+    'CreateAccessKey',
+    {},
+    "400 ValidationError: Must specify userName when calling with non-User credentials. The root user's access keys are not managed by IAM: they are in the cluster's configuration (on Kubernetes, in its credentials Secret).",
+  ],
   ['UpdateAccessKey', { UserName: 'a', AccessKeyId: 'A'.repeat(20), Status: 'On' }, /Value 'On' at 'status' .*\[Active, Inactive\]$/],
   ['AttachUserPolicy', { UserName: 'a', PolicyArn: 'x'.repeat(20) }, '400 ValidationError: ARN xxxxxxxxxxxxxxxxxxxx is not valid.'],
   ['Nonsense', {}, '400 InvalidAction: Could not find operation Nonsense for version 2010-05-08'],

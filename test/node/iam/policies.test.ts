@@ -25,7 +25,7 @@ function iamWithRights(): Iam {
     ...iam,
     rights: (record) => {
       const { text = '' } = iam.buckets.get(`.openlake.${record}`)?.settings.get('signer') ?? {};
-      return text.replace(/^(as-of|user|role|id|path|secret) .*\n/gm, '');
+      return text.replace(/^(as-of|user|role|id|path|legacy-name|secret) .*\n/gm, '');
     },
     newPolicy: async (name, action) => {
       const { Policy: policy } = await iam.call('CreatePolicy', { PolicyName: name, PolicyDocument: allowing(action) });
@@ -132,7 +132,7 @@ test("AWS's own policies can be given, and not changed", async () => {
   };
   assert.deepEqual(await listed({ Scope: 'Local' }), [own]);
   assert.deepEqual(await listed({ OnlyAttached: 'true' }), [READS]);
-  assert.equal(((await listed({})) as readonly string[]).length, 4);
+  assert.equal(((await listed({})) as readonly string[]).length, 5);
 });
 
 test('a role has policies like a user, and says who may take it', async () => {

@@ -1,6 +1,8 @@
 /** Who can take a role, what his temporary keys say, and what they may do at most. Judged by the data plane's own rules. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { findRole } from '../../../node/iam/find.ts';
+import { withEntity } from '../../../node/identity/identities.ts';
 import { signSession } from '../../../node/identity/session-token.ts';
 import { tokenMaker } from '../identity/web-token-maker.ts';
 import { ACCOUNT, type MemoryIam, memoryIam, OWNER_SECRET, type Result, type Sender } from './iam-fixture.ts';
@@ -90,6 +92,54 @@ test('trust in the account lets those in whose own policies allow it', async () 
   assert.ok(!(await may(sender('user bob'))));
   assert.ok(!(await may(sender('user alice'), { ExternalId: 'x1' })));
 });
+
+const sessionOf = (role: string): string => `arn:aws:sts::${ACCOUNT}:assumed-role/${role}`;
+
+test('a trust policy can name only principals that exist', async () => {
+  const { call, refusal } = await iamWithRole();
+  const update = (AWS: string) => ({
+    RoleName: 'ci',
+    PolicyDocument: JSON.stringify({ Statement: trust({ AWS: [arn('user/bob'), AWS] }) }),
+  });
+  const wrong = ['user/carol', 'user/staff/alice', 'user/Alice', 'user/*', 'role/none', 'group/team'].map(arn);
+  for (const name of [...wrong, sessionOf('none/job'), sessionOf('ci/*'), 'arn:aws:iam::111111111111:root', 'alice', 'constructor']) {
+    const expected = `400 MalformedPolicyDocument: Invalid principal in policy: "AWS":"${name}"`;
+    assert.equal(await refusal('UpdateAssumeRolePolicy', update(name)), expected);
+  }
+  await call('UpdateAssumeRolePolicy', update(sessionOf('ci/job')));
+  await call('AssumeRole', TAKE, sender('role ci', '', { session: 'job' }));
+  assert.match(await refusal('AssumeRole', TAKE, sender('role ci', '', { session: 'other' })), /^403 AccessDenied/);
+});
+
+for (const isBound of [true, false]) {
+  test(`a trust policy ${isBound ? 'with' : 'of a release without'} bindings follows its user, and not the name`, async () => {
+    let clusterVersion = 2;
+    const { call, refusal, identities } = memoryIam(undefined, async () => clusterVersion);
+    const { UserId: id } = (await call('CreateUser', { UserName: 'alice' }))['User'] as Result;
+    await call('CreateRole', {
+      RoleName: 'ci',
+      AssumeRolePolicyDocument: JSON.stringify({ Statement: trust({ AWS: arn('user/alice') }) }),
+    });
+    await identities.change((known) => {
+      const { trustBindings: _, ...unbound } = findRole(known, 'ci');
+      return { identities: isBound ? known : withEntity(known, 'roles', unbound) };
+    });
+    const trusted = async (): Promise<string> => {
+      const { AssumeRolePolicyDocument: document } = (await call('GetRole', { RoleName: 'ci' }))['Role'] as Result;
+      return JSON.parse(decodeURIComponent(String(document))).Statement.Principal.AWS;
+    };
+    clusterVersion = 3;
+    await call('UpdateUser', { UserName: 'alice', NewUserName: 'ann' });
+    await call('UpdateUser', { UserName: 'ann', NewPath: '/staff/' });
+    await call('CreateUser', { UserName: 'alice' });
+    await call('AssumeRole', TAKE, sender('user ann'));
+    assert.match(await refusal('AssumeRole', TAKE, sender('user alice')), /^403 AccessDenied/);
+    assert.equal(await trusted(), arn('user/staff/ann'));
+    await call('DeleteUser', { UserName: 'ann' });
+    assert.match(await refusal('AssumeRole', TAKE, sender('user alice')), /^403 AccessDenied/);
+    assert.equal(await trusted(), isBound ? id : 'AIDA00000000000000000');
+  });
+}
 
 test('a session is as long and as mighty as it was asked for, within what the role allows', async () => {
   const { call, refusal } = await iamWithRole();

@@ -53,7 +53,7 @@ test('the data plane knows a key as long as it is active', async () => {
   const { buckets, uses, call, refusal } = memoryIam();
   const { User: user } = (await call('CreateUser', { ...ALICE, ...tags(['team', 'vision']) })) as { User: Result };
   const { AccessKey: key } = (await call('CreateAccessKey', ALICE)) as { AccessKey: Result };
-  const about = (path: string): string => `id ${user['UserId']}\npath ${path}\ntag team\nis vision\n`;
+  const about = (path: string): string => `id ${user['UserId']}\npath ${path}\nlegacy-name \ntag team\nis vision\n`;
   const { AccessKeyId: id, SecretAccessKey: secret } = key;
   const record = (): string | undefined => buckets.get(`.openlake.key.${id}`)?.settings.get('signer')?.text;
   assert.match(String(id), /^AKIA[A-Z2-7]{16}$/);

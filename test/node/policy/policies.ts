@@ -12,7 +12,7 @@ export const ACCOUNT = accountIdOf(OWNER);
 const people: People = {
   ownerId: OWNER,
   find: ({ kind, name }) => {
-    if (kind === 'id') return name === 'AKIAOWNER' ? 'root' : undefined;
+    if (kind === 'id' || kind === 'session') return name === 'AKIAOWNER' ? 'root' : undefined;
     return (kind === 'user' ? 'Ann' : 'Trainer') === name ? `${kind} ${name}` : undefined;
   },
 };

@@ -7,11 +7,12 @@ use crate::auth::verified::SignaturePlace;
 use crate::control::terms::{EXISTING_TAG, REMAINING_DAYS, RETAIN_UNTIL_DATE, remaining_days};
 use crate::date::iso_date;
 use crate::request::authorization::Authorization;
+use crate::request::caller::Caller;
 use crate::request::copy_source::CopySource;
 use crate::request::route::Operation;
 use crate::request::{Request, tags, version_id};
 use openlake_object::{LEGAL_HOLD, LOCK_MODE, Metadata, RETAIN_UNTIL, SERVICE_KEY};
-use openlake_policy::{ConditionContext, Principal, kms_key_name};
+use openlake_policy::{ConditionContext, LEGACY_NAME, Principal, kms_key_name};
 use std::cell::Cell;
 
 /// The inputs that a condition asked for and that the request's head does not have.
@@ -71,7 +72,7 @@ impl<'q, 'r> RequestContext<'q, 'r> {
         let of_key = |key: &'static str| self.values(key).into_iter().map(move |value| (key.to_owned(), value));
         let tags = self.request.caller.tags().iter();
         let tags = tags.map(|(key, value)| ([PRINCIPAL_TAG, key].concat(), value.clone()));
-        LISTED.split(' ').flat_map(of_key).chain(tags).collect()
+        LISTED.split(' ').chain([LEGACY_NAME]).flat_map(of_key).chain(tags).collect()
     }
 
     fn now_seconds(&self) -> u64 {
@@ -112,6 +113,10 @@ impl<'q, 'r> RequestContext<'q, 'r> {
             },
             "aws:userid" | "aws:principalaccount" if request.caller.is_anonymous() => Some(ANONYMOUS.to_owned()),
             "aws:userid" => request.caller.id(account),
+            LEGACY_NAME => match &request.caller {
+                Caller::Signer(signer) => signer.who.legacy_name.clone(),
+                Caller::Owner | Caller::Anonymous => None,
+            },
             "aws:principalarn" => request.caller.arn(account),
             "aws:principalaccount" | "aws:resourceaccount" | "s3:resourceaccount" => Some(account.clone()),
             "aws:principalisawsservice" | "aws:viaawsservice" => Some(false.to_string()),

@@ -104,14 +104,14 @@ pub(crate) async fn authorized_sealing<O: Objects>(
 /// Checks the KMS key of the operations that do not learn it here: those of multipart uploads, and GetObjectAttributes. It reads the upload or
 /// the object only for a caller who could be denied.
 pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Result<(), Failure> {
-    let Some(evaluator) = evaluator_of(request) else { return Ok(()) };
-    let evaluator = Evaluator { bucket: None, ..evaluator };
     let has = |name| request.query.get(name).is_some();
     let actions: &[&str] = match action_of(request) {
         Some("s3:GetObjectAttributes" | "s3:GetObjectVersionAttributes") => &[DECRYPT],
         Some("s3:PutObject") if has("uploads") || has("uploadId") => &[GENERATE_DATA_KEY, DECRYPT],
         _ => return Ok(()),
     };
+    let Some(evaluator) = evaluator_of(request) else { return Ok(()) };
+    let evaluator = Evaluator { bucket: None, ..evaluator };
     if !request.caller.is_anonymous() && !actions.iter().any(|action| evaluator.is_mentioned(Verdict::ExplicitDeny, action)) {
         return Ok(());
     }

@@ -24,8 +24,8 @@ pub(crate) async fn terms_of<O: Objects>(
     let changes_bucket = request.address.key.is_none() && matches!(request.method, "PUT" | "DELETE");
     let is_needed = match request.caller {
         Caller::Owner => changes_bucket && request.query.get("logging").is_some(),
-        _ => changes_bucket || is_iam_query(request),
-    };
+        _ => changes_bucket,
+    } || is_iam_query(request);
     if !is_needed && !is_provisional && !is_batch_delete(request) {
         return Ok(None);
     }

@@ -5,6 +5,7 @@
 //! user alice          or `role NAME`
 //! id AIDA...          never changes; a role that is made anew has another one
 //! path /staff/
+//! legacy-name alice   the name in policies without bindings, if it is not the current one; may be empty
 //! tag team            a tag, and in the next line its value
 //! is vision
 //! secret wJalrXUtn    the secret key; a role has none
@@ -42,6 +43,7 @@ pub(crate) struct KnownSigner {
     /// When the key expires, in seconds since 1970.
     pub until_seconds: Option<u64>,
     pub path: Option<String>,
+    pub legacy_name: Option<String>,
     /// Keys and values.
     pub tags: Vec<(String, String)>,
     /// All identity policies together.
@@ -72,6 +74,7 @@ impl KnownSigner {
             id: decoded.get("id").map(str::to_owned),
             until_seconds: decoded.get("until").map(|seconds| seconds.parse().unwrap_or(0)),
             path: decoded.get("path").map(str::to_owned),
+            legacy_name: decoded.get("legacy-name").map(str::to_owned),
             tags: tags.collect(),
             keys: Keys::of(pair.map(|(secret_key, access_key)| Identity {
                 access_key: access_key.to_owned(),
