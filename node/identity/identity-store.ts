@@ -106,9 +106,8 @@ export class IdentityStore {
       for (const task of state.tasks) if (abandoned.has(keyOfTask(task))) this.#runner.complete(task, state).catch(onError);
     }
     this.#intervals += 1;
-    const hasProgress =
-      this.#runner.withProgress(pending.tasks).filter((task) => pending.tasks.includes(task)).length < pending.tasks.length;
-    if (hasProgress || (pending.isLegacy && (await this.#settings.mayUsePages()))) await this.#committer.commit();
+    if (this.#runner.hasProgress(pending.tasks) || (pending.isLegacy && (await this.#settings.mayUsePages())))
+      await this.#committer.commit();
   }
 
   #abandoned(tasks: readonly Task[]): ReadonlySet<string> {

@@ -10,7 +10,8 @@ import { encodeDocument, mergeTasks, type State } from './legacy-document.ts';
 import { emptyLayout, logEntries } from './pages.ts';
 import type { Records } from './records.ts';
 import type { Replica, Snapshot } from './replica.ts';
-import { encodeRoot, needsCheckpoint, ROOT, truncated } from './root.ts';
+import { encodeRoot, needsCheckpoint, truncated } from './root.ts';
+import { RootWriter } from './root-writer.ts';
 import type { TaskRunner } from './task-runner.ts';
 import { type Transition, withTasksOf } from './tasks.ts';
 
@@ -46,6 +47,7 @@ type Parts = {
 
 export class Committer {
   readonly #parts: Parts;
+  readonly #writer: RootWriter;
   readonly #queue: Request[] = [];
   #isBusy = false;
   /** The pages are known to include all changes up to this one. */
@@ -53,6 +55,7 @@ export class Committer {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#writer = new RootWriter(parts.settings);
   }
 
   commit(edit?: Edit): Promise<Commit> {
@@ -97,12 +100,12 @@ export class Committer {
       });
       const changed = realDifferences(snapshot.identities, after);
       const transition = { change: snapshot.change + Number(changed.length > 0), before: snapshot.identities, after, differences: changed };
-      const isWanted = changed.length > 0 || (batch.some(({ edit }) => edit === undefined) && snapshot.tasks.length > 0);
+      const isWanted =
+        changed.length > 0 || (batch.some(({ edit }) => edit === undefined) && this.#parts.runner.hasProgress(snapshot.tasks));
       const { state, text } = isWanted ? this.#encode(snapshot, transition) : { state: snapshot, text: undefined };
       if (text !== undefined && text !== snapshot.stored?.text) {
         await this.#prepare(changed, { prepared, isLegacy });
-        if (snapshot.stored === undefined) await this.#parts.settings.createBucket(ROOT.bucket);
-        if (!(await this.#parts.settings.replace(ROOT, snapshot.stored?.etag, text))) continue;
+        if (!(await this.#writer.replace(snapshot.stored?.etag, { text, change: state.change }))) continue;
       }
       for (const [index, { resolve }] of batch.entries()) resolve({ state, isLegacy, differences: own[index] ?? [] });
       return;
@@ -140,7 +143,8 @@ export class Committer {
     requireCapacity(changed, bytes, this.#parts.limitBytes);
     const { pages, log } = truncated(paging.root, this.#checkpoint);
     const root = { change, pages: sizes.map((_, page) => pages[page] ?? 0), log: [...log, ...entries], tasks: state.tasks };
-    return { state, text: encodeRoot(root, { isGrowth: !changed.every(isSmall) }) };
+    const receipts = this.#writer.sign(paging.root, change);
+    return { state, text: encodeRoot({ ...root, receipts }, { isGrowth: !changed.every(isSmall) }) };
   }
 
   async #prepare(changed: readonly Difference[], options: { readonly prepared: Set<string>; readonly isLegacy: boolean }): Promise<void> {

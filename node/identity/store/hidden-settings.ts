@@ -35,7 +35,7 @@ export class HiddenSettings {
 
   /** Also succeeds if the bucket exists. */
   async createBucket(bucket: string): Promise<void> {
-    await unless(['PreconditionFailed', 'ConditionalRequestConflict'], this.#primitives.createBucket(HIDDEN + bucket));
+    await retried(() => unless(['PreconditionFailed', 'ConditionalRequestConflict'], this.#primitives.createBucket(HIDDEN + bucket)));
   }
 
   /** False: the bucket is not empty. */
@@ -69,9 +69,19 @@ export class HiddenSettings {
       const text = next(found?.text);
       if (text === undefined) return;
       if (create && found === undefined) await this.createBucket(place.bucket);
-      if ((await unless(['NoSuchBucket'], this.replace(place, found?.etag, text))) !== false) return;
+      if ((await retried(() => unless(['NoSuchBucket'], this.replace(place, found?.etag, text)))) !== false) return;
     }
     throw conflict();
+  }
+}
+
+/** Repeats an idempotent write once. The data plane reports an unknown outcome not only in an outage, but also when writers race. */
+async function retried<Result>(write: () => Promise<Result>): Promise<Result> {
+  try {
+    return await write();
+  } catch (error) {
+    if (error instanceof EngineError && error.code === 'ServiceUnavailable') return await write();
+    throw error;
   }
 }
 

@@ -25,6 +25,8 @@ export type Root = {
   readonly pages: readonly number[];
   readonly log: readonly LogEntry[];
   readonly tasks: readonly Task[];
+  /** The last write of each recent writer, the oldest first (root-writer.ts). */
+  readonly receipts?: readonly { readonly writer: string; readonly write: number; readonly change: number }[];
 };
 
 /** The rows of a page after the change `change`. A stored page only ever advances. */

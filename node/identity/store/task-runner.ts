@@ -36,10 +36,6 @@ export class TaskRunner {
     return run.result;
   }
 
-  statusOf(task: Task): Run['status'] | undefined {
-    return this.#runs.get(keyOfTask(task))?.status;
-  }
-
   /** The tasks without those that this node has completed, and with its progress on the others. */
   withProgress(tasks: readonly Task[]): readonly Task[] {
     return tasks.flatMap((task) => {
@@ -50,6 +46,10 @@ export class TaskRunner {
       if (run.status === 'running') return [{ ...task, after, heartbeat: (task.heartbeat ?? 0) + 1 }];
       return [after === (task.after ?? '') ? task : { ...task, after }];
     });
+  }
+
+  hasProgress(tasks: readonly Task[]): boolean {
+    return tasks.some((task) => this.withProgress([task])[0] !== task);
   }
 
   /** Forgets the runs of tasks that are no longer pending. */

@@ -98,6 +98,29 @@ test('concurrent changes on one node share writes of the root, and fail individu
   assert.ok(writes <= 50 + 2, `${writes} writes`);
 });
 
+test('a write of the root with an unknown outcome is applied exactly once, whether or not it took effect', async () => {
+  for (const [tookEffect, isOvertaken] of [
+    [true, true],
+    [true, false],
+    [false, true],
+    [false, false],
+  ]) {
+    const { memory } = await company(2);
+    let isFirst = true;
+    const writeBucketSettings: Primitives['writeBucketSettings'] = async (...words) => {
+      if (!isFirst) return await memory.writeBucketSettings(...words);
+      isFirst = false;
+      if (tookEffect === true) await memory.writeBucketSettings(...words);
+      if (isOvertaken === true) await changeUser(storeOver(memory), 'user-1', deactivated);
+      return await unavailable();
+    };
+    const store = storeOver({ ...memory, writeBucketSettings });
+    await changeUser(store, 'user-0', ({ path }) => ({ path: `${path}moved/` }));
+    const { users } = await store.read();
+    assert.deepEqual([findNamed(users, 'user-0')?.path, findNamed(users, 'user-1')?.keys[0]?.isActive], ['/moved/', !isOvertaken]);
+  }
+});
+
 test('a change of a large group stalls nobody, and another node resumes it where its node crashed', async () => {
   const { buckets, memory } = await company(5000);
   const { promise: crash, reject } = Promise.withResolvers<void>();
@@ -126,7 +149,7 @@ test('a change of a large group stalls nobody, and another node resumes it where
 test('a change of a group survives transient errors, and a record that cannot be written does not protect the others', async () => {
   const { buckets, memory } = await company(200);
   let calls = 0;
-  await changeStaff(storeOver(beforeRecords(memory, async () => ((calls += 1) % 10 === 0 ? await unavailable() : undefined))), []);
+  await changeStaff(storeOver(beforeRecords(memory, async () => ((calls += 1) % 10 < 2 ? await unavailable() : undefined))), []);
   const identities = await storeOver(memory).read();
   assert.deepEqual(staleRecords(buckets, identities), []);
 
