@@ -1,12 +1,13 @@
 //! A queue of tasks: those who came first are served first.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 
 /// The tickets of all who wait.
 #[derive(Default)]
 pub(crate) struct Line {
-    tickets: RefCell<BTreeSet<u64>>,
+    /// In ascending order, so that a position is found by binary search.
+    tickets: RefCell<VecDeque<u64>>,
     next: Cell<u64>,
 }
 
@@ -15,7 +16,7 @@ impl Line {
     pub(crate) fn join(&self) -> Ticket<'_> {
         let number = self.next.get();
         self.next.set(number + 1);
-        self.tickets.borrow_mut().insert(number);
+        self.tickets.borrow_mut().push_back(number);
         Ticket { line: self, number }
     }
 }
@@ -29,13 +30,14 @@ pub(crate) struct Ticket<'line> {
 impl Ticket<'_> {
     /// How many are in front.
     pub(crate) fn ahead(&self) -> usize {
-        self.line.tickets.borrow().range(..self.number).count()
+        self.line.tickets.borrow().partition_point(|number| *number < self.number)
     }
 }
 
 impl Drop for Ticket<'_> {
     fn drop(&mut self) {
-        self.line.tickets.borrow_mut().remove(&self.number);
+        let position = self.ahead();
+        self.line.tickets.borrow_mut().remove(position);
     }
 }
 

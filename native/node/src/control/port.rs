@@ -1,6 +1,6 @@
 //! One core's way to the control plane: limits, deadlines, and what happens while the control plane hangs.
 //!
-//! 256 requests of a core and 1,024 of the node may wait for a reply. 768 more of each core queue in front, first come, first served, while
+//! 256 requests of a core and 1,024 of the node may wait for a reply. 3,840 more of each core queue in front, first come, first served, while
 //! replies keep coming. They get 503 SlowDown after three seconds without any reply, or after thirty seconds. Beyond that, requests are
 //! refused at once.
 //!
@@ -26,8 +26,9 @@ use std::time::Duration;
 /// Requests that wait for a reply, of one core and of the node. The control plane answers that many in well under a second.
 const WAITING_PER_CORE: usize = 256;
 const WAITING_PER_NODE: u32 = 1024;
-/// Requests of a core that queue beyond that.
-const QUEUED_PER_CORE: usize = 768;
+/// Requests of a core that queue beyond that. Together, one for each connection that a node accepts by default: the pods of a large job
+/// all assume their role at once.
+const QUEUED_PER_CORE: usize = 3840;
 /// How long they do if no reply comes, and if some do; and how often the first ones look.
 const QUEUED_WITHOUT_REPLY: Duration = Duration::from_secs(3);
 const QUEUED: Duration = Duration::from_secs(30);
@@ -347,7 +348,7 @@ mod tests {
                 runtime.sleep(Duration::from_millis(1)).await;
                 let refused = port.ask(request()).now_or_never();
                 assert!(matches!(refused, Some(Err(NoReply::Busy))));
-                answer_all(&runtime, &port, &asked, Duration::from_millis(10), fitting).await;
+                answer_all(&runtime, &port, &asked, Duration::from_millis(2), fitting).await;
             };
             let (replies, ()) = futures_util::join!(requests, others);
             assert!(replies.iter().all(Result::is_ok));

@@ -16,7 +16,7 @@ use futures_channel::oneshot;
 use openlake_drive::{ADDITION_MARK, Ballot};
 use openlake_peer::Fences;
 use std::cell::RefCell;
-use std::collections::{HashMap, HashSet};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -26,6 +26,8 @@ type Reads = RefCell<HashMap<String, Vec<oneshot::Sender<Result<BucketRecord, St
 /// One core's access to buckets. The table is shared by all cores of the node.
 pub(crate) struct Buckets {
     pub coordinator: Rc<Coordinator>,
+    /// The names in `reads` that no task is reading yet, the oldest first.
+    pub queued_reads: RefCell<VecDeque<String>>,
     pub table: Arc<BucketTable>,
     pub reads: Reads,
     fences: Arc<Fences>,
@@ -35,6 +37,7 @@ impl Buckets {
     pub fn new(coordinator: &Rc<Coordinator>, table: Arc<BucketTable>, fences: Arc<Fences>) -> Rc<Buckets> {
         Rc::new(Buckets {
             coordinator: coordinator.clone(),
+            queued_reads: RefCell::default(),
             table,
             reads: Reads::default(),
             fences,
