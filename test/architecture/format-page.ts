@@ -27,6 +27,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Keys of a run', '../index/run_key'],
   ['Row of a run', '../index/row_codec'],
   ['Version in a row', '../index/version_codec'],
+  ['Reference counts in a run', '../space/shares'],
   ["The drive's own records", '../acceptor/own_records'],
   ['Metadata of an object', '../../../object/src/body/metadata'],
 ];
@@ -50,6 +51,11 @@ whether a program may open the drive:
 ${releasedFormats.map(({ format, superblock, commit }) => `| ${format} | ${superblock} | ${commit} |`).join('\n')}
 
 A change that older programs cannot read takes the next number in both columns, and a sample of the drives before it joins \`test/fixtures/old-data\`.
+A change that a drive begins to use at some point is a feature in the superblock instead. Programs that do not know a required feature refuse the drive:
+
+| Feature | Set | Refused by commits |
+|---|---|---|
+| 1, [shared shards](../concepts/protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
 
 This page is generated from the comments above the codecs, most of them in \`native/drive/src/format/\` and \`index/\` (\`npm run generate\`).
 `;

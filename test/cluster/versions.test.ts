@@ -204,6 +204,25 @@ test('while versioning is suspended, only the version null is replaced', async (
   assert.deepEqual(await list(name), [`k ${kept}`, 'k null *x']);
 });
 
+test('a list continues behind a null version that was deleted', async () => {
+  const name = 'paged';
+  await newBucket(name, 'Enabled');
+  const oldest = await put('k', 'oldest', name);
+  await setVersioning(name, 'Suspended');
+  await put('k', 'null', name);
+  await setVersioning(name, 'Enabled');
+  await put('k', 'newest', name);
+  const first = await s3().send(new ListObjectVersionsCommand({ Bucket: name, MaxKeys: 2 }));
+  assert.equal(first.Versions?.at(-1)?.VersionId, 'null');
+  await s3().send(new DeleteObjectCommand({ Bucket: name, Key: 'k', VersionId: 'null' }));
+  const markers = { KeyMarker: first.NextKeyMarker, VersionIdMarker: first.NextVersionIdMarker };
+  const { Versions = [] } = await s3().send(new ListObjectVersionsCommand({ Bucket: name, ...markers }));
+  assert.deepEqual(
+    Versions.map((row) => row.VersionId),
+    [oldest],
+  );
+});
+
 test('versions stay readable while a node is dead, and after all have started again', async () => {
   const ids = [await put('long', 'one'), await put('long', 'two')] as const;
   await nodes[3]?.end('SIGKILL');
@@ -216,6 +235,10 @@ test('versions stay readable while a node is dead, and after all have started ag
     );
   };
   await check();
+  const Objects: { Key: string; VersionId: string | undefined }[] = [];
+  while (Objects.length < 40) Objects.push({ Key: 'many', VersionId: await put('many', 'x') });
+  const { Errors } = await s3().send(new DeleteObjectsCommand({ Bucket, Delete: { Objects } }));
+  assert.deepEqual([Errors, await list(Bucket, { Prefix: 'many' })], [undefined, []]);
   await s3().send(new DeleteObjectCommand({ Bucket, Key: 'long', VersionId: ids[1] }));
   await Promise.all(nodes.slice(0, 3).map((node) => node.end('SIGTERM')));
   nodes = configs.map((config) => stack.use(new NodeProcess(folder.path, config)));

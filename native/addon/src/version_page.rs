@@ -2,10 +2,11 @@
 //!
 //! ```text
 //! page of keys (list_page.rs)
-//! each row, 17 bytes:   flags u8 (1: the newest version, 2: a delete marker, 4: its id is `null`) | id 16 bytes, zeros for `null`
+//! each row, 17 bytes:   flags u8 (1: the newest version, 2: a delete marker, 4: its id is `null`) | id 16 bytes
 //! ```
 //!
 //! The next page starts behind the last version of this one, or where it has none, at the place that the page of keys names.
+//! The id of `null` is zeros, except in the last row: there it may be the version marker of the next page.
 
 use crate::list_page::pack_page;
 use openlake_object::{ListPage, VersionId, VersionPage, VersionRow};
@@ -16,7 +17,12 @@ const NULL: u8 = 4;
 
 /// Packs a page.
 pub fn pack_versions(page: VersionPage) -> Vec<u8> {
-    let versions: Vec<u8> = page.rows.iter().flat_map(pack_version).collect();
+    let mut versions: Vec<u8> = page.rows.iter().flat_map(pack_version).collect();
+    if let Some(VersionId::Named(marker)) = page.next.as_ref().and_then(|next| next.version)
+        && let Some(last_id) = versions.last_chunk_mut()
+    {
+        *last_id = marker.to_bytes();
+    }
     let mut buffer = pack_page(&ListPage {
         rows: page.rows.into_iter().map(|version| version.row).collect(),
         prefixes: page.prefixes,

@@ -213,6 +213,12 @@ impl Drive {
                     };
                     queries.stage_copy(key, write_id, blocks).await
                 }
+                Request::StageShare {
+                    key,
+                    write_id,
+                    source,
+                    source_write_id,
+                } => queries.stage_share(key, write_id, (source, source_write_id)).await,
                 Request::Unstage { write_id } => {
                     parts.volume.unstage(write_id);
                     Answer::Nothing

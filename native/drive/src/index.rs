@@ -51,7 +51,8 @@ pub(crate) use run::{Run, RunError};
 #[cfg(test)]
 pub(crate) use run_footer::RunFooter;
 pub(crate) use run_key::{
-    SpecialKey, bitmap_key, decode_key, decode_special_key, encode_key, name_in, put_name, range_end, special_range_start, unresolved_key,
+    SpecialKey, bitmap_key, decode_key, decode_special_key, encode_key, name_in, put_name, range_end, shares_key, special_range_start,
+    unresolved_key,
 };
 pub(crate) use usage_counts::{BucketUsages, add_usage, row_usage};
 #[cfg(test)]

@@ -75,9 +75,9 @@ pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
 pub use protocol::state_codec;
 pub use protocol::{
-    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, RESERVED_BUCKET, Record,
-    Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, SlotOwner, Space, Step, Want, WriteId, behind_prefix,
-    common_prefix_bytes,
+    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, RESERVED_BUCKET,
+    RESTORED_MARK, Record, Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, SlotOwner, Space, Step, Want, WriteId,
+    behind_prefix, common_prefix_bytes,
 };
 pub use repair::gaps::HealProgress;
 pub use versions::ReplacedManifest;

@@ -22,7 +22,7 @@ pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};
 pub use slot_owner::{SetView, SlotOwner, Step};
 pub(crate) use state_codec::{put_state, take_array};
-pub use usage::BucketUsage;
+pub use usage::{BucketUsage, RESTORED_MARK};
 
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,7 @@ pub mod log_segments;
 pub mod rules;
 pub mod search;
 pub mod segment;
+pub mod shares;
 pub mod sparse;
 
 pub(crate) use allocator::Space;
@@ -21,3 +22,4 @@ pub(crate) use leases::{Lease, Leases};
 pub(crate) use ledger::Ledger;
 pub(crate) use rules::{KEPT_FROM_INDEX, KEPT_FROM_LOG, KEPT_FROM_MERGES, packed_percent, reserve_segments};
 pub(crate) use segment::{Segment, SegmentClass};
+pub(crate) use shares::{ShardStart, decode_shares, encode_shares};

@@ -28,6 +28,7 @@ mod replaced_manifests;
 mod reserve;
 mod resting;
 mod runs;
+mod shared_shards;
 mod slot_ownership;
 mod slow_starts;
 mod staging;

@@ -2,6 +2,7 @@
 
 pub mod blob;
 pub mod flushes;
+pub mod shared;
 pub mod staged;
 
 use crate::device::io::DriveIo;
@@ -13,6 +14,7 @@ use crate::signal::Signal;
 use crate::space::{ExtentRegistry, ExtentSet, Lease, Leases, Space, Supply};
 use crate::versions::{Entry, RetiredVersions};
 use crate::volume::flushes::Flushes;
+use crate::volume::shared::SharedShards;
 use crate::volume::staged::{StagePart, Staged, StagedShards};
 use openlake_io::Runtime;
 use std::cell::{Cell, Ref, RefCell, RefMut};
@@ -28,6 +30,7 @@ pub(crate) struct Volume {
     extents: Rc<ExtentRegistry>,
     leases: Rc<Leases>,
     staged: RefCell<StagedShards>,
+    shared: SharedShards,
     retired: RefCell<RetiredVersions>,
     flushes: Rc<Flushes>,
     is_growing: Cell<bool>,
@@ -48,6 +51,7 @@ impl Volume {
             extents: Rc::default(),
             leases: Rc::default(),
             staged: RefCell::default(),
+            shared: SharedShards::default(),
             retired: RefCell::default(),
             flushes: Rc::new(Flushes::new(runtime, io, health)),
             is_growing: Cell::new(false),
@@ -71,6 +75,7 @@ impl Volume {
     pub fn forget(&self) {
         self.extents.take_returned();
         self.extents.take_changed();
+        self.extents.forget_shares();
         *self.space_mut() = Space::new(*self.io.geometry(), self.io.made_segments());
     }
     /// Keeps a log segment from being used again while the lease is held.
@@ -104,6 +109,7 @@ impl Volume {
     pub fn take_back(&self, all: bool) {
         let now = self.runtime.now();
         self.staged.borrow_mut().expire(now);
+        self.shared.expire(now);
         self.retired.borrow_mut().expire(now, all);
         self.release_returned();
     }
@@ -203,17 +209,19 @@ impl Volume {
     /// Forgets a shard; its space goes back unless a record took it over.
     pub fn forget_staged(&self, write_id: WriteId) {
         self.staged.borrow_mut().remove(write_id);
+        self.shared.remove(write_id);
     }
     /// Forgets a shard whose writer gave it up, and its parts that are still on the way.
     pub fn unstage(&self, write_id: WriteId) {
         self.staged.borrow_mut().unstage(write_id, self.runtime.now());
+        self.shared.remove(write_id);
     }
     /// A shard may be staged although it was unstaged just now.
     pub fn allow_staging(&self, write_id: WriteId) {
         self.staged.borrow_mut().allow(write_id);
     }
-    /// Memory of what is known of staged shards.
+    /// Memory of what is known of staged and shared shards.
     pub fn staged_bytes(&self) -> usize {
-        self.staged.borrow().memory_bytes()
+        self.staged.borrow().memory_bytes() + self.shared.memory_bytes() + self.extents.shares_bytes()
     }
 }

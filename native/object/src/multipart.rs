@@ -4,6 +4,7 @@ pub(crate) mod complete;
 mod kept;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;
+pub(crate) mod open_parts;
 pub(crate) mod part;
 pub(crate) mod part_checksum;
 pub(crate) mod part_reader;

@@ -21,7 +21,6 @@ use crate::body::stream::Body;
 use crate::body::version_id::VersionId;
 use crate::bucket::buckets::{self, Buckets};
 use crate::bucket::delete;
-use crate::bucket::quota::Amount;
 use crate::bucket::quotas::Quotas;
 use crate::bucket::record::{BucketRecord, BucketState, HIDDEN};
 use crate::bucket::remembered::RememberedSettings;
@@ -148,7 +147,7 @@ impl Store {
             slots: options.slots.into(),
             replaced_uploads: Rc::default(),
             remembered,
-            quotas: Quotas::new(&buckets, state.quotas.clone()),
+            quotas: Quotas::new(&buckets, state.quotas.clone(), usage::count_open_parts),
             state,
             coordinator,
             buckets,
@@ -250,7 +249,7 @@ impl Store {
         Box::pin(async move {
             check_key(&target.key)?;
             self.coordinator.note_client();
-            let _admission = self.quotas.admit(target.bucket, Amount::of_object(body.length())).await?;
+            let _admission = self.admit(&target, body.length()).await?;
             body.want_checksum(None).map_err(StoreError::Body)?;
             let operation = self.write_operation(&target)?;
             let (origin, label) = put::put_body(&operation, self.write_id(&target, call), body, &target.condition).await?;

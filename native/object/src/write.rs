@@ -12,5 +12,6 @@ pub(crate) mod promises;
 pub(crate) mod put;
 pub(crate) mod stage;
 mod stage_copy;
+mod stage_share;
 pub(crate) mod traces;
 pub(crate) mod unconditional;

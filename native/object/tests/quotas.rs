@@ -7,7 +7,7 @@ mod support;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_io::Runtime;
-use openlake_object::{Condition, Metadata, PutTarget, Store, StoreError};
+use openlake_object::{Condition, Metadata, PutTarget, Store, StoreError, Versioning};
 use std::rc::Rc;
 use std::time::Duration;
 use support::body::{TestBody, pattern};
@@ -110,6 +110,103 @@ fn parts_count_and_an_upload_that_was_sent_can_be_completed() {
         runtime.sleep(Duration::from_secs(1)).await;
         let refused = store.create_upload(bucket, &KEY, Metadata::default()).await;
         assert!(matches!(refused, Err(StoreError::QuotaExceeded(_))), "{refused:?}");
+    });
+}
+
+#[test]
+fn the_room_of_a_multipart_object_is_free_as_soon_as_it_is_deleted_or_overwritten() {
+    for is_deleted in [true, false] {
+        run(async move |runtime| {
+            let (_world, stores) = cluster(&runtime, "bytes 1000\n").await;
+            let store = &stores[0];
+            let bucket = store.bucket("bucket").await.expect("a bucket");
+            let upload = store.create_upload(bucket, &KEY, Metadata::default()).await.expect("upload");
+            let only = part(store, bucket, upload, 1, &pattern(2, 700)).await.expect("it fits");
+            let completed = store.complete_upload(bucket, &KEY, upload, &[only], Condition::None).await;
+            completed.expect("complete");
+            let open = store.create_upload(bucket, &KEY, Metadata::default()).await.expect("upload");
+            part(store, bucket, open, 1, &pattern(3, 200)).await.expect("it fits");
+            let key = String::from_utf8_lossy(&KEY).into_owned();
+            if is_deleted {
+                let (key, condition) = (key.into(), Condition::None);
+                store.delete(PutTarget { bucket, key, condition }).await.expect("a delete");
+            } else {
+                put(store, key, 0).await.expect("an overwrite");
+            }
+            // Commit marks follow the reply.
+            runtime.sleep(Duration::from_millis(20)).await;
+            let refused = put(&stores[1], "next".to_owned(), 801).await;
+            assert!(is_refused(&refused), "the open upload counts: {refused:?}");
+            put(store, "next".to_owned(), 800)
+                .await
+                .expect("the parts of the object do not count");
+        });
+    }
+}
+
+#[test]
+fn a_bucket_beyond_its_quota_takes_changes_of_metadata() {
+    run(async move |runtime| {
+        let (_world, stores) = cluster(&runtime, "").await;
+        let store = &stores[0];
+        put(store, "a".to_owned(), 900).await.expect("there is no quota");
+        limit(store, "bytes 100\n").await;
+        let (bucket, key) = (store.bucket("bucket").await.expect("a bucket"), Bytes::from_static(b"a"));
+        let tag = |metadata: &mut Metadata| {
+            metadata.set_tags([("a", "b")]);
+            Ok(())
+        };
+        let tagged = store.change_metadata(bucket, &key, None, &tag).await.expect("tags");
+        // As a copy onto itself.
+        let condition = Condition::Version(tagged.version);
+        let mut body = TestBody::new(&pattern(1, 900), 100_000, [1; 16]);
+        store.put(PutTarget { bucket, key, condition }, &mut body).await.expect("a copy");
+    });
+}
+
+#[test]
+fn an_undeleted_object_counts_once() {
+    run(async move |runtime| {
+        let (_world, stores) = cluster(&runtime, "bytes 1000\n").await;
+        let (store, key) = (&stores[0], Bytes::from_static(b"a"));
+        store.set_versioning("bucket", Versioning::Enabled).await.expect("versioning");
+        let bucket = store.bucket("bucket").await.expect("a bucket");
+        put(store, "a".to_owned(), 600).await.expect("it fits");
+        let must_have_room = async |bytes: usize| {
+            runtime.sleep(Duration::from_secs(2)).await;
+            let refused = put(store, "b".to_owned(), bytes + 1).await;
+            let holds = format!("and holds {};", 1000 - bytes);
+            assert!(
+                matches!(&refused, Err(StoreError::QuotaExceeded(text)) if text.contains(&holds)),
+                "{refused:?}"
+            );
+        };
+        for round in ["1", "2"] {
+            let (key, condition) = (key.clone(), Condition::None);
+            let marker = store
+                .delete(PutTarget {
+                    bucket,
+                    key: key.clone(),
+                    condition,
+                })
+                .await
+                .expect("a delete");
+            must_have_room(400).await;
+            store
+                .delete_version(bucket, &key, marker.expect("a marker"), false)
+                .await
+                .expect("an undelete");
+            must_have_room(400).await;
+            let tag = |metadata: &mut Metadata| {
+                metadata.set_tags([("round", round)]);
+                Ok(())
+            };
+            store.change_metadata(bucket, &key, None, &tag).await.expect("tags");
+            must_have_room(400).await;
+        }
+        let version = store.head(bucket, &key, None).await.expect("the object").version_id;
+        store.delete_version(bucket, &key, version, false).await.expect("removed");
+        must_have_room(1000).await;
     });
 }
 

@@ -20,6 +20,7 @@ mod node;
 mod record;
 mod request;
 mod state;
+mod step;
 #[cfg(test)]
 mod tests;
 mod window;

@@ -65,7 +65,7 @@ pub fn bulk_bytes(request: &Request) -> usize {
     match request {
         Request::Stage { bytes, .. } => bytes.len(),
         Request::Accept { record, .. } => match &record.shard {
-            Shard::Inline(bytes) => bytes.len(),
+            Shard::Inline(bytes) | Shard::Copied(bytes) => bytes.len(),
             _ => 0,
         },
         _ => 0,

@@ -46,6 +46,7 @@ pub struct Cluster {
     history: History,
     bootstrap: bool,
     disks_err: bool,
+    capacity_bytes: u64,
     healing: HealOptions,
     tls: Option<TlsOptions>,
     memory: Option<SimMemory>,
@@ -76,6 +77,8 @@ impl Cluster {
             history,
             bootstrap: true,
             disks_err: false,
+            // Small, so that a run soon uses space again.
+            capacity_bytes: 1 << 30,
             healing: node::usual_healing(),
             tls: None,
             memory: None,
@@ -106,6 +109,10 @@ impl Cluster {
     /// From now on blank drives are refused, as once the cluster was bootstrapped.
     pub fn end_bootstrap(&mut self) {
         self.bootstrap = false;
+    }
+    /// Drives that are formatted from now on have this capacity.
+    pub fn set_capacity_bytes(&mut self, capacity_bytes: u64) {
+        self.capacity_bytes = capacity_bytes;
     }
     /// From now on nodes start with a certificate, and take no links without TLS.
     pub fn encrypt(&mut self) {
@@ -144,6 +151,7 @@ impl Cluster {
             cores: self.cores,
             bootstrap: self.bootstrap,
             deadline: DEADLINE,
+            capacity_bytes: self.capacity_bytes,
             drives_fail: self.machines[node].drives_fail.clone(),
             disks_err: self.disks_err,
             drives: self.machines[node].drives.clone(),

@@ -33,6 +33,8 @@ pub struct NodeOptions {
     /// Blank drives may be formatted.
     pub bootstrap: bool,
     pub deadline: Duration,
+    /// Of each drive.
+    pub capacity_bytes: u64,
     /// The drives are made to fail or hang just now, so that some may not open.
     pub drives_fail: Rc<Cell<bool>>,
     /// Disks err now and then, so that some may not open.
@@ -227,8 +229,7 @@ async fn open(runtime: &Runtime, options: &NodeOptions, slot: SlotId, boot_at_le
         } else {
             Adoption::Replace
         },
-        // Small, so that a run soon uses space again.
-        capacity_bytes: Some(1 << 30),
+        capacity_bytes: Some(options.capacity_bytes),
         cache_bytes: 1 << 20,
         // Less than the rows of a run, so that rows are let go and read again.
         index_bytes: 256 << 10,

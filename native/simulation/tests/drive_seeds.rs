@@ -38,6 +38,11 @@ fn nearly_full_drives_with_large_rows_find_space_for_their_checkpoints() {
 }
 
 #[test]
+fn shared_shards_stay_as_long_as_a_record_refers_to_them() {
+    (1..=30).for_each(|seed| hold(&DrivePlan::from_seed(seed).with_shares()));
+}
+
+#[test]
 fn a_power_cut_at_every_write_boundary_costs_nothing_acknowledged() {
     for seed in 1_000..1_002 {
         for writes in 0..25 {

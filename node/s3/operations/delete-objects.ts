@@ -1,6 +1,7 @@
 /** DeleteObjects: up to 1,000 keys, or versions of them, each on its own, with one reply for all. */
 import type { Condition, Deletion } from '../../engine/primitives.ts';
 import { deniedDeletes, deniedListings, type NamedObject } from '../batch-authorization.ts';
+import { deletionBatches } from '../deletion-order.ts';
 import { S3Error, s3ErrorTable, toS3Error } from '../errors.ts';
 import { bypassesGovernance } from '../lock-setting.ts';
 import { type ObjectOutcome, objectOutcomes } from '../object-outcomes.ts';
@@ -98,11 +99,17 @@ function problemOf(version: string): S3Error | undefined {
 
 async function deleteAll(names: readonly ObjectName[], options: Scope): Promise<Result[]> {
   const results: Result[] = [];
-  const groups = Map.groupBy(names.entries(), ([, name]) => name.key).values();
+  const byKey = Map.groupBy(names.entries(), ([, name]) => name.key);
+  const [groups, concurrency] = [byKey.values(), Math.floor(AT_ONCE / byKey.size)];
   const worker = async (): Promise<void> => {
     for (const group of groups) {
-      // Versions are listed newest first. If the oldest goes first, none has to take the place of a newer one.
-      for (const [index, name] of group.toReversed()) results[index] = await deleteOne(name, options);
+      for (const batch of deletionBatches(group, ([, name]) => name.version, concurrency)) {
+        await Promise.all(
+          batch.map(async ([index, name]) => {
+            results[index] = await deleteOne(name, options);
+          }),
+        );
+      }
     }
   };
   await Promise.all(Array.from({ length: Math.min(AT_ONCE, names.length) }, worker));

@@ -48,7 +48,7 @@ export const listObjectVersions = {
       IsTruncated: next !== undefined,
       NextKeyMarker: next === undefined ? undefined : encode(next),
       // A common prefix has none.
-      NextVersionIdMarker: page.rows.findLast((row) => row.key === next)?.version.id,
+      NextVersionIdMarker: page.nullMarker ?? page.rows.findLast((row) => row.key === next)?.version.id,
       '#elements': listContents(page, { encode, owner: service.owner }),
       CommonPrefixes: listPrefixes(page, encode),
     });

@@ -4,6 +4,7 @@ use crate::acceptor::Acceptor;
 use crate::acceptor::payload::{PayloadLookup, ShardPayload, inline_bytes};
 use crate::format::{Place, RecordParts, RecordType};
 use crate::health::background_impact::Foreground;
+use crate::index::shared_extents;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Answer, Ballot, Head, Key, Kind, Record, Shard};
 use crate::space::Claim;
@@ -132,13 +133,18 @@ impl Acceptor {
         let may_roll = self.capacity.may_roll(claim);
         let mut index = self.index.borrow_mut();
         let key = index.own_key(key);
-        let mut entry = Entry::pending(key.clone(), head_of(record, kind), bytes.shard_length, bytes.extents.clone());
         if let Some(extents) = &bytes.extents {
             // Space taken in steps may reach behind the shard's end.
             let granule = u64::from(self.io.geometry().granule_bytes);
             extents.trim(bytes.shard_length.div_ceil(granule));
         }
         let extents = bytes.extents.as_ref().map(|extents| extents.to_vec()).unwrap_or_default();
+        let of_row = |row: &Row| shared_extents(row.entries(), &extents);
+        let set = bytes
+            .extents
+            .as_ref()
+            .map(|set| index.get(&key).and_then(of_row).unwrap_or_else(|| set.clone()));
+        let mut entry = Entry::pending(key.clone(), head_of(record, kind), bytes.shard_length, set);
         let committed = match &position {
             InsertPosition::Instead(damaged) => index.get(&key).and_then(|row| row.committed()) == Some(damaged.head.ballot),
             InsertPosition::Newest | InsertPosition::Filled => false,
@@ -152,6 +158,7 @@ impl Acceptor {
             checksums: &bytes.checksums,
             payload: &bytes.payload,
             committed,
+            shared: entry.shared,
         };
         let (total, tail_offset) = (parts.encoded_bytes(), parts.tail_offset());
         let mut log = self.log.borrow_mut();
@@ -243,7 +250,7 @@ fn head_of(record: &Record, kind: RecordType) -> Head {
 /// Why a record cannot be stored whatever the state, if so.
 pub(crate) fn unfit(key: &Key, record: &Record) -> Option<String> {
     let payload = match &record.shard {
-        Shard::Inline(payload) => payload.len(),
+        Shard::Inline(payload) | Shard::Copied(payload) => payload.len(),
         _ => 0,
     };
     if payload > INLINE_LIMIT_BYTES {

@@ -62,6 +62,17 @@ impl Acceptor {
                 extents,
             });
         }
+        if let Some(shared) = self.volume.shared(record.write_id)
+            && length.map_or(held.is_none(), |length| length == shared.length)
+            && shared.block_shift == record.coding.block_shift
+        {
+            return PayloadLookup::Ready(ShardPayload {
+                checksums: shared.checksums,
+                payload: Bytes::new(),
+                shard_length: shared.length,
+                extents: Some(shared.extents),
+            });
+        }
         let Some(held) = held.filter(|held| length.is_none_or(|length| held.shard_length == length)) else {
             return PayloadLookup::Answer(Answer::NotStaged);
         };
@@ -118,7 +129,7 @@ pub(crate) fn claim_of(bytes: &ShardPayload) -> Claim {
 /// Bytes that came with the record itself; `None` when they have to be found.
 pub(crate) fn inline_bytes(record: &Record) -> Option<ShardPayload> {
     let payload = match &record.shard {
-        Shard::Inline(payload) => payload.clone(),
+        Shard::Inline(payload) | Shard::Copied(payload) => payload.clone(),
         Shard::None => Bytes::new(),
         Shard::Staged { .. } | Shard::Held => return None,
     };

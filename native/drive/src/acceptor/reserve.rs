@@ -3,13 +3,26 @@
 use crate::acceptor::Acceptor;
 use crate::acceptor::payload::{ShardPayload, claim_of};
 use crate::format::PAGE_BYTES;
-use crate::protocol::{Key, Kind, RESERVED_BUCKET, Record, Space};
+use crate::protocol::{Ballot, Key, Kind, RESERVED_BUCKET, Record, Shard, Space};
 use crate::space::Claim;
 
 /// Additions may take this fraction of one segment from the reserve.
 const ADDITIONS_PER_SEGMENT: u64 = 8;
 /// What a new key costs in the log and the index, besides its name, metadata and shard.
 const KEY_OVERHEAD_BYTES: u64 = 256;
+
+/// Whether the record is another one of a version that is stored already.
+fn rewrites_version(record: &Record, shard: &ShardPayload) -> bool {
+    let is_shared = shard.extents.as_ref().is_some_and(|extents| extents.is_shared());
+    is_shared || record.settles() || matches!(record.shard, Shard::Copied(_))
+}
+
+/// Whether a tombstone is a delete marker that replaces nothing: a noncurrent one, or one for a key without versions. It frees no space, and
+/// is never collected.
+fn adds_marker(key: &Key, record: &Record) -> bool {
+    let is_new_key = key.space == Space::Version || record.base == Some(Ballot::ZERO);
+    is_new_key && !record.metadata.is_empty() && record.origin == record.ballot
+}
 
 impl Acceptor {
     /// The priority of a record when space is short.
@@ -22,6 +35,11 @@ impl Acceptor {
             // A revocation must still fit after large settings have taken their share.
             RESERVED_BUCKET if record.settles() || self.growth_bytes(key, record, shard) <= PAGE_BYTES as u64 => claim.min(Claim::Record),
             RESERVED_BUCKET => claim.min(Claim::Growth),
+            _ if record.kind == Kind::Tombstone && adds_marker(key, record) => Claim::Growth,
+            _ if record.kind == Kind::Tombstone => claim,
+            // Versions can be rewritten any number of times. What they grow by leaves room for revocations and deletes.
+            _ if rewrites_version(record, shard) && self.growth_bytes(key, record, shard) == 0 => claim.min(Claim::Record),
+            _ if rewrites_version(record, shard) => Claim::Growth,
             _ if record.fits_full_drive(key.space) => claim.min(Claim::Settling),
             _ => claim,
         }

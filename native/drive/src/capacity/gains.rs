@@ -61,7 +61,7 @@ impl Capacity {
             return BTreeSet::new();
         }
         // By the index, by uploads on their way, and by what is still read.
-        let pinned = || self.volume.extents().unpublished().iter().map(|extent| extent.segment).collect();
+        let pinned = || self.volume.extents().pinned_segments();
         self.volume.space().sparse_segments(self.waiting.get() > 0, pinned)
     }
     /// Bulk segments need not be looked at again before this time.

@@ -5,7 +5,7 @@ use crate::format::{AcceptorState, LogEnd};
 use crate::index::FrozenRows;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Ballot, BucketUsage};
-use crate::space::SpaceImage;
+use crate::space::{ShardStart, SpaceImage, encode_shares};
 use std::rc::Rc;
 
 /// The drive as its log says it up to one batch. The rows are frozen in the index.
@@ -14,6 +14,8 @@ pub(super) struct Frozen {
     pub log: LogEnd,
     pub state: AcceptorState,
     pub space: SpaceImage,
+    /// Encoded reference counts by bulk segment, for the segments that `space` has a bitmap of.
+    pub shares: Vec<(u32, Vec<u8>)>,
     /// Log segments retired until now.
     pub retired: Vec<u32>,
     pub keys: u64,
@@ -55,6 +57,7 @@ impl Checkpoints {
         let frozen = Frozen {
             log: *end,
             state: self.acceptor.state(),
+            shares: self.shares_of(&image),
             space: image,
             retired,
             keys: index.keys(),
@@ -64,5 +67,19 @@ impl Checkpoints {
             highest: self.acceptor.highest_record(),
         };
         (frozen, rows)
+    }
+    /// A count changes only when a set is published or withdrawn, which also puts its segments into the next image.
+    fn shares_of(&self, image: &SpaceImage) -> Vec<(u32, Vec<u8>)> {
+        let registry = self.volume.extents();
+        if !registry.has_shared() {
+            return Vec::new();
+        }
+        let segments = || image.bitmaps.iter().map(|bitmap| bitmap.segment);
+        let shares = registry.published_shares(segments());
+        let encoded = |segment| {
+            let within = shares.range(ShardStart::within(segment));
+            (segment, encode_shares(within.map(|(start, rows)| (*start, *rows))))
+        };
+        segments().map(encoded).collect()
     }
 }

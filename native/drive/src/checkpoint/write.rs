@@ -5,7 +5,7 @@ use crate::checkpoint::freeze::Frozen;
 use crate::checkpoint::kept::{Kept, RootBase};
 use crate::checkpoint::{Checkpoints, KEPT};
 use crate::format::{MANIFEST_EXTENTS_LIMIT, Manifest, ManifestPlace, ManifestRun, ROOT_SLOTS};
-use crate::index::{FrozenRows, Run, bitmap_key};
+use crate::index::{FrozenRows, Run, bitmap_key, shares_key};
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::Answer;
 use crate::space::{BitmapImage, KEPT_FROM_INDEX};
@@ -39,7 +39,7 @@ impl Checkpoints {
     /// Writes rows out to make room for others, without a checkpoint: nothing durable names the run.
     pub async fn spill(self: &Rc<Checkpoints>) -> Result<(), String> {
         let rows = self.index.borrow_mut().freeze();
-        let run = self.write_run(rows, &[]).await.map_err(in_words)?;
+        let run = self.write_run(rows, &[], &[]).await.map_err(in_words)?;
         self.index.borrow_mut().install(run);
         self.index.runs_installed();
         Ok(())
@@ -50,7 +50,7 @@ impl Checkpoints {
         rows: FrozenRows,
     ) -> Result<(Option<Rc<Run>>, Kept, RootBase), Answer> {
         let failed_flushes = self.io.failed_flushes();
-        let run = self.write_run(rows, &frozen.space.bitmaps).await?;
+        let run = self.write_run(rows, &frozen.shares, &frozen.space.bitmaps).await?;
         let older = self.index.borrow().runs();
         let runs: Vec<Rc<Run>> = run.iter().chain(older.iter()).cloned().collect();
         let (manifest, place) = self.write_manifest(frozen, &runs).await?;
@@ -79,10 +79,17 @@ impl Checkpoints {
         };
         Ok((run, kept, base))
     }
-    /// Writes frozen rows and bitmaps into a run, which is not durable yet; `None` when there is nothing to write.
-    async fn write_run(self: &Rc<Checkpoints>, mut rows: FrozenRows, bitmaps: &[BitmapImage]) -> Result<Option<Rc<Run>>, Answer> {
+    /// Writes frozen rows, reference counts and bitmaps into a run, which is not durable yet; `None` when there is nothing to write.
+    async fn write_run(
+        self: &Rc<Checkpoints>,
+        mut rows: FrozenRows,
+        shares: &[(u32, Vec<u8>)],
+        bitmaps: &[BitmapImage],
+    ) -> Result<Option<Rc<Run>>, Answer> {
         // A row may add a marker.
-        let mut writer = self.index.begin_run(0, rows.rows() * 2 + bitmaps.len() as u64, KEPT_FROM_INDEX);
+        let mut writer = self
+            .index
+            .begin_run(0, rows.rows() * 2 + (shares.len() + bitmaps.len()) as u64, KEPT_FROM_INDEX);
         let (mut pace, mut written) = (Pace::new(&self.capacity, Work::Checkpoint), 0);
         loop {
             let more = self.index.borrow_mut().encode_frozen(&mut rows, ROWS_A_STEP, &mut writer);
@@ -93,6 +100,10 @@ impl Checkpoints {
             self.runtime.yield_now().await;
             let before = std::mem::replace(&mut written, writer.written_bytes());
             pace.after((written - before) as usize).await;
+        }
+        for (segment, counts) in shares {
+            writer.push(&shares_key(*segment), counts);
+            writer.write_out().await?;
         }
         for image in bitmaps {
             let words: Vec<u8> = image.words.iter().flat_map(|word| word.to_le_bytes()).collect();

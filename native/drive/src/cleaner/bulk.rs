@@ -4,6 +4,8 @@
 //! a drive of which most was deleted, here and there, has none, however little it holds. Then what is left in the emptiest segments moves
 //! into the gaps of others: bytes first, and when these are durable a new record, which takes the place of the old one as that of a
 //! repaired version does. A crash at any point leaves the old copy or both.
+//!
+//! A shard that several rows share is copied once, and they share the copy.
 
 use crate::capacity::pace::{Pace, STEP_BYTES};
 use crate::cleaner::relocate::Moving;
@@ -11,10 +13,11 @@ use crate::cleaner::{Cleaner, LOOK_AGAIN};
 use crate::format::{RecordParts, RecordType};
 use crate::index::{MergeCursor, decode_key, decode_row};
 use crate::protocol::{Answer, Key};
+use crate::space::{ExtentSet, ShardStart};
 use crate::versions::{Effect, Entry, Repair, Row};
-use crate::volume::blob::{Blob, BlobWriter};
+use crate::volume::blob::BlobWriter;
 use bytes::Bytes;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// Rows looked at between two looks at what else there is to do.
@@ -29,8 +32,18 @@ const REST: u64 = 10;
 struct Copied {
     entry: Rc<Entry>,
     checksums: Bytes,
-    blob: Blob,
+    extents: Rc<ExtentSet>,
 }
+
+/// A shared shard that was copied for one of its rows.
+struct SharedCopy {
+    /// Keeps the original allocated, so that no other shard can begin where it does.
+    _original: Rc<ExtentSet>,
+    copy: Rc<ExtentSet>,
+}
+
+/// By where the original begins.
+type SharedCopies = BTreeMap<ShardStart, SharedCopy>;
 
 impl Cleaner {
     /// Empties the segments that hold least, if there is need; whether it did anything.
@@ -45,6 +58,10 @@ impl Cleaner {
         pace.begin();
         self.move_out_of(&segments, pace).await;
         pace.stop();
+        // Originals of shared shards were held until now.
+        self.volume.release_returned();
+        self.volume.changed.notify();
+        self.volume.wanted.notify();
         self.volume.space_mut().close_to_bulk(BTreeSet::new());
         let is_bulk = |segment: &u32| self.volume.space().is_bulk(*segment);
         if segments.iter().all(is_bulk) {
@@ -57,12 +74,12 @@ impl Cleaner {
     /// `None`: it stopped before the end, as something is lacking or the drive closes.
     async fn move_out_of(self: &Rc<Cleaner>, segments: &BTreeSet<u32>, pace: &mut Pace) -> Option<()> {
         let mut keys = self.keys_in(segments, pace).await?.into_iter().peekable();
-        let mut goes_on = true;
+        let (mut goes_on, mut shared) = (true, SharedCopies::new());
         while goes_on && self.health.is_at_work() && keys.peek().is_some() {
             let failed_flushes = self.io.failed_flushes();
             let mut copies = Vec::new();
             for key in keys.by_ref().take(VERSIONS_A_FLUSH) {
-                let copied = self.copy_bulk(&key, segments, pace).await;
+                let copied = self.copy_bulk(&key, segments, &mut shared, pace).await;
                 goes_on &= copied.is_ok();
                 copies.extend(copied.ok().flatten());
             }
@@ -130,16 +147,26 @@ impl Cleaner {
     }
     /// Copies the bytes of a key's version that lie in one of `segments`. `None` where they stay: gone, damaged, or the version is not
     /// known to be committed yet, and so about to change.
-    async fn copy_bulk(self: &Rc<Cleaner>, key: &Key, segments: &BTreeSet<u32>, pace: &mut Pace) -> Result<Option<Copied>, Answer> {
+    async fn copy_bulk(
+        self: &Rc<Cleaner>,
+        key: &Key,
+        segments: &BTreeSet<u32>,
+        shared: &mut SharedCopies,
+        pace: &mut Pace,
+    ) -> Result<Option<Copied>, Answer> {
         self.index.load(key).await?;
         let Some(entry) = self.settled_bulk(key) else { return Ok(None) };
-        let extents = entry.extents.iter().flat_map(|set| set.to_vec());
-        if !extents.into_iter().any(|extent| segments.contains(&extent.segment)) {
+        let Some(original) = entry.extents.clone() else { return Ok(None) };
+        if !original.to_vec().iter().any(|extent| segments.contains(&extent.segment)) {
             return Ok(None);
         }
         let Some(checksums) = self.reader.read_tail(&entry).await else {
             return Ok(None);
         };
+        if let Some(known) = original.start().and_then(|start| shared.get(&start)) {
+            let extents = known.copy.share();
+            return Ok(Some(Copied { entry, checksums, extents }));
+        }
         let extents = self.volume.space_mut().allocate_beside(entry.shard_length).ok_or(Answer::Full)?;
         let mut writer = BlobWriter::within(&self.volume, extents);
         let step = (STEP_BYTES >> entry.head.coding.block_shift).max(1);
@@ -150,8 +177,12 @@ impl Cleaner {
                 pace.after(block.bytes.len() * 2).await;
             }
         }
-        let blob = writer.finish().await?;
-        Ok(Some(Copied { entry, checksums, blob }))
+        let extents = writer.finish().await?.extents;
+        if let Some(start) = original.start().filter(|_| original.is_shared()) {
+            let (_original, copy) = (original.share(), extents.share());
+            shared.insert(start, SharedCopy { _original, copy });
+        }
+        Ok(Some(Copied { entry, checksums, extents }))
     }
     /// The only version of a key, if it is bulk, durable, known to be committed and not about to be replaced.
     fn settled_bulk(&self, key: &Key) -> Option<Rc<Entry>> {
@@ -190,7 +221,7 @@ impl Cleaner {
         if self.settled_bulk(&replaced.key).is_none_or(|held| !Rc::ptr_eq(&held, replaced)) {
             return Moving::Dead;
         }
-        let set = &copied.blob.extents;
+        let set = &copied.extents;
         let extents = set.to_vec();
         let mut entry = Entry::pending(
             replaced.key.clone(),
@@ -207,6 +238,7 @@ impl Cleaner {
             checksums: &copied.checksums,
             payload: &[],
             committed: true,
+            shared: entry.shared,
         };
         let bytes = parts.encoded_bytes();
         (entry.total, entry.tail_offset) = (bytes as u32, parts.tail_offset() as u32);

@@ -28,6 +28,7 @@ fn holding(slot: u32, generation: u32) -> Option<Superblock> {
     };
     let geometry = Geometry::for_capacity(64 << 20, None)?;
     Some(Superblock {
+        shares_shards: false,
         sequence: 1,
         identity,
         salt: 1,

@@ -21,7 +21,8 @@
 //!      72     8 shard length
 //!      80     4 zero
 //!      84     1 space
-//!      85     1 more flags         reserved, zero: 1 named (one of several versions of its key), 2 has a versioning block
+//!      85     1 more flags         4 shared: a record of another key may have the same extents. Reserved, zero: 1 named (one of
+//!                                  several versions of its key), 2 has a versioning block
 //!      86     2 zero
 //!      88    16 write id
 //!     104    16 origin
@@ -51,6 +52,8 @@ const HAS_BASE: u8 = 16;
 const MANIFEST: u8 = 32;
 const MOVED: u8 = 1;
 const COMMITTED: u8 = 64;
+/// Of the second byte of flags.
+const SHARED: u8 = 4;
 const KNOWN_FLAGS: u8 = MOVED | WHOLE | UNCONDITIONAL | HAS_BASE | MANIFEST | COMMITTED;
 
 /// What a record is.
@@ -72,6 +75,8 @@ pub(crate) struct RecordParts<'parts> {
     pub payload: &'parts [u8],
     /// Known to be committed by now.
     pub committed: bool,
+    /// A record of another key may have the same extents.
+    pub shared: bool,
 }
 
 impl RecordParts<'_> {
@@ -117,7 +122,7 @@ impl RecordParts<'_> {
             .u16(self.extents.len() as u16)
             .u16(CHECKSUM_KIND_CRC64)
             .u64(self.shard_length);
-        fields.u32(0).put(&[self.key.space as u8, 0, 0, 0]);
+        fields.u32(0).put(&[self.key.space as u8, flag(self.shared, SHARED), 0, 0]);
         fields
             .put(&head.write_id.0)
             .put(&head.origin.to_bytes())
@@ -152,6 +157,8 @@ pub(crate) struct StoredRecord<'bytes> {
     pub tail_offset: usize,
     /// Known to be committed when this copy was made.
     pub committed: bool,
+    /// A record of another key may have the same extents.
+    pub shared: bool,
     /// Bytes under the record's checksum: all but an inline payload, which has checksums of its own.
     checked: usize,
 }
@@ -175,7 +182,7 @@ impl<'bytes> StoredRecord<'bytes> {
         let (shard_length, _zero) = (fields.u64()?, fields.u32()?);
         let [space, more_flags, _, _] = fields.array()?;
         let space = Space::from_byte(space)?;
-        if flags & !KNOWN_FLAGS != 0 || more_flags != 0 {
+        if flags & !KNOWN_FLAGS != 0 || more_flags & !SHARED != 0 {
             return None;
         }
         let (write_id, origin) = (WriteId(fields.array()?), Ballot::from_bytes(fields.array()?));
@@ -234,6 +241,7 @@ impl<'bytes> StoredRecord<'bytes> {
             total,
             tail_offset,
             committed: has(COMMITTED),
+            shared: more_flags & SHARED != 0,
             checked,
         })
     }

@@ -17,7 +17,7 @@
 //!      76     4 granule bytes
 //!      80     8 container bytes
 //!      88     4 state              0 new, 1 healing, 2 active, 3 leaving
-//!      92     8 features that a reader must know
+//!      92     8 features that a reader must know: 1 records share shards
 //!     100     8 features that a reader may ignore
 //!     108     4 drive generation
 //!     112     4 set epoch
@@ -41,6 +41,7 @@ const MAGIC: [u8; 8] = *b"OLDRIVE1";
 const VERSION: u16 = 2;
 const CHECKED_BYTES: usize = 116;
 const STATE_ACTIVE: u32 = 2;
+const SHARED_SHARDS: u64 = 1;
 
 /// The fields of a superblock that mean something to this version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,8 @@ pub(crate) struct Superblock {
     pub identity: Identity,
     pub salt: u64,
     pub geometry: Geometry,
+    /// Records may share shards. A program that does not count references would free a shard that is still in use.
+    pub shares_shards: bool,
 }
 
 /// Why 4 KiB are no superblock.
@@ -76,7 +79,8 @@ impl Superblock {
             .u32(self.geometry.segment_bytes)
             .u32(self.geometry.segments)
             .u32(self.geometry.granule_bytes);
-        fields.u64(self.geometry.container_bytes).u32(STATE_ACTIVE).u64(0).u64(0);
+        let must_know = if self.shares_shards { SHARED_SHARDS } else { 0 };
+        fields.u64(self.geometry.container_bytes).u32(STATE_ACTIVE).u64(must_know).u64(0);
         fields.u32(self.identity.generation).u32(self.identity.set_epoch);
         debug_assert_eq!(fields.position(), CHECKED_BYTES);
         let crc = crc64(&page[..CHECKED_BYTES]);
@@ -115,9 +119,10 @@ impl Superblock {
         let (segment_bytes, segments, granule_bytes) = (fields.u32()?, fields.u32()?, fields.u32()?);
         let container_bytes = fields.u64()?;
         let (_state, must_know, _may_ignore) = (fields.u32()?, fields.u64()?, fields.u64()?);
-        if must_know != 0 {
+        let unknown = must_know & !SHARED_SHARDS;
+        if unknown != 0 {
             return Some(Err(SuperblockError::OtherVersion(format!(
-                "features {must_know:#x} are unknown to this program"
+                "features {unknown:#x} are unknown to this program"
             ))));
         }
         let (generation, set_epoch) = (fields.u32()?, fields.u32()?);
@@ -143,6 +148,7 @@ impl Superblock {
             identity,
             salt,
             geometry,
+            shares_shards: must_know & SHARED_SHARDS != 0,
         }))
     }
 }

@@ -61,6 +61,7 @@ fn encode(key: &Key, kind: RecordType, head: &Head, extents: &[Extent], payload:
     let shard_length = payload.len() as u64;
     let payload = if kind == RecordType::Inline { payload } else { &[] };
     let parts = RecordParts {
+        shared: false,
         key,
         kind,
         head,
@@ -216,6 +217,7 @@ fn superblocks_round_trip() {
         set_epoch: 6,
     };
     let superblock = Superblock {
+        shares_shards: false,
         sequence: 9,
         identity,
         salt: 10,
@@ -290,6 +292,7 @@ fn golden_bytes_stay() {
         container_bytes: 8 << 20,
     };
     let superblock = Superblock {
+        shares_shards: false,
         sequence: 9,
         identity,
         salt: 10,

@@ -19,9 +19,10 @@ use crate::index::version_codec::{
     BULK, SAME_EXTENTS, StoredVersion, TOMBSTONE, put_ballot, put_place, put_version, take_array, take_ballot, take_place, take_version,
 };
 use crate::protocol::state_codec;
-use crate::protocol::{Ballot, BucketUsage, Key, Space, WriteId};
+use crate::protocol::{Ballot, BucketUsage, Head, Key, Space};
 use crate::space::{ExtentRegistry, ExtentSet};
 use crate::versions::{Entry, Row};
+use bytes::Bytes;
 use std::rc::Rc;
 
 const COMMITTED: u8 = 1;
@@ -84,7 +85,7 @@ pub(crate) fn decode_row(key: &Key, value: &[u8], registry: &Rc<ExtentRegistry>)
             (false, _) => None,
             (true, true) => before,
             // Versions that share are not always neighbours.
-            (true, false) => shared_extents(&entries, version.head.write_id, &version.extents),
+            (true, false) => shared_extents(&entries, &version.extents),
         };
         let extents = match extents {
             Some(shared) => {
@@ -107,11 +108,10 @@ pub(crate) fn decode_row(key: &Key, value: &[u8], registry: &Rc<ExtentRegistry>)
     Some(Some(Row::restored(entries, committed, floor, mark, (oldest, collected))))
 }
 
-/// The set of one of `entries` that holds the same shard at the same place.
-pub(crate) fn shared_extents(entries: &[Rc<Entry>], write_id: WriteId, extents: &[Extent]) -> Option<Rc<ExtentSet>> {
-    let same = entries.iter().filter(|entry| entry.head.write_id == write_id);
-    let mut sets = same.filter_map(|entry| entry.extents.as_ref());
-    sets.find(|set| set.to_vec() == extents).cloned()
+/// The set of one of `entries` that has these extents. A row has one set for a shard, however many of its records refer to it.
+pub(crate) fn shared_extents(entries: &[Rc<Entry>], extents: &[Extent]) -> Option<Rc<ExtentSet>> {
+    let mut sets = entries.iter().filter_map(|entry| entry.extents.as_ref());
+    sets.find(|set| set.is_at(extents)).cloned()
 }
 
 /// Appends what an answer says of a row, straight from its bytes. `None`: the bytes are no row. `Some(false)`: nothing, as the key was
@@ -139,7 +139,11 @@ pub(crate) fn stored_usage(space: Space, value: &[u8]) -> Option<BucketUsage> {
     }
     let stored = take_row(value)?;
     let committed = stored.versions().find(|version| Some(version.head.ballot) == stored.committed);
-    Some(committed.map_or_else(BucketUsage::default, |version| BucketUsage::of(space, &version.head)))
+    let head = |version: &StoredVersion<'_>| Head {
+        metadata: Bytes::copy_from_slice(version.metadata),
+        ..version.head.clone()
+    };
+    Some(committed.map_or_else(BucketUsage::default, |version| BucketUsage::of(space, &head(version))))
 }
 
 /// Whether a row, by its first bytes, is nothing but a tombstone with a commit mark.

@@ -11,8 +11,8 @@
 //! ```text
 //!  bytes field
 //!      8 u64::MAX
-//!      1 kind                 1 bitmap of a bulk segment, 2 unresolved key
-//!        1: segment number    4 bytes, big-endian
+//!      1 kind                 0 shared shards of a bulk segment, 1 bitmap of a bulk segment, 2 unresolved key
+//!        0, 1: segment number 4 bytes, big-endian
 //!        2: the key           as above
 //! ```
 
@@ -20,12 +20,15 @@ use crate::protocol::{Key, Space};
 use bytes::Bytes;
 
 const SPECIAL: [u8; 8] = [0xff; 8];
+const SHARES: u8 = 0;
 const BITMAP: u8 = 1;
 const UNRESOLVED: u8 = 2;
 
 /// A key that is no object's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum SpecialKey {
+    /// Its value: the reference counts of the shared shards that begin in this bulk segment.
+    Shares(u32),
     /// Its value: the image of this bulk segment's bitmap.
     Bitmap(u32),
     /// This key's newest record was unmarked at a checkpoint; an empty value takes that back.
@@ -96,8 +99,17 @@ pub(crate) fn special_range_start() -> Vec<u8> {
 
 /// The key of a bulk segment's bitmap.
 pub(crate) fn bitmap_key(segment: u32) -> Vec<u8> {
+    segment_key(BITMAP, segment)
+}
+
+/// The key of a bulk segment's reference counts.
+pub(crate) fn shares_key(segment: u32) -> Vec<u8> {
+    segment_key(SHARES, segment)
+}
+
+fn segment_key(kind: u8, segment: u32) -> Vec<u8> {
     let mut bytes = special_range_start();
-    bytes.push(BITMAP);
+    bytes.push(kind);
     bytes.extend_from_slice(&segment.to_be_bytes());
     bytes
 }
@@ -114,6 +126,7 @@ pub(crate) fn unresolved_key(key: &Key) -> Vec<u8> {
 pub(crate) fn decode_special_key(bytes: &[u8]) -> Option<SpecialKey> {
     let (kind, rest) = bytes.strip_prefix(&SPECIAL)?.split_first()?;
     match *kind {
+        SHARES => Some(SpecialKey::Shares(u32::from_be_bytes(rest.try_into().ok()?))),
         BITMAP => Some(SpecialKey::Bitmap(u32::from_be_bytes(rest.try_into().ok()?))),
         UNRESOLVED => decode_key(rest).map(SpecialKey::Unresolved),
         _ => None,

@@ -2,7 +2,7 @@
 
 use crate::index::row_codec::encode_row;
 use crate::protocol::Key;
-use crate::versions::Row;
+use crate::versions::{Entry, Row};
 use std::cell::Cell;
 use std::rc::Rc;
 
@@ -59,7 +59,14 @@ impl Slot {
         let row = &self.row;
         // A floor without a version is a promise, and lives here only.
         let is_written = !row.entries().is_empty() || row.trace().is_some() || row.is_empty();
-        is_written && row.entries().iter().all(|entry| entry.is_durable() && Rc::strong_count(entry) == 1)
+        let is_idle = |entry: &Rc<Entry>| entry.is_durable() && Rc::strong_count(entry) == 1;
+        is_written && row.entries().iter().all(is_idle) && !self.is_shard_held_elsewhere()
+    }
+    /// Whether a retired version, or a request, has a set of extents of this row. Read again, the row would get another set for the shard, and
+    /// that one could free it under them.
+    fn is_shard_held_elsewhere(&self) -> bool {
+        let sets = || self.row.entries().iter().filter_map(|entry| entry.extents.as_ref());
+        sets().any(|set| Rc::strong_count(set) > sets().filter(|other| Rc::ptr_eq(set, other)).count())
     }
     /// Whether it needs more work: its newest version has no commit mark, or it is the trace of a collected tombstone.
     pub fn is_unresolved(&self) -> bool {

@@ -156,12 +156,12 @@ fn assert_same(row: &Row, other: &Row) {
         assert_eq!(one.shard_length, two.shard_length);
         let list = |entry: &Entry| entry.extents.as_ref().map(|extents| extents.to_vec());
         assert_eq!(list(one), list(two));
-        sets.extend(two.extents.clone().map(|set| (two.head.write_id, set)));
+        sets.extend(two.extents.clone());
     }
-    for (at, (write_id, set)) in sets.iter().enumerate() {
-        for (other_write_id, other) in &sets[at + 1..] {
+    for (at, set) in sets.iter().enumerate() {
+        for other in &sets[at + 1..] {
             // One shard at one place is one set, so that its space is given back when the last version goes.
-            let same = write_id == other_write_id && set.to_vec() == other.to_vec();
+            let same = set.to_vec() == other.to_vec();
             assert_eq!(Rc::ptr_eq(set, other), same);
         }
     }

@@ -8,7 +8,7 @@
 //!      2 flags                1 tombstone, 2 unconditional, 4 base, 8 the base is zero, 16 the origin is the ballot, 32 whole,
 //!                             64 manifest, 128 bulk, 256 write id of the version before, 512 extents of the version before,
 //!                             1024 the payload has the object's size, 2048 the record's payload has the shard's length,
-//!                             4096 etag is zero
+//!                             4096 etag is zero, 8192 shared, as in the record
 //!        ballot
 //!     16 write id             unless 256
 //!        origin, base         ballots, unless 16; if 4 without 8
@@ -46,6 +46,7 @@ pub(super) const SAME_EXTENTS: u16 = 512;
 const PAYLOAD_IS_SIZE: u16 = 1024;
 const INLINE_WHOLE: u16 = 2048;
 const NO_ETAG: u16 = 4096;
+const SHARED: u16 = 8192;
 
 /// Appends a ballot.
 pub(super) fn put_ballot(bytes: &mut Vec<u8>, ballot: Ballot) {
@@ -80,7 +81,8 @@ pub(super) fn put_version(bytes: &mut Vec<u8>, entry: &Entry, before: Option<&Rc
         | flag(same_extents, SAME_EXTENTS)
         | flag(head.payload_size == head.size, PAYLOAD_IS_SIZE)
         | flag(u64::from(entry.payload) == entry.shard_length, INLINE_WHOLE)
-        | flag(head.etag == [0; 16], NO_ETAG);
+        | flag(head.etag == [0; 16], NO_ETAG)
+        | flag(entry.shared, SHARED);
     bytes.extend_from_slice(&flags.to_le_bytes());
     put_ballot(bytes, head.ballot);
     if flags & SAME_WRITE_ID == 0 {
@@ -145,6 +147,7 @@ impl StoredVersion<'_> {
         };
         let mut entry = Entry::restored(key.clone(), head, self.shard_length, extents, self.place);
         (entry.total, entry.tail_offset, entry.payload) = (self.total, self.tail_offset, self.payload);
+        entry.shared = self.flags & SHARED != 0;
         entry
     }
 }

@@ -116,6 +116,13 @@ fn check_space(parts: &Parts, counted: &mut Counted, found: &mut Verification) {
     let space = parts.volume.space();
     found.bulk_extents = counted.extents;
     found.add(counted.conflicts.clone());
+    let shares = parts.volume.extents().published_shares(0..parts.io.geometry().segments);
+    if shares != counted.shares {
+        found.error(format!(
+            "the reference counts of shards are {shares:?}, but rows add up to {:?}",
+            counted.shares
+        ));
+    }
     for number in 0..parts.io.geometry().segments {
         let (is, should) = (space.bitmap_image(number, &[]), counted.space.bitmap_image(number, &[]));
         if is != should {

@@ -52,6 +52,14 @@ pub enum Request {
         first: u32,
         count: u32,
     },
+    /// Stages the whole bulk shard that the drive holds of another version by reference: both records will have the same extents. The first
+    /// one sets a feature in the drive's superblock that older programs refuse.
+    StageShare {
+        key: Key,
+        write_id: WriteId,
+        source: Key,
+        source_write_id: WriteId,
+    },
     /// Staged bytes that no publish will follow: free them.
     Unstage {
         write_id: WriteId,

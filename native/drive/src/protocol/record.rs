@@ -31,6 +31,8 @@ pub enum Shard {
     None,
     /// Travels and lives in the record. At most 64 KiB.
     Inline(Bytes),
+    /// The same for a version that is stored already and gets another record: it is kept, becomes the newest again, or has other metadata.
+    Copied(Bytes),
     /// Was staged under the record's write id; `length` bytes in all.
     Staged { length: u64 },
     /// The drive holds a record of the same write id and is to reuse its bytes (a version published again at a higher ballot).
@@ -76,9 +78,9 @@ impl Record {
     pub fn settles(&self) -> bool {
         self.base.is_some() && (self.origin < self.ballot || self.kind == Kind::Tombstone)
     }
-    /// Whether it is taken where there is no room for new data: it settles its key, or is about parts that are stored already. Otherwise an
-    /// upload that just fits could not be completed.
+    /// Whether it is taken where there is no room for new data: it settles its key, or is about parts or a version that are stored already.
+    /// Otherwise an upload that just fits could not be completed, and an object in a versioned bucket could not be deleted.
     pub fn fits_full_drive(&self, space: Space) -> bool {
-        self.settles() || self.coding.manifest || space == Space::Upload
+        self.settles() || self.coding.manifest || space == Space::Upload || matches!(self.shard, Shard::Copied(_))
     }
 }

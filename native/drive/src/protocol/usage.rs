@@ -4,6 +4,10 @@ use crate::protocol::key::Space;
 use crate::protocol::key_state::Head;
 use crate::protocol::record::Kind;
 
+/// Begins the metadata of a current version that is also still stored as a noncurrent one, as after an undelete. It is an encoded pair without
+/// a value. The two records count as one version.
+pub const RESTORED_MARK: &[u8] = b"\x01\x11\x00openlake-restored\x00\x00";
+
 /// Only versions that are known to be committed count; a tombstone, also a delete marker, counts as nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BucketUsage {
@@ -48,6 +52,14 @@ impl BucketUsage {
             ..nothing
         };
         match space {
+            // Takes back what its noncurrent record adds.
+            Space::Object if head.metadata.starts_with(RESTORED_MARK) => BucketUsage {
+                objects: 1,
+                bytes: head.size,
+                older_versions: 1_u64.wrapping_neg(),
+                older_version_bytes: head.size.wrapping_neg(),
+                ..nothing
+            },
             Space::Object => BucketUsage {
                 objects: 1,
                 bytes: head.size,
@@ -105,6 +117,11 @@ impl BucketUsage {
     #[must_use]
     pub fn minus(self, other: BucketUsage) -> BucketUsage {
         self.zip(other, u64::wrapping_sub)
+    }
+    /// The same with zero for what is below zero: a drive that has a restored version may still lack its noncurrent record.
+    #[must_use]
+    pub fn at_least_zero(self) -> BucketUsage {
+        BucketUsage::from_array(self.to_array().map(|field| field.cast_signed().max(0).cast_unsigned()))
     }
     fn zip(self, other: BucketUsage, join: impl Fn(u64, u64) -> u64) -> BucketUsage {
         let (mut fields, others) = (self.to_array(), other.to_array());

@@ -1,8 +1,11 @@
-//! Copies within an erasure set: a drive stages its shard of one object for another one, and the bytes go nowhere else.
+//! Copies within an erasure set: a drive stages its shard of one object for another one, and the bytes go nowhere else. For the
+//! same object it stages a reference, and copies nothing.
 
 use crate::protocol::{Answer, Key, WriteId};
 use crate::queries::Queries;
+use crate::volume::shared::SharedShard;
 use crate::volume::staged::StagePart;
+use bytes::Bytes;
 use openlake_io::AlignedBuffer;
 
 /// Most bytes that one request copies: they are in memory meanwhile.
@@ -45,5 +48,45 @@ impl Queries {
             bytes: bytes.freeze(),
         };
         self.acceptor.stage(key, part).await
+    }
+    /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it, or
+    /// it lies inside a record.
+    pub async fn stage_share(&self, key: Key, write_id: WriteId, source: (Key, WriteId)) -> Answer {
+        let entry = match self.held(&source.0, source.1).await {
+            Ok(entry) => entry,
+            Err(answer) => return answer,
+        };
+        let Some((entry, extents)) = entry.as_ref().and_then(|entry| Some((entry, entry.extents.as_ref()?))) else {
+            return Answer::Gone;
+        };
+        let checksums = match self.reader.cached_tail(entry) {
+            Some(tail) => Some(tail),
+            None => self.reader.read_tail(entry).await,
+        };
+        let Some(checksums) = checksums else { return Answer::Gone };
+        let block_shift = entry.head.coding.block_shift;
+        // An empty part stages nothing: it tells the key's floor, or why the drive takes no such shard.
+        let nothing = StagePart {
+            write_id,
+            block_shift,
+            shard_length: entry.shard_length,
+            offset: 0,
+            bytes: Bytes::new(),
+        };
+        let answer = self.acceptor.stage(key, nothing).await;
+        if !matches!(answer, Answer::Staged { .. }) {
+            return answer;
+        }
+        if !self.volume.enable_sharing().await {
+            return Answer::Failed("the superblock cannot be written".to_owned());
+        }
+        let shard = SharedShard {
+            extents: extents.share(),
+            checksums: Bytes::copy_from_slice(&checksums),
+            length: entry.shard_length,
+            block_shift,
+        };
+        self.volume.stage_shared(write_id, shard);
+        answer
     }
 }

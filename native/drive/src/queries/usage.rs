@@ -21,7 +21,11 @@ impl Queries {
         let limit = (limit as usize).clamp(1, MOST_BUCKETS);
         let mut rest = usage.range((Bound::Included(from), Bound::Unbounded));
         Answer::Usage {
-            buckets: rest.by_ref().take(limit).map(|(bucket, usage)| (*bucket, *usage)).collect(),
+            buckets: rest
+                .by_ref()
+                .take(limit)
+                .map(|(bucket, usage)| (*bucket, usage.at_least_zero()))
+                .collect(),
             has_more: rest.next().is_some(),
             is_whole: true,
         }

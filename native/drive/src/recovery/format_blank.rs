@@ -86,6 +86,7 @@ async fn write(runtime: &Runtime, location: Location, options: &DriveOptions, ge
         set_epoch: options.set_epoch,
     };
     let superblock = Superblock {
+        shares_shards: false,
         sequence: 1,
         identity,
         salt,

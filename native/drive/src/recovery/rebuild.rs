@@ -13,9 +13,9 @@ use crate::protocol::Key;
 use crate::recovery::manifests::known_segments;
 use crate::recovery::replay::{apply, claimed_twice};
 use crate::recovery::walk::walk_rows;
-use crate::space::{Ledger, SegmentClass, Space};
+use crate::space::{Ledger, SegmentClass, ShardStart, Space};
 use crate::versions::Row;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// Gathers rows; knows nothing of space but what might be in use.
@@ -142,6 +142,7 @@ async fn count(parts: &Rc<Parts>, gatherer: &Gatherer) -> Result<Vec<String>, St
         }
     }
     parts.volume.extents().take_returned();
+    parts.volume.extents().restore_shares(counted.shares);
     *parts.volume.space_mut() = space;
     Ok(conflicts)
 }
@@ -156,6 +157,10 @@ pub(crate) struct Counted {
     pub extents: u64,
     /// Texts about what is claimed twice.
     pub conflicts: Vec<String>,
+    /// Shards that several rows refer to, and the number of these rows.
+    pub shares: BTreeMap<ShardStart, u32>,
+    /// Shards of which a record says that they may be shared.
+    flagged: BTreeSet<ShardStart>,
 }
 
 impl Counted {
@@ -166,6 +171,8 @@ impl Counted {
             space: Space::new(*parts.io.geometry(), parts.io.made_segments()),
             extents: 0,
             conflicts: Vec::new(),
+            shares: BTreeMap::new(),
+            flagged: BTreeSet::new(),
         }
     }
     /// Adds bulk that no row names.
@@ -176,21 +183,33 @@ impl Counted {
     }
     /// Adds one row.
     pub fn add(&mut self, key: &Key, row: &Row) {
-        let mut sets = HashSet::new();
+        let mut sets: Vec<(Vec<Extent>, bool)> = Vec::new();
         for entry in row.entries() {
             let Some(place) = entry.place() else { continue };
             self.add_live(place.segment(), u64::from(entry.total));
-            if let Some(extents) = &entry.extents
-                && sets.insert(Rc::as_ptr(extents))
-            {
-                let extents = extents.to_vec();
-                self.extents += extents.len() as u64;
-                extents.into_iter().for_each(|extent| self.claim(extent));
+            let Some(set) = &entry.extents else { continue };
+            match sets.iter_mut().find(|(extents, _)| set.is_at(extents)) {
+                Some((_, shared)) => *shared |= entry.shared,
+                None => sets.push((set.to_vec(), entry.shared)),
             }
         }
+        sets.into_iter().for_each(|(extents, shared)| self.add_shard(&extents, shared));
         if let Some(mark) = row.mark() {
             self.add_live(mark.segment(), mark_bytes(key) as u64);
         }
+    }
+    /// Rows come in any order, so the one that lacks the flag may come after others.
+    fn add_shard(&mut self, extents: &[Extent], shared: bool) {
+        let Some(start) = ShardStart::of(extents) else { return };
+        if shared {
+            self.flagged.insert(start);
+        }
+        if self.flagged.contains(&start) && self.space.holds_bulk(extents) {
+            *self.shares.entry(start).or_insert(1) += 1;
+            return;
+        }
+        self.extents += extents.len() as u64;
+        extents.iter().for_each(|extent| self.claim(*extent));
     }
     fn add_live(&mut self, segment: u32, bytes: u64) {
         let live = self.live.entry(segment).or_default();

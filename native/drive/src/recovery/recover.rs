@@ -13,7 +13,7 @@ use crate::protocol::Key;
 use crate::recovery::manifests::read_manifest;
 use crate::recovery::rebuild::rebuild;
 use crate::recovery::replay::Follower;
-use crate::space::{BitmapImage, SegmentClass};
+use crate::space::{BitmapImage, SegmentClass, decode_shares};
 use crate::volume::blob::Blob;
 use std::rc::Rc;
 
@@ -195,7 +195,7 @@ async fn take_in(parts: &Rc<Parts>, place: &ManifestPlace, base: RootBase) -> Re
     Ok(manifest)
 }
 
-/// Restores the bitmaps; returns keys whose newest record has no commit mark, at most one more than the backlog takes.
+/// Restores reference counts and bitmaps; returns keys whose newest record has no commit mark, at most one more than the backlog takes.
 async fn scan_special(parts: &Rc<Parts>, runs: &[Rc<Run>]) -> Result<Vec<Key>, String> {
     let mut unresolved = Vec::new();
     let in_words = |error: crate::index::run::RunError| error.to_string();
@@ -205,6 +205,11 @@ async fn scan_special(parts: &Rc<Parts>, runs: &[Rc<Run>]) -> Result<Vec<Key>, S
     while let Some(key) = cursor.key() {
         let value = cursor.value();
         match decode_special_key(key).filter(|_| !value.is_empty()) {
+            Some(SpecialKey::Shares(segment)) => {
+                let shares = decode_shares(segment, &value);
+                let shares = shares.ok_or_else(|| format!("the reference counts of segment {segment} are malformed"))?;
+                parts.volume.extents().restore_shares(shares);
+            }
             Some(SpecialKey::Bitmap(segment)) => {
                 let words = value.chunks_exact(8).filter_map(|word| word.first_chunk());
                 let words = words.map(|word| u64::from_le_bytes(*word)).collect();

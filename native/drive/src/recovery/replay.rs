@@ -8,7 +8,7 @@ use crate::mutation::{Mutation, is_on};
 use crate::parts::Parts;
 use crate::protocol::{Ballot, Key};
 use crate::recovery::walk::walk_resident_rows;
-use crate::space::{ExtentRegistry, ExtentSet, Ledger};
+use crate::space::{ExtentRegistry, ExtentSet, Ledger, ShardStart};
 use crate::versions::{CLOCK_LIMIT_MS, Entry, Row};
 use bytes::Bytes;
 use openlake_io::{Instant, Runtime};
@@ -35,6 +35,7 @@ impl Follower {
         if let LogRecord::Version(version) = &record {
             parts.acceptor.note_record(version.head.ballot);
         }
+        let may_be_shared = matches!(&record, LogRecord::Version(version) if version.shared);
         let mut ledger = Ledger::default();
         let claimed = apply(&mut parts.index.borrow_mut(), parts.volume.extents(), &mut ledger, record, found);
         let mut space = parts.volume.space_mut();
@@ -46,6 +47,9 @@ impl Follower {
             .take_returned()
             .into_iter()
             .for_each(|extent| space.release(extent));
+        if let Some(start) = ShardStart::of(&claimed).filter(|_| may_be_shared && space.holds_bulk(&claimed)) {
+            return parts.volume.extents().add_holder(start);
+        }
         for extent in claimed.into_iter().filter(|extent| !space.claim_extent(*extent)) {
             self.conflicts.push(claimed_twice(extent));
         }
@@ -115,7 +119,7 @@ fn apply_version(
     let mut head = record.head;
     head.metadata = Bytes::copy_from_slice(record.metadata);
     let mut claimed = Vec::new();
-    let shared = shared_extents(row.entries(), head.write_id, &record.extents);
+    let shared = shared_extents(row.entries(), &record.extents);
     let bulk = (record.kind == RecordType::Bulk).then(|| {
         shared.unwrap_or_else(|| {
             claimed.clone_from(&record.extents);
@@ -123,6 +127,7 @@ fn apply_version(
         })
     });
     let mut entry = Entry::pending(key.clone(), head, record.shard_length, bulk);
+    entry.shared = record.shared;
     entry.total = record.total as u32;
     entry.tail_offset = record.tail_offset as u32;
     entry.payload = record.payload.len() as u32;

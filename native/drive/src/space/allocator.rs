@@ -114,6 +114,14 @@ impl Space {
         self.mark(extent, true);
         true
     }
+    /// Whether all granules of these extents are in use as bulk.
+    pub fn holds_bulk(&self, extents: &[Extent]) -> bool {
+        extents.iter().all(|extent| {
+            let mut granules = u32::from(extent.first)..u32::from(extent.first) + extent.granules;
+            let segment = self.segment(extent.segment).filter(|segment| segment.class == SegmentClass::Bulk);
+            granules.end <= self.geometry.granules() && segment.is_some_and(|segment| granules.all(|granule| segment.is_used(granule)))
+        })
+    }
     /// Marks as used whatever of an extent is not so yet: dead records and living ones may lay claim to it, each to a part.
     pub fn reserve_extent(&mut self, extent: Extent) {
         let class = self.segment(extent.segment).map(|segment| segment.class);

@@ -9,11 +9,12 @@ pub(crate) enum Claim {
     Move,
     /// A tombstone, or its collection: makes room in the end.
     Removal,
-    /// A record about bytes that have their space already, or one of the cluster's own that hardly grows.
+    /// A record about bytes that have their space already, one of the cluster's own that hardly grows, or a rewritten version that
+    /// does not grow.
     Record,
-    /// One of the cluster's own records that grows, or an addition within its allowance.
+    /// One of the cluster's own records or a rewritten version that grows, a new delete marker, or an addition within its allowance.
     Growth,
-    /// A version published again: its older records go behind it. Also a manifest of parts that have their space already.
+    /// A manifest of parts that have their space already.
     Settling,
     /// New bytes.
     Data,

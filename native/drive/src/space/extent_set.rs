@@ -4,8 +4,12 @@
 //! when the last of them is evicted. What no durable entry refers to (staged, on its way to the log, dropped and still read, part
 //! of the index) belongs to this run of the process alone: a checkpoint leaves it out of the space it calls used, and so a start
 //! finds it free.
+//!
+//! Records of several rows can *share* a shard. Each row then has one set of its own with the same extents, and the registry counts these
+//! sets, whether their rows are in memory or not. The extents go back with the last of them. A checkpoint stores how many are published.
 
 use crate::format::{Extent, pieces};
+use crate::space::shares::ShardStart;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::{Rc, Weak};
@@ -20,6 +24,10 @@ pub(crate) struct ExtentRegistry {
     /// Segments in which published space changed since the last look.
     changed: RefCell<BTreeSet<u32>>,
     last_number: Cell<u64>,
+    /// How many sets a shard has, if it has more than one.
+    holders: RefCell<BTreeMap<ShardStart, u32>>,
+    /// A shard is shared or was, so the runs may hold counts that a checkpoint has to replace.
+    has_shared: Cell<bool>,
 }
 
 impl ExtentRegistry {
@@ -33,9 +41,73 @@ impl ExtentRegistry {
     }
     /// Extents that are held but that no durable entry refers to.
     pub fn unpublished(&self) -> Vec<Extent> {
-        let sets = self.unpublished.borrow();
-        let living = sets.values().filter_map(Weak::upgrade);
-        living.flat_map(|set| set.to_vec()).collect()
+        let mut holders = BTreeMap::new();
+        // A shared shard counts once, and only if all of its sets are unpublished.
+        let mut is_last = |set: &Rc<ExtentSet>| {
+            let Some(start) = set.start().filter(|_| set.is_shared()) else {
+                return true;
+            };
+            let left = holders.entry(start).or_insert_with(|| self.holders_of(start));
+            *left -= 1;
+            *left == 0
+        };
+        let sets = self.unpublished_sets();
+        sets.iter().filter(|set| is_last(set)).flat_map(|set| set.to_vec()).collect()
+    }
+    /// Segments that an unpublished set has extents in: moving records does not empty them.
+    pub fn pinned_segments(&self) -> BTreeSet<u32> {
+        let extents = self.unpublished_sets().into_iter().flat_map(|set| set.to_vec());
+        extents.map(|extent| extent.segment).collect()
+    }
+    /// The shards beginning in `segments` that durable entries of several rows refer to, and the number of these rows.
+    pub fn published_shares(&self, segments: impl IntoIterator<Item = u32>) -> BTreeMap<ShardStart, u32> {
+        let holders = self.holders.borrow();
+        let within = |segment| holders.range(ShardStart::within(segment));
+        let mut shares: BTreeMap<_, _> = segments.into_iter().flat_map(within).map(|(start, sets)| (*start, *sets)).collect();
+        for start in self.unpublished_sets().iter().filter_map(|set| set.start()) {
+            shares.entry(start).and_modify(|sets| *sets -= 1);
+        }
+        shares.retain(|_, rows| *rows >= 2);
+        shares
+    }
+    /// Whether any shard was shared since the start, or in what the start found.
+    pub fn has_shared(&self) -> bool {
+        self.has_shared.get()
+    }
+    /// A shard has one more set.
+    pub fn add_holder(&self, start: ShardStart) {
+        self.restore_shares([(start, self.holders_of(start) + 1)]);
+    }
+    /// Takes over the counts that a checkpoint stored, or that a rebuild found.
+    pub fn restore_shares(&self, shares: impl IntoIterator<Item = (ShardStart, u32)>) {
+        for (start, sets) in shares {
+            self.holders.borrow_mut().insert(start, sets);
+            self.has_shared.set(true);
+        }
+    }
+    /// Forgets all counts: recovery starts again.
+    pub fn forget_shares(&self) {
+        self.holders.borrow_mut().clear();
+    }
+    /// Memory of the counts, estimated.
+    pub fn shares_bytes(&self) -> usize {
+        self.holders.borrow().len() * 2 * size_of::<(ShardStart, u32)>()
+    }
+    fn holders_of(&self, start: ShardStart) -> u32 {
+        self.holders.borrow().get(&start).copied().unwrap_or(1)
+    }
+    /// A set is gone. Returns whether the shard has others.
+    fn remove_holder(&self, start: ShardStart) -> bool {
+        let mut holders = self.holders.borrow_mut();
+        let Some(sets) = holders.get_mut(&start) else { return false };
+        *sets -= 1;
+        if *sets == 1 {
+            holders.remove(&start);
+        }
+        true
+    }
+    fn unpublished_sets(&self) -> Vec<Rc<ExtentSet>> {
+        self.unpublished.borrow().values().filter_map(Weak::upgrade).collect()
     }
     fn note(&self, extents: &[Extent]) {
         self.changed.borrow_mut().extend(extents.iter().map(|extent| extent.segment));
@@ -69,6 +141,24 @@ impl ExtentSet {
             number,
             registry: registry.clone(),
         })
+    }
+    /// Another set with the same extents, for another row. The caller holds this one through an entry of a row in memory, a retired
+    /// entry, or alone: one that was decoded beside the index does not keep the shard allocated.
+    pub fn share(&self) -> Rc<ExtentSet> {
+        self.start().into_iter().for_each(|start| self.registry.add_holder(start));
+        ExtentSet::new(self.to_vec(), &self.registry)
+    }
+    /// Whether another set has the same extents.
+    pub fn is_shared(&self) -> bool {
+        self.start().is_some_and(|start| self.registry.holders_of(start) > 1)
+    }
+    /// Where the shard begins.
+    pub fn start(&self) -> Option<ShardStart> {
+        ShardStart::of(&self.extents.borrow())
+    }
+    /// Whether it consists of exactly these extents.
+    pub fn is_at(&self, extents: &[Extent]) -> bool {
+        *self.extents.borrow() == extents
     }
     /// One more durable entry refers to it.
     pub fn publish(&self) {
@@ -142,6 +232,8 @@ impl Drop for ExtentSet {
             return;
         }
         self.registry.unpublished.borrow_mut().remove(&self.number);
-        self.registry.returned.borrow_mut().append(self.extents.get_mut());
+        if !self.start().is_some_and(|start| self.registry.remove_holder(start)) {
+            self.registry.returned.borrow_mut().append(self.extents.get_mut());
+        }
     }
 }

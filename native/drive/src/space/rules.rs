@@ -5,8 +5,8 @@
 //!
 //! ```text
 //!   data       all but the reserve, and but what the index takes once more
-//!   settling   versions published again, and manifests of parts that are stored: like records, but for the next line
-//!   records    about bulk that has its space, and the cluster's own: what is left of the reserve on larger drives
+//!   settling   manifests of parts that are stored: like records, but for the next line
+//!   records    about bulk that has its space, rewritten versions, and the cluster's own: what is left of the reserve on larger drives
 //!   removals   tombstones, collections:   REMOVAL  1 segment
 //!   moves      the cleaner's copies:      MOVES    2 segments, more than a victim's life takes
 //!   marks      marks, promises, closing:  MARKS    1 segment
@@ -188,7 +188,7 @@ impl Space {
     pub fn kept_from_bulk(&self, supply: Supply) -> u32 {
         (self.kept_by(Claim::Data, supply) + KEPT_FROM_LOG).saturating_sub(supply.ready)
     }
-    /// The same for large manifests, which count as versions published again.
+    /// The same for large manifests.
     pub(super) fn kept_from_manifests(&self, supply: Supply) -> u32 {
         (self.kept_by(Claim::Settling, supply) + KEPT_FROM_LOG).saturating_sub(supply.ready)
     }

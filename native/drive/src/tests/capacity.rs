@@ -7,7 +7,7 @@ use crate::drive::Drive;
 use crate::protocol::{Answer, Ballot, Key, Kind, Request, Shard, Space};
 use bytes::Bytes;
 
-async fn put_bulk(drive: &Drive, name: &str, ballot: crate::protocol::ballot::Ballot, id: u64, payload: &[u8]) -> Answer {
+pub async fn put_bulk(drive: &Drive, name: &str, ballot: crate::protocol::ballot::Ballot, id: u64, payload: &[u8]) -> Answer {
     let bytes = Bytes::copy_from_slice(payload);
     let shard_length = bytes.len() as u64;
     let stage = Request::Stage {

@@ -31,7 +31,7 @@ async fn open(runtime: &Runtime, path: &Path) -> Drive {
     open_tuned(runtime, path, RARE).await
 }
 
-async fn delete(drive: &Drive, name: &str, ballot: crate::protocol::ballot::Ballot, id: u64) -> Answer {
+pub async fn delete(drive: &Drive, name: &str, ballot: crate::protocol::ballot::Ballot, id: u64) -> Answer {
     let mut tombstone = record(ballot, id, b"");
     tombstone.kind = Kind::Tombstone;
     let (key, record) = (key(name), tombstone);

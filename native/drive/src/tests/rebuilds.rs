@@ -77,7 +77,7 @@ async fn write(drive: &Drive, now: u64, round: u64, number: u64) -> Option<(Stri
 }
 
 /// No checkpoint is to be trusted from now on, as after a block of the index was found damaged.
-async fn order_rebuild(drive: &Drive) {
+pub async fn order_rebuild(drive: &Drive) {
     drive.parts().log.all_durable().await.expect("a log that works");
     drive.parts().index.set_damaged();
     drive.parts().checkpoints.write_root(false).await.expect("a root");

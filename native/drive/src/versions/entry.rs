@@ -21,8 +21,10 @@ pub(crate) struct Entry {
     pub payload: u32,
     /// Bytes of the shard, inline or bulk.
     pub shard_length: u64,
-    /// Bulk space; shared with other records of the same write id.
+    /// Bulk space. Records of one row with the same extents have the same set.
     pub extents: Option<Rc<ExtentSet>>,
+    /// Another set had the same extents when the record was appended. Of all rows that share a shard, at most one lacks this flag.
+    pub shared: bool,
     /// When the record became durable here.
     pub since: Cell<Instant>,
     /// Committed, or dropped: it needs no resolving.
@@ -48,6 +50,7 @@ impl Entry {
             tail_offset: 0,
             payload: 0,
             shard_length,
+            shared: extents.as_ref().is_some_and(|extents| extents.is_shared()),
             extents,
             since: Cell::new(Instant(0)),
             settled: Cell::new(false),

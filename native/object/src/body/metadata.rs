@@ -7,6 +7,7 @@
 //! ```
 //! A name is that of a header in lower case, or begins with `openlake-`: a tag is `openlake-tag-KEY`, and `openlake-stored-ms` is when an
 //! object was stored whose metadata was changed since. `openlake-version` tells versions of an object apart (`version_id.rs`).
+//! `openlake-restored`, as the first pair, says that the current version also has a noncurrent record: drives count the two as one.
 //!
 //! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one changes
 //! no format. Nodes of commit cf78c5e know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. Beside newer nodes, they return other checksums with the

@@ -14,7 +14,7 @@
 
 use crate::body::metadata::{STORED_MS, hex, pairs_of, unhex, value_of, with_pairs};
 use bytes::Bytes;
-use openlake_drive::{Ballot, Head, Kind};
+use openlake_drive::{Ballot, Head, Kind, RESTORED_MARK};
 use std::fmt;
 use std::str::FromStr;
 
@@ -22,6 +22,8 @@ use std::str::FromStr;
 pub(crate) const VERSION: &str = "openlake-version";
 const NULL: &str = "null";
 const REMOVED: &str = "openlake-removed";
+/// The pair that [`RESTORED_MARK`] encodes. Only records with the pair `REMOVED` have it.
+const RESTORED: &str = "openlake-restored";
 
 /// A version as clients name it. What was stored without versions is the version `null`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -116,12 +118,20 @@ pub(crate) fn with_removal(metadata: &Bytes, removed: VersionId) -> Bytes {
     with_pairs(&without_removal(metadata), [(REMOVED, removed.to_string().as_str())])
 }
 
-/// The same without a word of that.
+/// The metadata of a noncurrent version that becomes the current one. Its noncurrent record stays, and drives count the two as one.
+pub(crate) fn as_restored(metadata: &Bytes) -> Bytes {
+    with_pairs(&Bytes::from_static(RESTORED_MARK), pairs_of(metadata))
+}
+
+/// The same without a word of either.
 pub(crate) fn without_removal(metadata: &Bytes) -> Bytes {
     if value_of(metadata, REMOVED).is_none() {
         return metadata.clone();
     }
-    with_pairs(&Bytes::new(), pairs_of(metadata).filter(|(name, _)| *name != REMOVED))
+    with_pairs(
+        &Bytes::new(),
+        pairs_of(metadata).filter(|(name, _)| ![REMOVED, RESTORED].contains(name)),
+    )
 }
 
 /// When a version was first proposed, whose record may have been written again since under another origin.

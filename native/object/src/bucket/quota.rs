@@ -82,6 +82,8 @@ struct Account {
     /// By the last look, and when that began.
     used: Amount,
     looked: Option<Instant>,
+    /// A write was refused by that look. Otherwise something may have been deleted to make room, and the first refusal needs a new one.
+    has_refused: bool,
     /// Admitted by this node ever; of that, what had ended when the last look began, and writes under way.
     admitted: Amount,
     seen: Amount,
@@ -126,7 +128,7 @@ impl Account {
             return Verdict::Look;
         };
         if !fits {
-            let is_full = !self.used.plus(more).is_within(quota) && age < FULL_FOR;
+            let is_full = self.has_refused && !self.used.plus(more).is_within(quota) && age < FULL_FOR;
             return if is_full { Verdict::Refuse(self.used) } else { Verdict::Look };
         }
         let left = quota.minus(self.used);
@@ -154,11 +156,16 @@ impl QuotaLedger {
         let mut accounts = self.accounts();
         let account = accounts.entry(bucket).or_default();
         let verdict = account.judge(question);
+        account.has_refused |= matches!(verdict, Verdict::Refuse(_));
         if let Verdict::Admit { .. } = verdict {
             account.admitted = account.admitted.plus(question.more);
             account.running = account.running.plus(question.more);
         }
         verdict
+    }
+    /// Writes in flight on this node.
+    pub fn running(&self, bucket: u64) -> Amount {
+        self.accounts().get(&bucket).map(|account| account.running).unwrap_or_default()
     }
     /// A look begins: what had ended before it will be in the sum.
     pub fn begin_look(&self, bucket: u64) -> Amount {
@@ -170,6 +177,7 @@ impl QuotaLedger {
         let mut accounts = self.accounts();
         let account = accounts.entry(bucket).or_default();
         (account.used, account.seen, account.looked) = (used, seen, Some(began));
+        account.has_refused = false;
     }
     fn end_write(&self, bucket: u64, more: Amount) {
         if let Some(account) = self.accounts().get_mut(&bucket) {
@@ -259,9 +267,15 @@ mod tests {
     }
 
     #[test]
-    fn a_full_bucket_refuses_at_once_and_takes_writes_soon_after_a_delete() {
+    fn a_full_bucket_refuses_again_at_once_and_takes_writes_soon_after_a_delete() {
         let ledger = QuotaLedger::default();
         look(&ledger, 0, 990);
+        assert_eq!(ledger.judge(1, &question(1000, 20, 0)), Verdict::Look);
+        let after_look = Question {
+            has_looked: true,
+            ..question(1000, 20, 0)
+        };
+        assert_eq!(ledger.judge(1, &after_look), Verdict::Refuse(bytes(990)));
         assert_eq!(ledger.judge(1, &question(1000, 20, SECOND / 2)), Verdict::Refuse(bytes(990)));
         assert_eq!(ledger.judge(1, &question(1000, 20, SECOND)), Verdict::Look);
         look(&ledger, SECOND, 100);

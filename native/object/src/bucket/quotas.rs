@@ -6,7 +6,9 @@ use crate::bucket::settings;
 use crate::bucket::usage::sum;
 use crate::error::StoreError;
 use crate::set::bucket_view::BucketView;
+use crate::set::coordinator::Coordinator;
 use futures_channel::oneshot;
+use futures_util::future::LocalBoxFuture;
 use openlake_drive::Ballot;
 use openlake_io::Instant;
 use std::cell::RefCell;
@@ -30,20 +32,25 @@ struct Known {
     until: Option<Instant>,
 }
 
+/// Counts the bytes in the open uploads of a bucket, if it can.
+pub(crate) type CountOpenParts = for<'a> fn(&'a Rc<Coordinator>, BucketView) -> LocalBoxFuture<'a, Option<u64>>;
+
 /// Quotas as this core knows them.
 pub(crate) struct Quotas {
     buckets: Rc<Buckets>,
     ledger: Arc<QuotaLedger>,
+    count_open_parts: CountOpenParts,
     known: RefCell<HashMap<u64, Known>>,
     /// Who waits for a look at which bucket.
     looks: RefCell<HashMap<u64, Vec<oneshot::Sender<()>>>>,
 }
 
 impl Quotas {
-    pub fn new(buckets: &Rc<Buckets>, ledger: Arc<QuotaLedger>) -> Rc<Quotas> {
+    pub fn new(buckets: &Rc<Buckets>, ledger: Arc<QuotaLedger>, count_open_parts: CountOpenParts) -> Rc<Quotas> {
         Rc::new(Quotas {
             buckets: buckets.clone(),
             ledger,
+            count_open_parts,
             known: RefCell::default(),
             looks: RefCell::default(),
         })
@@ -95,7 +102,7 @@ impl Quotas {
             match self.ledger.judge(bucket.id, &question) {
                 Verdict::Admit { look } => {
                     if look {
-                        drop(self.look(bucket.id));
+                        drop(self.look(bucket, &question));
                     }
                     return Ok(Some(Admission {
                         ledger: self.ledger.clone(),
@@ -104,13 +111,16 @@ impl Quotas {
                     }));
                 }
                 Verdict::Refuse(used) => return Err(StoreError::QuotaExceeded(in_words(quota, used, more))),
-                Verdict::Look => drop(self.look(bucket.id).await),
+                Verdict::Look => drop(self.look(bucket, &question).await),
             }
             has_looked = true;
         }
     }
     /// Has the sums of a bucket renewed; all who ask meanwhile wait for the same.
-    fn look(self: &Rc<Quotas>, bucket: u64) -> oneshot::Receiver<()> {
+    fn look(self: &Rc<Quotas>, view: BucketView, question: &Question) -> oneshot::Receiver<()> {
+        let bucket = view.id;
+        let room_bytes = question.quota.bytes.saturating_sub(question.more.bytes);
+        let room_bytes = room_bytes.saturating_sub(self.ledger.running(bucket).bytes);
         let (sender, receiver) = oneshot::channel();
         let is_first = {
             let mut looks = self.looks.borrow_mut();
@@ -124,8 +134,8 @@ impl Quotas {
             coordinator.runtime.spawn(async move {
                 let coordinator = &quotas.buckets.coordinator;
                 let began = (coordinator.runtime.now(), quotas.ledger.begin_look(bucket));
-                let usage = sum(coordinator, Some(bucket)).await.of(bucket);
-                quotas.ledger.end_look(bucket, began, Amount::of_usage(&usage));
+                let used = quotas.used_by(view, room_bytes).await;
+                quotas.ledger.end_look(bucket, began, used);
                 let waiting = quotas.looks.borrow_mut().remove(&bucket).unwrap_or_default();
                 for sender in waiting {
                     let _ = sender.send(());
@@ -133,6 +143,26 @@ impl Quotas {
             });
         }
         receiver
+    }
+    /// What counts against a bucket's quota. Parts of deleted objects stay a while for their readers; they are left out if it matters for
+    /// staying within `room_bytes`.
+    async fn used_by(&self, bucket: BucketView, room_bytes: u64) -> Amount {
+        let coordinator = &self.buckets.coordinator;
+        let usage = sum(coordinator, Some(bucket.id)).await.of(bucket.id);
+        let used = Amount::of_usage(&usage);
+        if used.bytes <= room_bytes || used.bytes - usage.loose_parts().1 > room_bytes {
+            return used;
+        }
+        let Some(open_bytes) = (self.count_open_parts)(coordinator, bucket).await else {
+            return used;
+        };
+        // An upload that was completed meanwhile is not open any more, and only a later sum has its object.
+        let usage = sum(coordinator, Some(bucket.id)).await.of(bucket.id);
+        let used = Amount::of_usage(&usage);
+        Amount {
+            bytes: used.bytes - usage.loose_parts().1.saturating_sub(open_bytes),
+            ..used
+        }
     }
 }
 

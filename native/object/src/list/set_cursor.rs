@@ -127,7 +127,16 @@ impl SetCursor {
     pub async fn fill(&mut self, limit: usize) -> Result<(), StoreError> {
         self.fill_or_rest(limit, usize::MAX).await
     }
-    /// The same, but rests when it has asked for `most` rows in vain.
+    /// The same, but only as far as names begin with `prefix`: deleted keys behind these are not passed.
+    pub async fn fill_through(&mut self, prefix: &[u8], mut limit: usize) -> Result<(), StoreError> {
+        while self.is_hungry() && (&self.from[..] < prefix || self.from.starts_with(prefix)) {
+            self.operation.restart_clock();
+            self.step(limit).await?;
+            limit = (limit * 2).min(MOST_ROWS);
+        }
+        Ok(())
+    }
+    /// As [`SetCursor::fill`], but rests when it has asked for `most` rows in vain.
     pub async fn fill_or_rest(&mut self, mut limit: usize, most: usize) -> Result<(), StoreError> {
         let mut asked = 0;
         while self.is_hungry() {

@@ -139,6 +139,7 @@ impl UploadId<'_> {
             metadata: metadata.encode(),
             size: Some(size),
             manifest_of: Some(record.key.clone()),
+            is_copy: false,
         };
         let shared = SharedWrite { since, alone };
         let origin = match self.propose(write_id, &manifest, &label, condition, shared).await {

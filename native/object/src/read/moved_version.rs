@@ -1,12 +1,13 @@
 //! Reads a version to its end though others write the object. Where versions are kept, what was overwritten lies under another key by then.
 
-use crate::body::version_id::{VersionId, VersionPlace};
+use crate::body::info::last_modified_ms;
+use crate::body::version_id::VersionPlace;
 use crate::error::StoreError;
 use crate::read::find::find;
 use crate::read::locate::Need;
 use crate::read::version::{ReadError, Version};
 use bytes::Bytes;
-use openlake_drive::{Key, Space};
+use openlake_drive::{Head, Key, Space};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -33,21 +34,20 @@ pub(crate) async fn read(version: &Version, moved: &FoundAgain, first: u64, leng
 
 async fn find_again(version: &Version) -> Result<Version, ReadError> {
     let head = &version.head;
-    // There may be another `null` by now.
-    let Some(id @ VersionId::Named(_)) = VersionPlace::of(head).map(|place| place.id) else {
+    let key = &version.operation.key;
+    let Some(place) = VersionPlace::of(head).filter(|_| matches!(key.space, Space::Object | Space::Version)) else {
         return Err(ReadError::Vanished);
     };
-    let key = &version.operation.key;
+    // There may be another `null` by now. Time and ETag stay when a version is kept or its metadata changes.
+    let identity = |head: &Head| (last_modified_ms(head), head.etag, head.coding, head.payload_size);
     let object = version.operation.beside(Key {
         bucket: key.bucket,
         space: Space::Object,
         name: key.name.slice(..key.placement_name().len()),
     });
     let object = object.map_err(ReadError::Failed)?;
-    match find(&object, Some(id), Need::Data { first: 0, count: 1 }).await {
-        Ok((operation, located)) if (located.head.coding, located.head.payload_size) == (head.coding, head.payload_size) => {
-            Ok(Version::new(&operation, located))
-        }
+    match find(&object, Some(place.id), Need::Data { first: 0, count: 1 }).await {
+        Ok((operation, located)) if identity(&located.head) == identity(head) => Ok(Version::new(&operation, located)),
         Ok(_) | Err(StoreError::NoSuchVersion | StoreError::IsDeleteMarker(_)) => Err(ReadError::Vanished),
         Err(error) => Err(ReadError::Failed(error)),
     }

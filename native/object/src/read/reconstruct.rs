@@ -5,7 +5,7 @@ use crate::body::stripe::INLINE_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit, count};
-use openlake_drive::{Answer, Head, Kind, Request, Shard};
+use openlake_drive::{Answer, Head, Kind, Request, Shard, WriteId};
 use std::rc::Rc;
 
 /// The form in which each slot gets the version of `head`. `None`: the slot is left out.
@@ -46,7 +46,7 @@ pub(crate) async fn reconstruct_shards(operation: &Rc<Operation>, head: &Head, h
     if count(holders) >= operation.quorum.write() {
         return Ok(shards);
     }
-    let staged = stage_reconstructed(operation, &version, lacking).await?;
+    let staged = stage_reconstructed(operation, head.write_id, &version, lacking).await?;
     for slot in operation.slots().filter(|slot| staged & bit(*slot) != 0) {
         if let Some(shard) = shards.get_mut(usize::from(slot)) {
             *shard = Some(Shard::Staged {
@@ -57,16 +57,25 @@ pub(crate) async fn reconstruct_shards(operation: &Rc<Operation>, head: &Head, h
     Ok(shards)
 }
 
-/// Reconstructs large shards stripe by stripe and stages them. Returns the slots that took all of it.
-async fn stage_reconstructed(operation: &Rc<Operation>, version: &Version, lacking: SlotMask) -> Result<SlotMask, ReadError> {
+/// Reconstructs large shards stripe by stripe and stages them under `write_id`. Returns the slots that took all of it.
+pub(crate) async fn stage_reconstructed(
+    operation: &Rc<Operation>,
+    write_id: WriteId,
+    version: &Version,
+    lacking: SlotMask,
+) -> Result<SlotMask, ReadError> {
     let mut taking = lacking;
     for index in 0..version.geometry.stripes() {
+        if taking == 0 {
+            break;
+        }
         operation.restart_clock();
+        version.operation.restart_clock();
         let blocks = version.blocks(index, taking).await?;
         let calls = blocks.into_iter().filter(|(_, bytes)| !bytes.is_empty()).map(|(slot, bytes)| {
             let request = Request::Stage {
                 key: operation.key.clone(),
-                write_id: version.head.write_id,
+                write_id,
                 block_shift: version.head.coding.block_shift,
                 shard_length: version.geometry.shard_length(usize::from(slot)),
                 offset: index * version.geometry.block(),

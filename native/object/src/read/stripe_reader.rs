@@ -97,9 +97,7 @@ impl StripeReader {
         self.is_whole.then(|| StoredBytes {
             set: operation.set().id,
             key: operation.key.clone(),
-            write_id: head.write_id,
-            coding: head.coding,
-            length: head.payload_size,
+            head: head.clone(),
         })
     }
 

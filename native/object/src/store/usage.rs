@@ -1,11 +1,16 @@
 //! What buckets use, and may use.
 
-use crate::bucket::quota::Amount;
+use crate::bucket::quota::{Admission, Amount};
 use crate::bucket::usage;
-use crate::set::bucket_view::BucketView;
-use crate::store::{Pending, Store};
-use futures_util::future::join_all;
+use crate::error::StoreError;
+use crate::multipart::open_parts::open_part_bytes;
+use crate::set::bucket_view::{BucketView, Versioning};
+use crate::set::coordinator::Coordinator;
+use crate::store::{Pending, PutTarget, Store};
+use crate::write::condition::Condition;
+use futures_util::future::{LocalBoxFuture, join_all};
 use openlake_drive::BucketUsage;
+use std::rc::Rc;
 
 /// Buckets whose quotas are read at a time.
 const AT_ONCE: usize = 64;
@@ -19,7 +24,18 @@ pub struct BucketReport {
     pub quota: Amount,
 }
 
+pub(super) fn count_open_parts(coordinator: &Rc<Coordinator>, bucket: BucketView) -> LocalBoxFuture<'_, Option<u64>> {
+    Box::pin(open_part_bytes(coordinator, bucket))
+}
+
 impl Store {
+    /// Admits a PUT by its bucket's quota. A copy onto itself that keeps no version only changes metadata, and is always admitted.
+    pub(super) async fn admit(&self, target: &PutTarget, length: u64) -> Result<Option<Admission>, StoreError> {
+        match (&target.condition, target.bucket.versioning) {
+            (Condition::Version(_), Versioning::Off) => Ok(None),
+            _ => self.quotas.admit(target.bucket, Amount::of_object(length)).await,
+        }
+    }
     /// Of all buckets; and how many erasure sets are not in it, as none of their drives could tell.
     pub fn report_buckets(&self) -> Pending<'_, (Vec<BucketReport>, usize)> {
         Box::pin(async move {

@@ -91,15 +91,16 @@ impl KeptOfObject<'_> {
 
     /// Which version of the object comes next.
     async fn peek(&mut self) -> Result<Option<VersionId>, StoreError> {
+        let prefix = kept_prefix(&self.object);
         loop {
-            self.walk.cursor.fill(self.walk.rows).await?;
+            self.walk.cursor.fill_through(&prefix, self.walk.rows).await?;
             let Some(name) = self.walk.cursor.peek() else {
                 return self.walk.cursor.end().map(|()| None);
             };
             match kept_version_of(name) {
                 Some((object, id)) if object == self.object => return Ok(Some(id)),
                 // If keys have zero bytes, the names of other objects can lie between.
-                _ if name.starts_with(&kept_prefix(&self.object)) => drop(self.walk.cursor.pop()),
+                _ if name.starts_with(&prefix) => drop(self.walk.cursor.pop()),
                 _ => return Ok(None),
             }
         }

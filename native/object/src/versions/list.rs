@@ -13,7 +13,7 @@ use crate::set::kept_version::kept_key;
 use crate::set::operation::Operation;
 use crate::versions::kept::KeptVersions;
 use bytes::Bytes;
-use openlake_drive::{Head, Key, Kind, Space};
+use openlake_drive::{Ballot, Head, Key, Kind, Space};
 use std::collections::HashMap;
 use std::rc::Rc;
 
@@ -30,6 +30,7 @@ pub struct VersionRow {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionMarker {
     pub key: Bytes,
+    /// For `null` among other versions: the id that it would have by its age, which stays valid if it is removed or replaced.
     pub version: Option<VersionId>,
 }
 
@@ -57,6 +58,7 @@ pub(crate) async fn list(
         bucket,
         limit: listing.limit,
         walks: HashMap::new(),
+        last_order: Ballot::ZERO,
         page: VersionPage::default(),
     };
     if listing.limit == 0 {
@@ -107,6 +109,8 @@ struct Pages<'list> {
     limit: usize,
     /// By erasure set.
     walks: HashMap<u32, KeptVersions>,
+    /// The place of the page's last version among those of its key.
+    last_order: Ballot,
     page: VersionPage,
 }
 
@@ -117,7 +121,7 @@ impl Pages<'_> {
     /// Adds a common prefix. True: there was no room left, and the page ends before it.
     fn push_prefix(&mut self, prefix: Bytes) -> bool {
         if self.count() == self.limit {
-            self.end();
+            self.end(prefix.as_ref());
             return true;
         }
         self.page.prefixes.push(prefix);
@@ -125,9 +129,10 @@ impl Pages<'_> {
     }
     fn push(&mut self, key: &Bytes, head: &Head, (place, is_newest): (VersionPlace, bool)) -> bool {
         if self.count() == self.limit {
-            self.end();
+            self.end(key);
             return true;
         }
+        self.last_order = place.order;
         self.page.rows.push(VersionRow {
             row: ListRow::of(key.clone(), head),
             version: place.id,
@@ -136,9 +141,17 @@ impl Pages<'_> {
         });
         false
     }
-    /// There is more: the next page starts behind what this one ends with.
-    fn end(&mut self) {
-        let row = self.page.rows.last().map(|row| (&row.row.key, Some(row.version)));
+    /// There is more, beginning with the name `following`: the next page starts behind what this one ends with.
+    fn end(&mut self, following: &[u8]) {
+        let row = self.page.rows.last().map(|row| {
+            let is_only_version = row.is_newest && row.row.key != following;
+            let version = if is_only_version {
+                row.version
+            } else {
+                VersionId::Named(self.last_order)
+            };
+            (&row.row.key, Some(version))
+        });
         let prefix = self.page.prefixes.last().map(|prefix| (prefix, None));
         self.page.next = row
             .into_iter()
@@ -176,7 +189,9 @@ impl Pages<'_> {
         };
         match place {
             Some(place) if place.order <= newest.order => self.push_kept(&operation, newest, Some(place)).await,
-            // The last page was removed since: what came behind it is the newest now. Behind a null version that is gone, all are shown.
+            // A null version that was removed as a noncurrent one has left no place. It is the oldest unless versioning was suspended.
+            None if !newest.is_null_gone => Ok(false),
+            // The last page was removed since: what came behind it is the newest now.
             _ => self.push_object(key, &head).await,
         }
     }

@@ -7,7 +7,7 @@
 //! So of two removals that meet, the one that comes second to the object's key looks again.
 
 use crate::body::info::last_modified_ms;
-use crate::body::version_id::{VersionId, VersionPlace, as_same_version, with_removal};
+use crate::body::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
 use crate::error::StoreError;
 use crate::protocol::proposal::Proposal;
 use crate::read::locate::{Need, locate};
@@ -30,6 +30,8 @@ use std::rc::Rc;
 const TRIES: u32 = 16;
 /// Kept versions that are asked for to find the next older one.
 const FEW_ROWS: usize = 8;
+/// The cluster version from which drives count a restored version once.
+const RESTORED_SINCE: u8 = 3;
 
 /// Says whether a version may go, by its record.
 pub(crate) type MayGo = Rc<dyn Fn(&Head) -> Result<(), StoreError>>;
@@ -132,6 +134,9 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
         Some((kept, located)) => {
             let head = located.head.clone();
             let metadata = with_removal(&as_same_version(&head, &head.metadata, last_modified_ms(&head)), place.id);
+            // Drives of older releases would count the record without regard to the mark, and keep that count.
+            let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
+            let metadata = if is_marked { as_restored(&metadata) } else { metadata };
             let copied = copy_version(&kept, located, &write, (write_id, metadata), &Condition::None).await;
             copied.map_err(|error| match error {
                 ReadError::Vanished => StoreError::ConditionalConflict,

@@ -7,17 +7,23 @@ use bytes::Bytes;
 use openlake_drive::{Coding, Shard};
 use openlake_io::AlignedBuffer;
 
-/// The shards of a small payload. Data shards share its memory.
-pub(crate) fn inline_shards(operation: &Operation, coding: Coding, payload: &Bytes) -> Result<Vec<Option<Shard>>, StoreError> {
+/// The shards of a small payload. Data shards share its memory. `is_copy`: it is that of a stored record.
+pub(crate) fn inline_shards(
+    operation: &Operation,
+    coding: Coding,
+    payload: &Bytes,
+    is_copy: bool,
+) -> Result<Vec<Option<Shard>>, StoreError> {
     let slots = operation.quorum.slots();
-    if payload.is_empty() {
+    let form = if is_copy { Shard::Copied } else { Shard::Inline };
+    if payload.is_empty() && !is_copy {
         return Ok(vec![Some(Shard::None); slots]);
     }
-    if coding.whole {
-        return Ok(vec![Some(Shard::Inline(payload.clone())); slots]);
+    if coding.whole || payload.is_empty() {
+        return Ok(vec![Some(form(payload.clone())); slots]);
     }
     let blocks = encode_stripe(operation, coding, payload)?;
-    Ok(blocks.into_iter().map(|bytes| Some(Shard::Inline(bytes))).collect())
+    Ok(blocks.into_iter().map(|bytes| Some(form(bytes))).collect())
 }
 
 /// The blocks of one stripe, in order of slot. Data blocks share its memory.

@@ -17,6 +17,7 @@ use crate::write::conditional::write_if;
 use crate::write::encode::inline_shards;
 use crate::write::stage::{self, Staged, stage};
 use crate::write::stage_copy::stage_copy;
+use crate::write::stage_share::try_share;
 use crate::write::unconditional::write;
 use bytes::{Bytes, BytesMut};
 use openlake_drive::{Ballot, Coding, Key, Kind, Record, Shard, WriteId};
@@ -32,6 +33,8 @@ pub(crate) struct Label {
     pub size: Option<u64>,
     /// For a manifest: the key of its upload's record. Drives that are full take what is stored for an upload's record.
     pub manifest_of: Option<Key>,
+    /// The payload is that of a stored record, which this one replaces or outlives. Drives that are full take it.
+    pub is_copy: bool,
 }
 
 /// A client's body that was received whole and verified, and is not proposed yet.
@@ -81,14 +84,18 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
     };
     operation.restart_clock();
     operation.note_storing();
+    let source = body.stored();
     let bytes = if body.has_open_end() {
         receive_open(operation, write_id, body).await?
     } else if is_small(operation, length) {
         ReceivedBytes::Small(read_small(body, length).await?)
     } else {
         let coding = operation.coding(length, false);
-        let copied = match body.stored() {
-            Some(source) => stage_copy(operation, write_id, coding, &source).await,
+        let copied = match &source {
+            Some(source) => match try_share(operation, write_id, source).await {
+                Some(shared) => Some(shared),
+                None => stage_copy(operation, write_id, coding, source).await,
+            },
             None => None,
         };
         let staged = match copied {
@@ -102,6 +109,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         etag: finish.etag,
         metadata: finish.metadata,
         size: body.plain_length(),
+        is_copy: source.is_some_and(|source| source.key == operation.key) && operation.keeping.versioning() == Versioning::Off,
         ..Label::default()
     };
     Ok(ReceivedBody {
@@ -132,6 +140,16 @@ async fn receive_open(operation: &Rc<Operation>, write_id: WriteId, body: &mut d
 }
 
 impl ReceivedBody {
+    /// A payload of this coding and length that the drives have staged.
+    pub fn of_staged(write_id: WriteId, (coding, length): (Coding, u64), label: Label, staged: Staged) -> ReceivedBody {
+        ReceivedBody {
+            write_id,
+            length,
+            label,
+            bytes: ReceivedBytes::Staged(coding, Rc::new(staged)),
+            _memory: None,
+        }
+    }
     /// Nothing will be proposed.
     pub fn discard(&self, operation: &Operation) {
         if let ReceivedBytes::Staged(_, staged) = &self.bytes {
@@ -237,12 +255,12 @@ impl PayloadDraft<'_> {
             .slots()
             .filter(|slot| operation.coordinator.slot_health.is_full(operation.slot_id(*slot)))
             .count();
-        let fits_full_drives =
-            payload.is_empty() || operation.key.bucket == RESERVED_BUCKET || template.fits_full_drive(operation.key.space);
+        let is_no_new_data = payload.is_empty() || self.label.is_copy || operation.key.bucket == RESERVED_BUCKET;
+        let fits_full_drives = is_no_new_data || template.fits_full_drive(operation.key.space);
         if !fits_full_drives && operation.quorum.slots() - full < operation.quorum.write() {
             return Err(StoreError::Full);
         }
-        let shards = inline_shards(operation, coding, payload)?;
+        let shards = inline_shards(operation, coding, payload, self.label.is_copy)?;
         propose(operation, Proposal::new(template, shards), condition, bounds).await
     }
 }

@@ -23,10 +23,10 @@ enum Copied {
 
 /// Stages the bytes of `source` under `write_id`. `None`: they have to be read and sent, which may be done under the same write id.
 pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, coding: Coding, source: &StoredBytes) -> Option<Staged> {
-    if (source.set, source.coding) != (operation.set().id, coding) {
+    if (source.set, source.head.coding) != (operation.set().id, coding) {
         return None;
     }
-    let cut = Geometry::new(coding, source.length);
+    let cut = Geometry::new(coding, source.head.payload_size);
     let length = |slot: u8| cut.shard_length(usize::from(slot));
     let copies = operation
         .slots()
@@ -57,7 +57,7 @@ async fn copy_shard(operation: &Rc<Operation>, slot: u8, write_id: WriteId, sour
             key: operation.key.clone(),
             write_id,
             source: source.key.clone(),
-            source_write_id: source.write_id,
+            source_write_id: source.head.write_id,
             first,
             count,
         };

@@ -1,10 +1,10 @@
 //! One drive in memory: protocol.md, "What a drive remembers" and "Messages", exactly, and nothing else.
 
+mod reads;
 mod usage;
 use bytes::{Bytes, BytesMut};
 use openlake_drive::{
-    Answer, Ballot, Block, Covers, Head, Key, KeyState, Kind, Record, Request, ScanRow, Shard, ShardBytes, Space, Want, WriteId,
-    common_prefix_bytes,
+    Answer, Ballot, Covers, Head, Key, KeyState, Kind, Record, Request, ScanRow, Shard, Space, WriteId, common_prefix_bytes,
 };
 use std::collections::{BTreeMap, HashMap};
 
@@ -110,10 +110,7 @@ impl Acceptor {
                 first,
                 count,
             } => {
-                let found = self
-                    .keys
-                    .get(&key)
-                    .and_then(|versions| versions.records.iter().find(|v| v.record.write_id == write_id));
+                let found = self.held(&key, write_id);
                 found.map_or(Answer::Gone, |version| Answer::Blocks(self.blocks(version, first, count)))
             }
             Request::Stage {
@@ -126,7 +123,7 @@ impl Acceptor {
                 self.staged.entry(write_id).or_default().insert(offset, bytes);
                 Answer::Staged { floor: self.floor(&key) }
             }
-            Request::StageCopy { .. } if self.is_first_release => Answer::Gone,
+            Request::StageCopy { .. } | Request::StageShare { .. } if self.is_first_release => Answer::Gone,
             Request::StageCopy {
                 key,
                 write_id,
@@ -135,10 +132,7 @@ impl Acceptor {
                 first,
                 count,
             } => {
-                let found = self
-                    .keys
-                    .get(&source)
-                    .and_then(|held| held.records.iter().find(|v| v.record.write_id == source_write_id));
+                let found = self.held(&source, source_write_id);
                 let Some(version) = found.filter(|_| !self.damage_blocks) else {
                     return Answer::Gone;
                 };
@@ -146,6 +140,18 @@ impl Acceptor {
                 let bytes = |blocks: u32| version.bytes.len().min((blocks as usize) << shift);
                 let copied = version.bytes.slice(bytes(first)..bytes(first + count));
                 self.staged.entry(write_id).or_default().insert(u64::from(first) << shift, copied);
+                Answer::Staged { floor: self.floor(&key) }
+            }
+            Request::StageShare {
+                key,
+                write_id,
+                source,
+                source_write_id,
+            } => {
+                let Some(bytes) = self.held(&source, source_write_id).map(|version| version.bytes.clone()) else {
+                    return Answer::Gone;
+                };
+                self.staged.insert(write_id, BTreeMap::from([(0, bytes)]));
                 Answer::Staged { floor: self.floor(&key) }
             }
             Request::Unstage { write_id } => {
@@ -209,6 +215,10 @@ impl Acceptor {
         }
     }
 
+    fn held(&self, key: &Key, write_id: WriteId) -> Option<&Version> {
+        self.keys.get(key)?.records.iter().find(|v| v.record.write_id == write_id)
+    }
+
     fn floor(&self, key: &Key) -> Ballot {
         self.keys
             .get(key)
@@ -225,43 +235,6 @@ impl Acceptor {
             committed: self.keys.get(key).and_then(|versions| versions.committed),
             backfilling: self.backfilling,
             floor: self.floor(key),
-        }
-    }
-
-    fn read(&self, key: &Key, want: Want) -> Answer {
-        let newest = self.keys.get(key).and_then(|versions| versions.records.first());
-        let shard = match (want, newest) {
-            (Want::Blocks { first, count }, Some(version)) if !version.bytes.is_empty() => match version.record.shard {
-                Shard::Inline(_) => Some(self.blocks(version, 0, 1)),
-                _ => Some(self.blocks(version, first, count)),
-            },
-            _ => None,
-        };
-        Answer::State {
-            state: self.state(key),
-            shard,
-        }
-    }
-
-    fn blocks(&self, version: &Version, first: u32, count: u32) -> ShardBytes {
-        let size = 1usize << version.record.coding.block_shift;
-        let chunks = version.bytes.chunks(size).skip(first as usize).take(count as usize);
-        let block = |bytes: &[u8]| {
-            let checksum = openlake_checksum::crc64(bytes);
-            let mut bytes = bytes.to_vec();
-            if self.damage_blocks {
-                bytes[0] ^= 1;
-            }
-            Some(Block {
-                bytes: bytes.into(),
-                checksum,
-                verified: false,
-            })
-        };
-        ShardBytes {
-            write_id: version.record.write_id,
-            first,
-            blocks: chunks.map(block).collect(),
         }
     }
 
@@ -303,7 +276,7 @@ impl Acceptor {
         }
         let bytes = match &record.shard {
             Shard::None => Bytes::new(),
-            Shard::Inline(bytes) => bytes.clone(),
+            Shard::Inline(bytes) | Shard::Copied(bytes) => bytes.clone(),
             Shard::Held => match versions.records.iter().find(|v| v.record.write_id == record.write_id) {
                 Some(held) => held.bytes.clone(),
                 None => return Answer::NotStaged,

@@ -19,16 +19,28 @@
 //! 16 list          bucket u64, space u8, prefix bytes, delimiter bytes, from bytes, limit u32     (version 2; before: scan)
 //! 17 stage copy    key, write id 16, source key, source write id 16, first u32, count u32          (version 2)
 //! 18 usage         from u64, limit u32                                                            (version 2; before: next space)
+//! 20 stage share   key, write id 16, source key, source write id 16                                (version 3)
 //! ```
 
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::{Cursor, DecodeError, Wire, Writer};
-use openlake_drive::{Request, Space, Step, Want};
+use openlake_drive::{Key, Request, Space, Want, WriteId};
 
-/// The versions of the protocol in which `list`, `stage copy` and `usage` came.
+/// The versions of the protocol in which `list`, `stage copy`, `usage` and `stage share` came.
 const LISTS_SINCE: u8 = 2;
 const COPIES_SINCE: u8 = 2;
 const USAGE_SINCE: u8 = 2;
+const SHARES_SINCE: u8 = 3;
+
+/// What a node is asked in place of a request to stage that it does not know: blocks that no drive has, so it answers `Gone`.
+fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
+    Request::Blocks {
+        key: key.clone(),
+        write_id,
+        first: 0,
+        count: 0,
+    }
+}
 
 impl Wire for Want {
     const MIN_BYTES: usize = 1;
@@ -54,51 +66,6 @@ impl Wire for Want {
                 value: value.into(),
             }),
         }
-    }
-}
-
-impl Wire for Step {
-    const MIN_BYTES: usize = 1;
-    fn encode(&self, writer: &mut Writer<'_>) {
-        match self {
-            Step::Ask => writer.u8(0),
-            Step::Announce { round } => {
-                writer.u8(1);
-                round.encode(writer);
-            }
-            Step::Take { round, owner } => {
-                writer.u8(2);
-                round.encode(writer);
-                owner.encode(writer);
-            }
-            Step::Filled { slot, generation } => {
-                writer.u8(3);
-                writer.u8(*slot);
-                writer.u32(*generation);
-            }
-        }
-    }
-    fn decode(cursor: &mut Cursor<'_>) -> Result<Step, DecodeError> {
-        Ok(match cursor.u8()? {
-            0 => Step::Ask,
-            1 => Step::Announce {
-                round: Wire::decode(cursor)?,
-            },
-            2 => Step::Take {
-                round: Wire::decode(cursor)?,
-                owner: Wire::decode(cursor)?,
-            },
-            3 => Step::Filled {
-                slot: cursor.u8()?,
-                generation: cursor.u32()?,
-            },
-            value => {
-                return Err(DecodeError::Unknown {
-                    field: "step",
-                    value: value.into(),
-                });
-            }
-        })
     }
 }
 
@@ -139,15 +106,19 @@ impl Wire for Request {
                 writer.u64(*offset);
                 writer.bulk(bytes);
             }
-            // Who does not know it is asked for blocks that nobody has, and says so.
-            Request::StageCopy { key, write_id, .. } if writer.version() < COPIES_SINCE => {
-                let nobodys = Request::Blocks {
-                    key: key.clone(),
-                    write_id: *write_id,
-                    first: 0,
-                    count: 0,
-                };
-                nobodys.encode(writer);
+            Request::StageCopy { key, write_id, .. } if writer.version() < COPIES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
+            Request::StageShare { key, write_id, .. } if writer.version() < SHARES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
+            Request::StageShare {
+                key,
+                write_id,
+                source,
+                source_write_id,
+            } => {
+                writer.u8(20);
+                key.encode(writer);
+                write_id.encode(writer);
+                source.encode(writer);
+                source_write_id.encode(writer);
             }
             Request::StageCopy {
                 key,
@@ -377,6 +348,12 @@ impl Wire for Request {
                 source_write_id: Wire::decode(cursor)?,
                 first: cursor.u32()?,
                 count: cursor.u32()?,
+            },
+            20 => Request::StageShare {
+                key: Wire::decode(cursor)?,
+                write_id: Wire::decode(cursor)?,
+                source: Wire::decode(cursor)?,
+                source_write_id: Wire::decode(cursor)?,
             },
             18 => Request::Usage {
                 from: cursor.u64()?,

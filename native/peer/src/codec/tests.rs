@@ -93,6 +93,7 @@ fn record() -> impl Strategy<Value = Record> {
     let shard = prop_oneof![
         Just(Shard::None),
         bytes().prop_map(Shard::Inline),
+        bytes().prop_map(Shard::Copied),
         any::<u64>().prop_map(|length| Shard::Staged { length }),
         Just(Shard::Held),
     ];
@@ -149,6 +150,12 @@ fn request() -> impl Strategy<Value = Request> {
                 }
             }
         ),
+        ([key(), key()], [write_id(), write_id()]).prop_map(|([key, source], [write_id, source_write_id])| Request::StageShare {
+            key,
+            write_id,
+            source,
+            source_write_id
+        }),
         write_id().prop_map(|write_id| Request::Unstage { write_id }),
         (key(), ballot()).prop_map(|(key, ballot)| Request::Prepare { key, ballot }),
         (key(), record()).prop_map(|(key, record)| Request::Accept { key, record }),

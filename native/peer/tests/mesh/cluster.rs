@@ -70,6 +70,7 @@ impl SlotServer for Slot {
                 | Request::Digest { .. }
                 | Request::Usage { .. }
                 | Request::SlotOwnership { .. }
+                | Request::StageShare { .. }
                 | Request::StageCopy { .. } => Answer::Failed("not played here".to_owned()),
                 Request::Scan { limit, .. } | Request::List { limit, .. } | Request::HealScan { limit, .. } => {
                     let row = |index: u32| ScanRow {

@@ -312,7 +312,7 @@ impl KeyModel {
 fn check_head(attempt: &Attempt, head: &Head) -> Result<(), String> {
     let sent = &attempt.record;
     let is_inline = match sent.shard {
-        Shard::None | Shard::Inline(_) => true,
+        Shard::None | Shard::Inline(_) | Shard::Copied(_) => true,
         Shard::Staged { .. } => false,
         Shard::Held => head.inline,
     };

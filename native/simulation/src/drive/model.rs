@@ -61,6 +61,12 @@ impl Model {
         self.payloads.insert(WriteId(id), payload);
         (WriteId(id), payload)
     }
+    /// A new write id for the bytes of an earlier write.
+    pub fn new_write_of(&mut self, payload: Payload) -> WriteId {
+        let (write_id, _) = self.new_write(0);
+        self.payloads.insert(write_id, payload);
+        write_id
+    }
     /// What was written under a write id.
     pub fn payload(&self, write_id: WriteId) -> Option<Payload> {
         self.payloads.get(&write_id).copied()

@@ -19,6 +19,8 @@ pub enum Action {
     Tombstone,
     /// A version that is held, again at a higher ballot.
     Republish,
+    /// A version that shares the shard of one that is held, of the same key or another one.
+    Share,
     /// Something that was sent before, again.
     Resend,
     /// A tombstone, known complete, and its end, one after the other.
@@ -186,7 +188,8 @@ impl DrivePlan {
         plan.theme = Theme::draw(&mut random);
         plan.theme.apply(&mut plan, &mut random);
         plan.is_raw = random.percent(33) && plan.trouble != Trouble::NoSpace;
-        plan
+        // The first seeds are those by which mutations are found.
+        if seed > 300 && seed % 10 == 9 { plan.with_shares() } else { plan }
     }
     /// Cuts the drive into segments of another size.
     pub fn set_segments(&mut self, segment_bytes: u32, segments: u64) {
@@ -221,6 +224,14 @@ impl DrivePlan {
         self.load.bulk_bytes = 130 << 10;
         self.load.rest_us = 2_000;
         self.life_events = 6_000;
+        self
+    }
+    /// The same with shards that records share.
+    pub fn with_shares(mut self) -> DrivePlan {
+        let weight = self.load.actions.iter().map(|(weight, _)| weight).sum::<u64>().div_ceil(6);
+        self.load
+            .actions
+            .extend([(weight, Action::Bulk), (weight * 2, Action::Share), (weight, Action::Mark)]);
         self
     }
     /// Whether the drive may lose what it acknowledged.

@@ -52,6 +52,7 @@ impl Worker {
             }
             Action::Collect => self.collect(&key).await,
             Action::Republish => self.republish(&key).await,
+            Action::Share => self.share(&key).await,
             Action::Resend => {
                 let sent = self.shift.model.borrow().sent_before(&key, &mut self.random);
                 if let Some((record, payload)) = sent {
@@ -87,7 +88,7 @@ impl Worker {
             self.mark(&key).await;
         }
     }
-    fn number_of_key(&mut self) -> u64 {
+    pub(super) fn number_of_key(&mut self) -> u64 {
         let load = &self.shift.plan.load;
         let is_hot = load.hot_keys > 0 && self.random.percent(load.hot_percent);
         self.random.below(if is_hot { load.hot_keys } else { load.keys })
@@ -179,6 +180,7 @@ fn name_of(action: Action) -> &'static str {
         Action::Bury => "keys buried",
         Action::Collect => "tombstones collected",
         Action::Republish => "versions published again",
+        Action::Share => "tries to share a shard",
         Action::Resend => "records sent again",
         Action::Prepare => "prepares",
         Action::Mark => "committed marks",

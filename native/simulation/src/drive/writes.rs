@@ -3,10 +3,11 @@
 use super::key_model::Fate;
 use super::model::CLOCK_LIMIT_MS;
 use super::payload::Payload;
-use super::requests::record;
+use super::requests::{self, record};
 use super::shift::{id, show};
 use super::worker::Worker;
 use openlake_drive::{Answer, Key, Kind, Record, Request, Shard, WriteId};
+use std::time::Duration;
 
 impl Worker {
     pub(super) async fn inline(&mut self, key: &Key) {
@@ -37,6 +38,47 @@ impl Worker {
         record.coding.block_shift = block_shift;
         if !self.publish(key, record, write.1, true).await && self.random.percent(70) {
             self.unstage(write.0).await;
+        }
+    }
+
+    /// Gives `key`, or the source's own key, a version with the shard of a source.
+    pub(super) async fn share(&mut self, key: &Key) {
+        let source = requests::key(self.number_of_key());
+        let key = if self.random.percent(25) { &source } else { key };
+        let mut held = self.held(&source);
+        held.retain(|(record, _)| matches!(record.shard, Shard::Staged { .. } | Shard::Held));
+        let Some((original, payload)) = self.random.pick(&held).cloned() else {
+            return;
+        };
+        let write_id = self.shift.model.borrow_mut().new_write_of(payload);
+        let request = Request::StageShare {
+            key: key.clone(),
+            write_id,
+            source: source.clone(),
+            source_write_id: original.write_id,
+        };
+        let text = format!("shares {} as {}", id(original.write_id), id(write_id));
+        if !matches!(self.shift.ask(self.number, request, text).await, Answer::Staged { .. }) {
+            return;
+        }
+        // Meanwhile the source may go, and checkpoints may be made.
+        let pause = Duration::from_micros(self.random.below(5_000));
+        self.shift.runtime.sleep(pause).await;
+        let shard = Shard::Staged {
+            length: payload.length as u64,
+        };
+        let mut record = record(
+            self.ballot(key),
+            (write_id, payload),
+            shard,
+            &self.shift.plan.load,
+            &mut self.random,
+        );
+        record.coding.block_shift = original.coding.block_shift;
+        if self.random.percent(90) && self.publish(key, record, payload, true).await {
+            self.shift.history.count("shards shared");
+        } else if self.random.percent(70) {
+            self.unstage(write_id).await;
         }
     }
 

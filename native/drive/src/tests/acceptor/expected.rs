@@ -170,7 +170,7 @@ impl Acceptor {
         };
         match &record.shard {
             Shard::None => Some((Vec::new(), true)),
-            Shard::Inline(bytes) => Some((bytes.to_vec(), true)),
+            Shard::Inline(bytes) | Shard::Copied(bytes) => Some((bytes.to_vec(), true)),
             Shard::Staged { length } => {
                 let staged = self.staged.get(&record.write_id).filter(|bytes| bytes.len() as u64 == *length);
                 let held = || held().filter(|(bytes, _)| bytes.len() as u64 == *length);

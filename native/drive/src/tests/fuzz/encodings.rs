@@ -43,6 +43,7 @@ pub fn superblock(chance: &mut Chance) -> Vec<u8> {
     let geometry = Geometry::for_capacity((1 << 30) + chance.below(1 << 40), None).expect("room for a drive");
     let (sequence, salt) = (chance.number(), chance.bits());
     let block = Superblock {
+        shares_shards: false,
         sequence,
         identity,
         salt,
@@ -219,6 +220,7 @@ pub fn record(chance: &mut Chance) -> Vec<u8> {
     let checksums = chance.bytes(block_count(shard_length, head.coding.block_shift) as usize * 8);
     let extents = if kind == RecordType::Bulk { chance.extents(6) } else { Vec::new() };
     let parts = RecordParts {
+        shared: false,
         key: &key,
         kind,
         head: &head,

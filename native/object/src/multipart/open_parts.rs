@@ -1,0 +1,55 @@
+//! How many bytes the open uploads of a bucket hold. Drives count the parts of deleted objects with them until these are removed.
+
+use crate::error::StoreError;
+use crate::list::page::Listing;
+use crate::multipart::list_uploads::list_uploads;
+use crate::multipart::upload::UploadId;
+use crate::set::bucket_view::BucketView;
+use crate::set::coordinator::Coordinator;
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::rc::Rc;
+
+/// A write waits for the count, so it is given up beyond so many pages of upload records, or so many open uploads.
+const MOST_PAGES: usize = 3;
+const MOST_UPLOADS: usize = 1000;
+/// Uploads whose parts are listed at once.
+const AT_ONCE: usize = 16;
+
+/// The sum of their parts, the newest copy of each. `None`: there are too many uploads, or drives do not answer.
+pub(crate) async fn open_part_bytes(coordinator: &Rc<Coordinator>, bucket: BucketView) -> Option<u64> {
+    let (prefix, mut after, mut open) = (Bytes::new(), Some(Bytes::new()), Vec::new());
+    for _ in 0..MOST_PAGES {
+        let Some(start) = after.as_ref().filter(|_| open.len() < MOST_UPLOADS) else {
+            break;
+        };
+        let listing = Listing {
+            prefix: &prefix,
+            delimiter: b"",
+            after: start,
+            limit: MOST_UPLOADS,
+        };
+        let page = list_uploads(coordinator, bucket, &listing).await.ok()?;
+        open.extend(page.rows);
+        after = page.next;
+    }
+    if after.is_some() {
+        return None;
+    }
+    let listings = stream::iter(&open).map(|row| async move {
+        let upload = UploadId {
+            coordinator,
+            bucket: bucket.id,
+            terms: None,
+            object: &row.key,
+            upload: row.etag,
+            versioning: bucket.versioning,
+        };
+        let parts = upload.parts().await?;
+        let numbers = parts.chunk_by(|(one, _), (other, _)| one.number == other.number);
+        let newest = numbers.filter_map(|copies| copies.iter().max_by_key(|(part, _)| part.origin));
+        Ok::<u64, StoreError>(newest.map(|(part, _)| part.size).sum())
+    });
+    let sizes: Vec<u64> = listings.buffer_unordered(AT_ONCE).try_collect().await.ok()?;
+    Some(sizes.into_iter().sum())
+}

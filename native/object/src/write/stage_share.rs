@@ -1,0 +1,113 @@
+//! Stages another record of an object's bytes by reference: each drive lets it share the shard that it holds, and nothing is copied
+//! (protocol.md, "Shared shards").
+
+use crate::body::stored::StoredBytes;
+use crate::body::stripe::Geometry;
+use crate::read::reconstruct::stage_reconstructed;
+use crate::read::version::{Located, ReadError, Version};
+use crate::set::operation::Operation;
+use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::write::stage::Staged;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use openlake_drive::{Answer, Ballot, Request, Shard, WriteId};
+use std::rc::Rc;
+
+/// The cluster version from which drives may share shards: older releases cannot open a drive that does.
+const SHARING_SINCE: u8 = 3;
+
+/// What the slots answered.
+#[derive(Default)]
+struct Shares {
+    staged: SlotMask,
+    /// They do not hold the shard.
+    lacking: SlotMask,
+    floor: Ballot,
+}
+
+/// Whether the operation's record can share the shards of `source`.
+pub(crate) fn may_share(operation: &Operation, source: &StoredBytes) -> bool {
+    operation.coordinator.cluster_version() >= SHARING_SINCE && source.set == operation.set().id && source.are_of_object(&operation.key)
+}
+
+/// Stages the shards of `source` under `write_id`, if it may and a write quorum of slots holds them. Otherwise the bytes can be staged under
+/// the same write id.
+pub(crate) async fn try_share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Option<Staged> {
+    if !may_share(operation, source) {
+        return None;
+    }
+    let shares = share(operation, write_id, source).await;
+    (count(shares.staged) >= operation.quorum.write()).then(|| staged(operation, write_id, source, shares.staged, shares.floor))
+}
+
+/// Stages the shards of `source` under `write_id`. Slots that lack theirs are left to healing, unless the write quorum needs them. After an
+/// error nothing stays staged.
+pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Result<Staged, ReadError> {
+    operation.note_storing();
+    let write = operation.quorum.write();
+    let from = operation.beside(source.key.clone()).map_err(ReadError::Failed)?;
+    let mut shares = share(operation, write_id, source).await;
+    let located = Located {
+        head: source.head.clone(),
+        holders: shares.staged,
+        shards: Vec::new(),
+    };
+    let version = Version::new(&from, located);
+    let mut supplied = Ok(0);
+    if count(shares.staged) < write && count(shares.staged | shares.lacking) >= write {
+        supplied = stage_reconstructed(operation, write_id, &version, shares.lacking).await;
+        // References expire sooner than a large shard is reconstructed.
+        shares = share(operation, write_id, source).await;
+    }
+    let whole = shares.staged | supplied.as_ref().map_or(0, |supplied| *supplied);
+    let staged = staged(operation, write_id, source, whole, shares.floor);
+    if count(whole) >= write {
+        return Ok(staged);
+    }
+    staged.discard(operation);
+    supplied?;
+    let what = format!("share: {} slots hold the shard, {write} are needed", count(whole));
+    Err(ReadError::Failed(operation.unavailable(&what)))
+}
+
+fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots: SlotMask, floor: Ballot) -> Staged {
+    let geometry = Geometry::new(source.head.coding, source.head.payload_size);
+    let shard = |slot: u8| {
+        let length = geometry.shard_length(usize::from(slot));
+        (slots & bit(slot) != 0).then_some(Shard::Staged { length })
+    };
+    Staged::new(write_id, operation.slots().map(shard).collect(), floor)
+}
+
+/// Asks all slots. A slow one is waited for, as healing it afterwards would cost the whole shard; one that is known to be down is not.
+async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Shares {
+    operation.restart_clock();
+    let ask = |slot: u8| {
+        let request = Request::StageShare {
+            key: operation.key.clone(),
+            write_id,
+            source: source.key.clone(),
+            source_write_id: source.head.write_id,
+        };
+        let call = operation.call(slot, request);
+        async move { (slot, call.await) }
+    };
+    let mut calls: FuturesUnordered<_> = operation.slots().map(ask).collect();
+    let (mut shares, mut answered) = (Shares::default(), 0);
+    while let Some((slot, result)) = calls.next().await {
+        answered |= bit(slot);
+        match result {
+            Ok(Answer::Staged { floor }) => {
+                shares.staged |= bit(slot);
+                shares.floor = shares.floor.max(floor);
+            }
+            Ok(Answer::Gone | Answer::Blocks(_)) => shares.lacking |= bit(slot),
+            _ => {}
+        }
+        let is_awaited = |slot: u8| answered & bit(slot) == 0 && !operation.coordinator.slot_health.is_down(operation.slot_id(slot));
+        if count(shares.staged) >= operation.quorum.write() && !operation.slots().any(is_awaited) {
+            break;
+        }
+    }
+    shares
+}
