@@ -845,6 +845,15 @@ spec:
                       minItems: 1
                       maxItems: 64
                       description: Devices or network interfaces that may be used for that, such as `mlx5_0`. Without it, whichever leads to a client.
+                    rdmaClientNetworks:
+                      type: array
+                      items:
+                        type: string
+                        pattern: ^(((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])\.){3}(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(/(3[0-2]|[12]?[0-9]))?|([0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(/(12[0-8]|1[01][0-9]|[1-9]?[0-9]))?)$
+                        maxLength: 43
+                      minItems: 1
+                      maxItems: 64
+                      description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Without it, any address.
                     receiveWindow:
                       type: string
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$

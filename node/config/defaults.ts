@@ -58,3 +58,7 @@ export const MINIMUM_CAPACITY_BYTES = 64 * 1024 * 1024;
 
 /** Most slots of one set: quorums and repair cost grow with it, and 16 is where usable space stops to improve much. */
 export const MAXIMUM_SET_SIZE = 16;
+
+const OCTET = '(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])';
+/** A range of IPv4 or IPv6 addresses in CIDR notation, or one address. */
+export const CIDR_PATTERN = `^((${OCTET}\\.){3}${OCTET}(/(3[0-2]|[12]?[0-9]))?|([0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(/(12[0-8]|1[01][0-9]|[1-9]?[0-9]))?)$`;

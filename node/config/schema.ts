@@ -12,6 +12,7 @@
  */
 import { Type } from 'typebox';
 import {
+  CIDR_PATTERN,
   DEFAULT_ADMIN_PORT,
   DEFAULT_BODY_TIMEOUT_MS,
   DEFAULT_DRAIN_DELAY_MS,
@@ -284,6 +285,10 @@ const Network = Type.Object(
     rdma: Type.Optional(Type.Enum(['auto', 'off', 'required'])),
     /** Devices or network interfaces by name. Absent: whichever leads to a client. */
     rdma_devices: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 63 }), { minItems: 1, maxItems: 64 })),
+    /** Where the memory of RDMA clients may be. Absent: anywhere. */
+    rdma_client_networks: Type.Optional(
+      Type.Array(Type.String({ pattern: CIDR_PATTERN, expected: 'a CIDR range such as 10.2.0.0/16' }), { minItems: 1, maxItems: 64 }),
+    ),
     /** What other nodes may have under way to this one. Absent: as much as keeps its port busy. */
     receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4, unit: 'bytes' })),
     /** Between nodes. auto: where there is a device, and no TLS. always: beside TLS too, although nothing is encrypted there. */
@@ -314,6 +319,8 @@ const Log = Type.Object(
     access_log: Type.Optional(Type.Enum(['off', 'changes', 'all'])),
     /** Where these lines are delivered too: `BUCKET`, or `BUCKET/PREFIX`. */
     access_log_bucket: Type.Optional(Type.String({ pattern: LOG_BUCKET_PATTERN, expected: 'BUCKET or BUCKET/PREFIX' })),
+    /** The Kubernetes namespace that this bucket may belong to. */
+    access_log_namespace: Type.Optional(Type.String({ minLength: 1, maxLength: 63 })),
     /** How long lines wait for others that are delivered into the same bucket with them. Absent: DEFAULT_LOG_DELIVERY_SECONDS. */
     delivery_seconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 86_400, unit: 'seconds' })),
   },

@@ -3,9 +3,10 @@
  * `native/addon/src/list_page.rs`. All numbers are little-endian.
  *
  *     row count u32 | prefix count u32 | next offset u32 | next length u32 (0xffffffff: there is no next page)
- *     each row, 43 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
+ *     each row, 45 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
  *                           checksum u8 (0: none, else its place among the algorithms below, from 1) | checksum is composite u8 |
- *                           storage class length u8 (0: STANDARD); it stands behind the key
+ *                           storage class length u8 (0: STANDARD); it stands behind the key |
+ *                           initiator length u16 (0: none); it stands behind the storage class
  *     each prefix, 8 bytes: offset u32 | length u32
  *     bytes of all names; offsets count from here
  */
@@ -38,6 +39,8 @@ export type ListRow = {
   readonly checksum?: ChecksumKind | undefined;
   /** Undefined: STANDARD. */
   readonly storageClass?: string | undefined;
+  /** Only of a multipart upload that the root user did not initiate. */
+  readonly initiator?: string | undefined;
 };
 
 /** Rows and common prefixes, each in byte order. */
@@ -49,11 +52,12 @@ export type ListPage = {
 };
 
 const HEADER_BYTES = 16;
-const ROW_BYTES = 43;
+const ROW_BYTES = 45;
 /** Where a row has its ETag, and the hex digits of one. */
 const ETAG_AT = 24;
 const CHECKSUM_AT = 40;
 const CLASS_LENGTH_AT = 42;
+const INITIATOR_LENGTH_AT = 43;
 const ETAG_DIGITS = 32;
 const PREFIX_BYTES = 8;
 const NO_NEXT = 0xffffffff;
@@ -79,6 +83,7 @@ export function readListPage(buffer: Buffer): ListPage {
     const etag = digits.slice(digitsAt, digitsAt + ETAG_DIGITS);
     const [keyAt, keyLength] = [buffer.readUInt32LE(at), buffer.readUInt16LE(at + 4)];
     const classLength = buffer.readUInt8(at + CLASS_LENGTH_AT);
+    const initiatorLength = buffer.readUInt16LE(at + INITIATOR_LENGTH_AT);
     rows.push({
       key: name(keyAt, keyLength),
       size: number64(buffer, at + 8),
@@ -86,6 +91,7 @@ export function readListPage(buffer: Buffer): ListPage {
       etag: parts === 0 ? etag : `${etag}-${parts}`,
       checksum: readKind(buffer, at + CHECKSUM_AT),
       storageClass: classLength === 0 ? undefined : name(keyAt + keyLength, classLength),
+      initiator: initiatorLength === 0 ? undefined : name(keyAt + keyLength + classLength, initiatorLength),
     });
   }
   const prefixes: string[] = [];

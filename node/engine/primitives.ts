@@ -65,6 +65,8 @@ export type UploadRow = {
   readonly key: string;
   readonly upload: string;
   readonly begunMs: number;
+  /** Unique id and ARN; undefined: the root user. */
+  readonly initiator?: string | undefined;
   readonly checksum?: ChecksumKind | undefined;
   /** That of the object to come; undefined: STANDARD. */
   readonly storageClass?: string | undefined;
@@ -279,8 +281,8 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       const end = await page((id) => native.listUploads(id, rawQuery({ ...query, after: packMarker(after) })));
       const { rows, prefixes, next } = readListPage(present(end.page, 'page'));
       return {
-        rows: rows.map(({ key, etag, lastModifiedMs, checksum, storageClass }) => {
-          return { key, upload: etag, begunMs: lastModifiedMs, checksum, storageClass };
+        rows: rows.map(({ key, etag, lastModifiedMs, checksum, storageClass, initiator }) => {
+          return { key, upload: etag, begunMs: lastModifiedMs, checksum, storageClass, initiator };
         }),
         prefixes,
         next: next === undefined ? undefined : readMarker(next),

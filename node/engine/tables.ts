@@ -4,7 +4,7 @@
  * The reader is `native/addon/src/tables.rs`; test/fixtures/tables.bin and tables.json hold both to the same bytes. All
  * numbers are little-endian; a text is its length in bytes (u32) and UTF-8.
  *
- *     magic "OLTB" | format u16 = 9 | reserved u16 = 0 | version u64
+ *     magic "OLTB" | format u16 = 10 | reserved u16 = 0 | version u64
  *     limits: connections u32 | head_timeout_ms u32 | idle_timeout_ms u32 | body_timeout_ms u32
  *         control_body_bytes u32 | object_bytes u64 | slow_request_ms u32 | access_log u32 = 0 off, 1 changes, 2 all
  *         log_delivery_seconds u32
@@ -14,6 +14,7 @@
  *     account text
  *     domains: count u32, then each: text
  *     website_domains: count u32, then each: text
+ *     rdma_client_networks: count u32, then each: text
  *     identities: count u32, then each: access_key text | secret_key text
  *     errors: count u32, then each: code text | status u16 | varies u16 = 0 or 1 | message text
  *     error_template text
@@ -37,6 +38,8 @@ export type Tables = {
   readonly domains: readonly string[];
   /** In front of each of these, a bucket's name means its website. */
   readonly websiteDomains: readonly string[];
+  /** CIDR ranges in which the memory of RDMA clients may be. Absent: anywhere. */
+  readonly rdmaClientNetworks?: readonly string[] | undefined;
   readonly limits: {
     readonly connections: number;
     readonly headTimeoutMs: number;
@@ -75,7 +78,7 @@ export type Tables = {
   }[];
 };
 
-const FORMAT = 9;
+const FORMAT = 10;
 
 /** The packed form. */
 export function packTables(tables: Tables): Buffer {
@@ -101,6 +104,7 @@ export function packTables(tables: Tables): Buffer {
     text(tables.account),
     ...texts(tables.domains),
     ...texts(tables.websiteDomains),
+    ...texts(tables.rdmaClientNetworks ?? []),
     number32(tables.identities.length),
     ...tables.identities.flatMap((identity) => [text(identity.accessKey), text(identity.secretKey)]),
     number32(tables.errors.length),

@@ -12,6 +12,7 @@ import { providerKeys } from '../identity/provider-keys.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
 import { KEY_METHOD, keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
+import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access-log-target.ts';
 import { s3Router } from '../s3/router.ts';
 import type { Log } from './log.ts';
 
@@ -22,12 +23,14 @@ type Cluster = {
   readonly credentials: () => NodeConfig['credentials'];
   /** The key management service as it is configured now. */
   readonly kms: () => KmsConfig | undefined;
+  /** `log.access_log_namespace` as it is configured now. */
+  readonly logNamespace: () => string | undefined;
   readonly log: Pick<Log, 'warn'>;
 };
 
 /** `observe` hears of every request. `iam` is for the admin port. */
 export function controlRouter(
-  { primitives, cluster, credentials, kms, log }: Cluster,
+  { primitives, cluster, credentials, kms, logNamespace, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
 ): { readonly answer: RequestHandler; readonly iam: IamService } {
   const identities = new IdentityStore(primitives);
@@ -49,6 +52,7 @@ export function controlRouter(
   const answerIam = iamRouter(iam, observe);
   const answer: RequestHandler = async (request) => {
     if (request.method === KEY_METHOD) return await keys.answer(request.headers);
+    if (request.method === LOG_TARGET_METHOD) return await answerLogTarget(request, { primitives, namespace: logNamespace() });
     const use = readUse(request);
     if (use === undefined) return await (isQuery(request) ? answerIam(request) : answerS3(request));
     await uses.note(...use);

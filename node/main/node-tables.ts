@@ -28,6 +28,7 @@ export function nodeTables(config: NodeConfig, version: number): Tables {
     address: config.node.address,
     domains: config.s3?.domains ?? [],
     websiteDomains: config.s3?.website_domains ?? [],
+    rdmaClientNetworks: config.network?.rdma_client_networks,
     limits: {
       connections: limits.max_connections,
       headTimeoutMs: limits.head_timeout_ms,
@@ -51,7 +52,7 @@ function placeOf(text: string): Tables['accessLogPlace'] {
 
 /** The tables of any S3 port; `owner` is the id that lists show. */
 export function s3Tables(
-  port: Pick<Tables, 'version' | 'region' | 'domains' | 'websiteDomains' | 'identities' | 'accessLogPlace'> & {
+  port: Pick<Tables, 'version' | 'region' | 'domains' | 'websiteDomains' | 'rdmaClientNetworks' | 'identities' | 'accessLogPlace'> & {
     readonly address: string;
     readonly limits: Omit<Tables['limits'], 'controlBodyBytes' | 'objectBytes'>;
     readonly owner: string;
@@ -64,6 +65,7 @@ export function s3Tables(
     account: accountIdOf(port.owner),
     domains: [...port.domains, ...(isLoopback(port.address) ? ['localhost'] : [])],
     websiteDomains: port.websiteDomains,
+    rdmaClientNetworks: port.rdmaClientNetworks,
     limits: { ...port.limits, controlBodyBytes: CONTROL_BODY_BYTES, objectBytes: OBJECT_BYTES },
     accessLogPlace: port.accessLogPlace,
     identities: port.identities,

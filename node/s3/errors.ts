@@ -22,7 +22,7 @@ const entries = {
       "CORSResponse: This CORS request is not allowed. This is usually because the evalution of Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers are not whitelisted by the resource's CORS spec.",
     varies: true,
   },
-  AccessControlListNotSupported: { status: 400, message: 'The bucket does not allow ACLs.' },
+  AccessControlListNotSupported: { status: 400, message: 'The bucket does not allow ACLs.', varies: true },
   AuthorizationHeaderMalformed: { status: 400, message: 'The authorization header that you provided is not valid.', varies: true },
   AuthorizationQueryParametersError: { status: 400, message: 'The query parameters of the signature are not valid.', varies: true },
   BadDigest: { status: 400, message: 'The Content-MD5 you specified did not match what we received.', varies: true },

@@ -17,8 +17,8 @@ export const DEFAULT_STORAGE_CLASS = 'STANDARD';
 /** No key is longer. */
 export const KEY_BYTES = 1024;
 
-/** Query parameters that all lists of objects know. `metadata` is MinIO's: its clients ask for more than S3 shows, and do without. */
-export const LIST_PARAMETERS = ['prefix', 'delimiter', 'max-keys', 'encoding-type', 'metadata'] as const;
+/** Query parameters that all lists of objects know. */
+export const LIST_PARAMETERS = ['prefix', 'delimiter', 'max-keys', 'encoding-type'] as const;
 
 export type ListParameters = {
   readonly prefix: string;

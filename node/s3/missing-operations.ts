@@ -1,6 +1,6 @@
 /** What S3 calls the operations that do not exist here, so that a refusal says what is missing. */
 import type { ControlRequest } from '../engine/requests.ts';
-import { isIgnored } from './routes.ts';
+import { findOperation, isIgnored } from './routes.ts';
 
 /** By the query parameter that selects them: what stands behind Get, Put or Delete. */
 const BUCKET_SETTINGS: Readonly<Record<string, string>> = {
@@ -46,9 +46,20 @@ const OTHERS: Readonly<Record<string, string>> = {
   'POST select': 'SelectObjectContent',
 };
 
+/** Parameters of the data plane's operations, which are not to blame beside an unknown one. */
+const OF_DATA_PLANE: readonly string[] = ['partNumber', 'uploadId', 'versionId'];
+
 /** The name of an operation that is not here, or what makes the request one that nobody knows. */
-export function describeMissing({ method, bucket, key, query }: ControlRequest): string {
+export function describeMissing(request: ControlRequest): string {
+  const { method, bucket, key, query } = request;
   const parameters = [...query.keys()].filter((name) => !isIgnored(name));
+  // Each try copies the query, and an operation has few parameters.
+  for (const extra of parameters.slice(0, 10)) {
+    const rest = new Map([...query].filter(([name]) => name !== extra));
+    const isSetting = Object.hasOwn(BUCKET_SETTINGS, extra) || Object.hasOwn(OBJECT_SETTINGS, extra);
+    const operation = parameters.length === 1 || isSetting ? undefined : findOperation({ ...request, query: rest });
+    if (operation !== undefined) return `${operation} with the query parameter "${extra}"`;
+  }
   const settings = key === undefined ? BUCKET_SETTINGS : OBJECT_SETTINGS;
   for (const parameter of parameters) {
     const [verb, setting] = [VERBS[method], Object.hasOwn(settings, parameter) ? settings[parameter] : undefined];
@@ -57,6 +68,6 @@ export function describeMissing({ method, bucket, key, query }: ControlRequest):
     if (other !== undefined) return other;
   }
   const target = key !== undefined ? 'an object' : bucket !== undefined ? 'a bucket' : 'the service';
-  const [parameter] = parameters;
+  const parameter = parameters.find((name) => !OF_DATA_PLANE.includes(name)) ?? parameters[0];
   return `${method} of ${target}${parameter === undefined ? '' : ` with the query parameter "${parameter}"`}`;
 }

@@ -2,7 +2,8 @@
  * Which operation a control request is: exactly by method, target and query. Pure.
  *
  * A request with a query parameter that an operation does not know is another operation, since in S3 a parameter often names one:
- * `DELETE /bucket?lifecycle` must never delete the bucket.
+ * `DELETE /bucket?lifecycle` must never delete the bucket. GET and HEAD requests arrive without the parameters that they ignore
+ * (`native/http/src/request/parameters.rs`).
  */
 import type { ControlRequest } from '../engine/requests.ts';
 import type { Operation } from './operation.ts';

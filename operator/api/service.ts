@@ -1,7 +1,7 @@
 /** How clients and nodes reach a cluster: the ports of its nodes, and the Service for S3 clients. */
 
 import { Type } from 'typebox';
-import { LOG_BUCKET_PATTERN } from '../../node/config/defaults.ts';
+import { CIDR_PATTERN, LOG_BUCKET_PATTERN } from '../../node/config/defaults.ts';
 import { Strings } from './pod.ts';
 import { SIZE_PATTERN } from './quantity.ts';
 
@@ -34,6 +34,13 @@ export const Network = Type.Object(
             'Devices or network interfaces that may be used for that, such as `mlx5_0`. Without it, whichever leads to a client.',
         },
       ),
+    ),
+    rdmaClientNetworks: Type.Optional(
+      Type.Array(Type.String({ pattern: CIDR_PATTERN, maxLength: 43, expected: 'a CIDR range such as 10.2.0.0/16' }), {
+        minItems: 1,
+        maxItems: 64,
+        description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Without it, any address.',
+      }),
     ),
     receiveWindow: Type.Optional(
       Type.String({

@@ -141,7 +141,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       drain_delay_ms: DEFAULT_DRAIN_DELAY_MS,
       drain_timeout_ms: DEFAULT_DRAIN_TIMEOUT_MS,
     },
-    log: { level: 'info', ...logKeys(spec.service) },
+    log: { level: 'info', ...logKeys(spec.service, metadata.namespace) },
     ...networkTable(spec.network),
   };
 }
@@ -152,10 +152,13 @@ function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeCon
 }
 
 /** Only what differs from the defaults, as nodes of the first release know none of it. */
-function logKeys({ accessLog, accessLogBucket, logDeliverySeconds }: ClusterSpec['service']): Omit<NodeConfig['log'], 'level'> {
+function logKeys(
+  { accessLog, accessLogBucket, logDeliverySeconds }: ClusterSpec['service'],
+  namespace: string,
+): Omit<NodeConfig['log'], 'level'> {
   return {
     ...(accessLog === 'Off' ? {} : { access_log: lower(accessLog) }),
-    ...(accessLogBucket === undefined ? {} : { access_log_bucket: accessLogBucket }),
+    ...(accessLogBucket === undefined ? {} : { access_log_bucket: accessLogBucket, access_log_namespace: namespace }),
     ...(logDeliverySeconds === undefined ? {} : { delivery_seconds: logDeliverySeconds }),
   };
 }
@@ -167,10 +170,17 @@ function s3Table({ domains, websiteDomains }: ClusterSpec['service']): Pick<Node
 }
 
 /** Only what differs from the defaults, as nodes of the first release know none of it. */
-function networkTable({ rdma, rdmaDevices, rdmaLinks, receiveWindow }: ClusterSpec['network']): Pick<NodeConfig, 'network'> {
+function networkTable({
+  rdma,
+  rdmaDevices,
+  rdmaClientNetworks,
+  rdmaLinks,
+  receiveWindow,
+}: ClusterSpec['network']): Pick<NodeConfig, 'network'> {
   const network = {
     ...(rdma === 'Auto' ? {} : { rdma: lower(rdma) }),
     ...(rdmaDevices === undefined ? {} : { rdma_devices: [...rdmaDevices] }),
+    ...(rdmaClientNetworks === undefined ? {} : { rdma_client_networks: [...rdmaClientNetworks] }),
     ...(rdmaLinks === 'Auto' ? {} : { rdma_links: lower(rdmaLinks) }),
     ...(receiveWindow === undefined ? {} : { receive_window_bytes: parseBytes(receiveWindow) }),
   };

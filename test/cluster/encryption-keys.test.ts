@@ -1,5 +1,6 @@
 /** Where keys for objects come from: a new cluster has a master key by itself, running nodes take another one, and a Vault if there is one. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -71,6 +72,10 @@ test('objects are encrypted with the keys that nodes are given', async (context)
     assert.equal(done.code, 0, done.stderr);
     assert.deepEqual([/"SSEKMSKeyId": "models"/.test(done.stdout), /"ServerSideEncryption": "aws:kms"/.test(done.stdout)], [true, true]);
     await everyNodeReads('third');
+    const md5 = createHash('md5').update(text).digest('hex');
+    assert.ok(!done.stdout.includes(md5), 'the ETag is not the MD5');
+    const copy = await cluster.awsMust('s3api', 'copy-object', '--bucket', 'safe', '--key', 'plain', '--copy-source', 'safe/third');
+    assert.ok(copy.includes(md5), copy);
     for (const operation of ['head-object', 'create-multipart-upload']) {
       const asked = operation === 'head-object' ? [] : kms;
       assert.match(await cluster.awsMust('s3api', operation, '--bucket', 'safe', '--key', 'third', ...asked), /"SSEKMSKeyId": "models"/);

@@ -113,7 +113,8 @@ test('drives hold nothing in clear of what was stored encrypted, and everything 
     ] as const) {
       assert.ok((await read(place, key)).equals(body(bytes)), place.Key);
       const head = await client.send(new HeadObjectCommand({ ...place, ...key }));
-      assert.deepEqual([head.ContentLength, head.ETag], [bytes, `"${createHash('md5').update(body(bytes)).digest('hex')}"`]);
+      const isMd5 = head.ETag === `"${createHash('md5').update(body(bytes)).digest('hex')}"`;
+      assert.deepEqual([head.ContentLength, isMd5], [bytes, key !== customer], place.Key);
     }
   }
   assert.equal(await isInClear(), false);

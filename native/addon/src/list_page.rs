@@ -3,9 +3,10 @@
 //!
 //! ```text
 //! row count u32 | prefix count u32 | next offset u32 | next length u32 (0xffffffff: there is no next page)
-//! each row, 43 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
+//! each row, 45 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
 //!                       checksum u8 (0: none, else its place in `Algorithm::ALL`, from 1) | checksum is composite u8 |
-//!                       storage class length u8 (0: STANDARD); it stands behind the key
+//!                       storage class length u8 (0: STANDARD); it stands behind the key |
+//!                       initiator length u16 (0: none); it stands behind the storage class
 //! each prefix, 8 bytes: offset u32 | length u32
 //! bytes of all names; offsets count from here
 //! ```
@@ -31,7 +32,7 @@ pub fn pack_page(page: &ListPage) -> Vec<u8> {
         names.extend_from_slice(name);
         offset
     };
-    let mut buffer = Vec::with_capacity(16 + 43 * page.rows.len() + 8 * page.prefixes.len());
+    let mut buffer = Vec::with_capacity(16 + 45 * page.rows.len() + 8 * page.prefixes.len());
     buffer.extend_from_slice(&(page.rows.len() as u32).to_le_bytes());
     buffer.extend_from_slice(&(page.prefixes.len() as u32).to_le_bytes());
     let next = page.next.as_deref();
@@ -51,6 +52,9 @@ pub fn pack_page(page: &ListPage) -> Vec<u8> {
         let class = row.storage_class.as_deref().unwrap_or_default();
         place(class.as_bytes());
         buffer.push(class.len() as u8);
+        let initiator = row.initiator.as_deref().unwrap_or_default();
+        place(initiator.as_bytes());
+        buffer.extend_from_slice(&(initiator.len() as u16).to_le_bytes());
     }
     for prefix in &page.prefixes {
         buffer.extend_from_slice(&place(prefix).to_le_bytes());
@@ -79,6 +83,7 @@ mod tests {
                 composite: true,
             }),
             storage_class: Some("SNOW".to_owned()),
+            initiator: None,
         };
         let page = ListPage {
             rows: vec![row],
@@ -90,7 +95,7 @@ mod tests {
             hex,
             "01000000010000000000000002000000\
              02000000040003000500000000000000\
-             0068e5cf8b01000007070707070707070707070707070707020104\
+             0068e5cf8b010000070707070707070707070707070707070201040000\
              0a00000002000000\
              622f612fc3a9534e4f57622f"
         );

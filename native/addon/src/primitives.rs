@@ -5,8 +5,8 @@ use crate::queue::{Deleted, Failure, Found, Payload};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
-    AskedLock, BucketView, CompletePart, Condition, LEGAL_HOLD, Metadata, ObjectInfo, PutTarget, StoreError, TOLD_OF_ENCRYPTION, VersionId,
-    Versioning,
+    AskedLock, BucketView, CompletePart, Condition, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata, ObjectInfo, PutTarget, StoreError,
+    TOLD_OF_ENCRYPTION, VersionId, Versioning,
 };
 
 /// How a call ends.
@@ -182,6 +182,11 @@ pub async fn create_upload(
         metadata.pairs.extend(lock);
     }
     metadata.pairs.extend(checksum);
+    let initiator = headers.iter().find(|(name, _)| name == INITIATOR);
+    // The upload's record has no room for it beside metadata of the maximum size.
+    let has_room = |(name, value): &&(String, String)| metadata.encode().len() + name.len() + value.len() <= METADATA_BYTES;
+    let initiator = initiator.filter(has_room).cloned();
+    metadata.pairs.extend(initiator);
     let sealing = serving
         .storage
         .encryption_of_new((&name, bucket), &key, encryption)

@@ -4,7 +4,7 @@
 //! All numbers little-endian; a text is its length in bytes (u32) and UTF-8.
 //!
 //! ```text
-//! magic "OLTB" | format u16 = 9 | reserved u16 = 0 | version u64
+//! magic "OLTB" | format u16 = 10 | reserved u16 = 0 | version u64
 //! limits: connections u32 | head_timeout_ms u32 | idle_timeout_ms u32 | body_timeout_ms u32
 //!         control_body_bytes u32 | object_bytes u64 | slow_request_ms u32 | access_log u32 = 0 off, 1 changes, 2 all
 //!         log_delivery_seconds u32
@@ -14,6 +14,7 @@
 //! account text
 //! domains: count u32, then each: text
 //! website_domains: count u32, then each: text
+//! rdma_client_networks: count u32, then each: text
 //! identities: count u32, then each: access_key text | secret_key text
 //! errors: count u32, then each: code text | status u16 | varies u16 = 0 or 1 | message text
 //! error_template text
@@ -25,7 +26,7 @@ use openlake_http::{AccessLog, ErrorText, HeaderRule, Identity, Limits, Tables};
 
 const MAGIC: &[u8] = b"OLTB";
 const END: &[u8] = b"BTLO";
-const FORMAT: u16 = 9;
+const FORMAT: u16 = 10;
 
 /// The tables and their version. An error says what is wrong with the buffer, and where.
 pub fn decode_tables(buffer: &[u8]) -> Result<(u64, Tables), String> {
@@ -59,6 +60,7 @@ pub fn decode_tables(buffer: &[u8]) -> Result<(u64, Tables), String> {
     let account = reader.text()?;
     let domains = reader.texts()?;
     let website_domains = reader.texts()?;
+    let rdma_client_networks = reader.texts()?;
     let count = reader.u32()?;
     let mut identities = Vec::new();
     for _ in 0..count {
@@ -96,6 +98,7 @@ pub fn decode_tables(buffer: &[u8]) -> Result<(u64, Tables), String> {
             account,
             domains,
             website_domains,
+            rdma_client_networks,
             identities,
             limits,
             access_log_bucket,
@@ -197,6 +200,7 @@ mod tests {
             ("36d174475eeed0b6", "123456789012")
         );
         assert_eq!(limits.log_delivery_seconds, 90);
+        assert_eq!(tables.rdma_client_networks, ["10.2.0.0/16"]);
         assert_eq!(
             (tables.access_log_bucket.as_str(), tables.access_log_prefix.as_str()),
             ("logs", "größe/")

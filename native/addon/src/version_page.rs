@@ -61,6 +61,7 @@ mod tests {
             last_modified_ms: 0,
             checksum: None,
             storage_class: None,
+            initiator: None,
         };
         let versions = [("000102030405060708090a0b0c0d0e0f", true, true), ("null", false, false)];
         let rows = versions.map(|(id, is_newest, is_marker)| VersionRow {

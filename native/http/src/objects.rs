@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientWindow, CustomerKey, HeldMemory, Lease, Metadata, ObjectBody, ObjectInfo,
-    Piece, PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, VersionId,
+    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientWindow, CustomerKey, HeldMemory, Lease, ObjectBody, ObjectInfo, Piece,
+    PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
 use std::rc::{Rc, Weak};
@@ -149,9 +149,9 @@ pub trait Objects: Clone + 'static {
     fn was_written_in(&self, _bucket: BucketView, _key: &Bytes, _call: CallMark) -> impl Future<Output = bool> {
         async { false }
     }
-    /// The metadata that the object of an open upload will have. A store without encryption may return none.
-    fn upload_metadata(&self, _bucket: BucketView, _key: &Bytes, _upload: [u8; 16]) -> impl Future<Output = Result<Metadata, StoreError>> {
-        async { Ok(Metadata::default()) }
+    /// What an upload was created with. A store without users, encryption and lifecycle rules may return nothing.
+    fn head_upload(&self, _bucket: BucketView, _key: &Bytes, _upload: [u8; 16]) -> impl Future<Output = Result<UploadInfo, StoreError>> {
+        async { Ok(UploadInfo::default()) }
     }
     /// Stores a part of an upload.
     fn put_part(
@@ -286,8 +286,8 @@ impl Objects for Store {
     async fn was_written_in(&self, bucket: BucketView, key: &Bytes, call: CallMark) -> bool {
         Store::was_written_in(self, bucket, key, call).await.unwrap_or(false)
     }
-    async fn upload_metadata(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<Metadata, StoreError> {
-        Store::upload_metadata(self, bucket, key, upload).await
+    async fn head_upload(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<UploadInfo, StoreError> {
+        Store::head_upload(self, bucket, key, upload).await
     }
     async fn put_part(
         &self,

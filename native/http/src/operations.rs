@@ -6,8 +6,11 @@ pub(crate) mod cross_origin;
 pub(crate) mod delete;
 pub(crate) mod error_page;
 pub(crate) mod forward;
+pub(crate) mod forward_object;
 pub(crate) mod get;
 pub(crate) mod get_part;
+pub(crate) mod lifecycle_headers;
+pub(crate) mod object_acl;
 pub(crate) mod object_reply;
 pub(crate) mod pieces;
 pub(crate) mod post_object;
@@ -32,8 +35,9 @@ use crate::objects::Objects;
 use crate::operations::copy_object::copy_object;
 use crate::operations::cross_origin::{preflight, tell_browser};
 use crate::operations::delete::delete_object;
-use crate::operations::forward::forward;
+use crate::operations::forward_object::forward_object;
 use crate::operations::get::head_object;
+use crate::operations::object_acl::refuse_object_acl;
 use crate::operations::post_object::{form_target, post_object};
 use crate::operations::put::put_object;
 use crate::operations::query_api::ask_by_query;
@@ -118,6 +122,9 @@ async fn operate_signed<O: Objects>(
     if let Err(failure) = allowed {
         return (RequestKind::Refused, Err(request.describe(failure)));
     }
+    if let Err(failure) = refuse_object_acl(state, &request).await {
+        return (RequestKind::Refused, Err(request.describe(failure)));
+    }
     // The control plane checks its own requests, by the same rules.
     if operation != Operation::Control
         && let Err(failure) = attributes::check(&request.fields, &settings.tables.header_rules, operation.own_headers())
@@ -135,7 +142,10 @@ async fn operate_signed<O: Objects>(
             RequestKind::UploadPartCopy,
             upload_part_copy(state, settings, &request, number).await,
         ),
-        Operation::Control => (RequestKind::Control, forward(state, settings, &request, input).await),
+        Operation::Control => (
+            RequestKind::Control,
+            Box::pin(forward_object(state, settings, &request, input)).await,
+        ),
     };
     let outcome = match outcome {
         Err(failure) => Err(hide_missing_key(state, &request, failure).await),

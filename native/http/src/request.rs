@@ -10,6 +10,7 @@ pub(crate) mod cross_origin;
 pub(crate) mod described_object;
 pub(crate) mod encryption;
 pub(crate) mod object_lock;
+pub(crate) mod parameters;
 pub(crate) mod payload;
 pub(crate) mod range;
 pub(crate) mod route;
@@ -19,6 +20,7 @@ pub(crate) mod website;
 pub(crate) mod window_token;
 
 use crate::auth::chunk_signature::ChunkSigner;
+use crate::auth::credential::is_query;
 use crate::auth::keys::Keys;
 use crate::auth::payload_hash::PayloadHash;
 use crate::auth::verified::{Signature, SignaturePlace, Verified};
@@ -31,9 +33,10 @@ use crate::message::uri::{Address, Query, path_style, split_target};
 use crate::objects::Objects;
 use crate::request::authorization::Authorization;
 use crate::request::caller::{Caller, KeyHolder};
+use crate::request::copy_source::{COPY_SOURCE, CopySource};
 use crate::request::route::{Operation, route};
 use crate::transport::input::Input;
-use crate::transport::sender::Sender;
+use crate::transport::sender::{NamedObject, Sender};
 use bytes::Bytes;
 use openlake_object::{Access, BucketView, CallMark, Condition, StoreError, VersionId};
 use std::cell::{Cell, OnceCell};
@@ -43,7 +46,7 @@ pub(crate) struct Request<'r> {
     pub id: &'r str,
     pub method: &'r str,
     pub address: Address,
-    /// Without the parameters of the signature.
+    /// Without the parameters of the signature, and without those that a read ignores.
     pub query: Query,
     pub fields: Fields<'r>,
     pub caller: Caller,
@@ -89,13 +92,19 @@ impl<'r> Request<'r> {
         } else {
             let verified = sigv4::verify(head, path, query_text, &query, keys, now_seconds)?;
             let fields = if verified.presigned {
-                Fields::presigned(&head.headers, &mut query, &[])
+                Fields::presigned(&head.headers, &mut query)
             } else {
                 Fields::new(&head.headers)
             };
             (verified, fields)
         };
         fields.forget_checksum_of_nothing();
+        if !is_query(head) {
+            parameters::remove_ignored(head.method, &address, &mut query);
+        }
+        if is_version_2 {
+            sigv2::refuse_unsigned(&query)?;
+        }
         let Verified {
             access_key,
             payload_hash,
@@ -128,19 +137,23 @@ impl<'r> Request<'r> {
         })
     }
 
-    /// The upload of a form to an object, as if it were a PUT. Its signature was checked.
+    /// The upload of a form to an object, as if it were a PUT. Its signature was checked, if it has one.
     pub(crate) fn of_form(
         id: &'r str,
         object: (&str, &str),
         fields: Fields<'r>,
-        (holder, access_key, signature): (&KeyHolder, &str, Signature),
+        signed: Option<(&KeyHolder, &str, Signature)>,
     ) -> Request<'r> {
+        let anonymous = Request::of_visitor(id, "PUT", object, fields);
+        let Some((holder, access_key, signature)) = signed else {
+            return anonymous;
+        };
         Request {
             caller: holder.caller(),
             is_temporary: holder.is_temporary(),
             signature: Some(signature),
             access_key: access_key.to_owned(),
-            ..Request::of_visitor(id, "PUT", object, fields)
+            ..anonymous
         }
     }
 
@@ -176,7 +189,8 @@ impl<'r> Request<'r> {
     /// The request that this one stands for. `target`: its path and query; it names the bucket in the path.
     pub(crate) fn standing_for<'s>(&'s self, method: &'s str, target: &str, fields: Fields<'s>) -> Result<Request<'s>, Failure> {
         let (path, query_text) = split_target(target)?;
-        let (address, query) = (Address::parse(path)?, Query::parse(query_text)?);
+        let (address, mut query) = (Address::parse(path)?, Query::parse(query_text)?);
+        parameters::remove_ignored(method, &address, &mut query);
         // No header makes it a copy.
         let operation = route(method, &address, &query, &Fields::default())?;
         Ok(Request {
@@ -205,8 +219,20 @@ impl<'r> Request<'r> {
     }
     /// Notes for the logs whose request it is, if one wants to know. `account`: the number by which ARNs name the owner.
     pub(crate) fn note_sender(&self, input: &mut Input, account: &str) {
+        // The source's bucket may have a log where the target's has none.
+        let is_copy = self.method == "PUT" && self.fields.get(COPY_SOURCE).is_some();
+        input.wants_sender |= is_copy;
         if input.wants_sender {
+            let source = is_copy.then(|| CopySource::read(&self.fields).ok()).flatten();
             input.sender = Sender {
+                signature_version: self.signature.map_or("", Signature::version_in_logs),
+                authentication: self.signature.map_or("", Signature::place_in_logs),
+                object: input.sender.object.take(),
+                copy_source: source.map(|source| NamedObject {
+                    bucket: source.bucket,
+                    key: String::from_utf8_lossy(&source.key).into_owned(),
+                    version: source.version.map(|version| version.to_string()),
+                }),
                 who: self.caller.principal().to_string(),
                 access_key: self.access_key.clone(),
                 arn: self.caller.session_arn(account).unwrap_or_default(),

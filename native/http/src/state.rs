@@ -2,6 +2,7 @@
 
 pub(crate) mod bucket_policies;
 pub(crate) mod drain;
+pub(crate) mod lifecycle_rules;
 pub(crate) mod sessions;
 pub(crate) mod settings;
 pub(crate) mod signers;
@@ -14,6 +15,7 @@ use crate::logs::known_logs::KnownLogs;
 use crate::metrics::counters::Counters;
 use crate::state::bucket_policies::KnownPolicies;
 use crate::state::drain::Drain;
+use crate::state::lifecycle_rules::KnownLifecycleRules;
 use crate::state::sessions::Sessions;
 use crate::state::settings::Settings;
 use crate::state::signers::KnownSigners;
@@ -45,6 +47,7 @@ pub(crate) struct ServerState<O> {
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// What buckets allow to whom.
     pub policies: KnownPolicies,
+    pub lifecycle_rules: KnownLifecycleRules,
     /// Users and roles, by their access keys.
     pub signers: KnownSigners,
     /// Which buckets have a log.
@@ -77,6 +80,7 @@ impl<O> ServerState<O> {
             windows: RefCell::new(Rc::new(no_rdma())),
             queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
             policies: KnownPolicies::default(),
+            lifecycle_rules: KnownLifecycleRules::default(),
             signers: KnownSigners::default(),
             logs: Rc::default(),
             collector,

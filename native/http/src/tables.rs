@@ -92,6 +92,8 @@ pub struct Tables {
     pub domains: Vec<String>,
     /// In front of one of these, a bucket's name means its website.
     pub website_domains: Vec<String>,
+    /// CIDR ranges in which the memory of RDMA clients may be. Empty: anywhere.
+    pub rdma_client_networks: Vec<String>,
     pub identities: Vec<Identity>,
     pub limits: Limits,
     /// Where the access log is delivered too: a bucket, and what names of objects begin with. Empty: nowhere.

@@ -8,6 +8,7 @@ pub(crate) mod lease;
 pub(crate) mod memory;
 pub(crate) mod metadata;
 pub(crate) mod object_lock;
+mod opaque_etag;
 pub(crate) mod sealed_body;
 pub(crate) mod stored;
 pub(crate) mod stream;

@@ -195,7 +195,7 @@ fn parts_are_encrypted_as_their_upload_was_begun() {
                 body.customer = is_customers.then(|| customer.clone());
                 let part = store.put_part(bucket, &KEY, upload, number, &mut body).await.expect("part");
                 assert_eq!(part.size, bytes.len() as u64);
-                parts.push(openlake_object::CompletePart { number, etag });
+                parts.push(openlake_object::CompletePart { number, etag: part.etag });
             }
             let info = store
                 .complete_upload(bucket, &KEY, upload, &parts, Condition::None)

@@ -31,5 +31,6 @@ mod statement;
 pub use canonical::kms_key_name;
 pub use codec::{DecodeError, Record, unescaped};
 pub use evaluator::{Decision, Policies, PolicyKind, ROOT_ONLY_ACTIONS, ResourcePolicies};
+pub use network::Network;
 pub use request::{AccessRequest, ConditionContext, LEGACY_NAME, Principal};
 pub use statement::{Policy, Verdict};

@@ -1,12 +1,11 @@
 /** Access control lists. Those of buckets can grant something to everybody where the bucket's ownership allows it; an object is its owner's. */
-import type { ControlRequest } from '../../engine/requests.ts';
-import { accessControlPolicy, isPublic, NO_OBJECT_ACLS, PRIVATE_LIST } from '../access-control.ts';
+import { accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access-control.ts';
 import { LIST_HEADERS, readAskedList } from '../asked-access-list.ts';
 import { changeBucketAccess, readBucketAccess, refuseBlockedList } from '../bucket-access.ts';
 import { S3Error } from '../errors.ts';
-import type { Operation } from '../operation.ts';
+import type { BucketRequest, Operation } from '../operation.ts';
 import { isBlocked } from '../public-access.ts';
-import { emptyReply, xmlReply } from '../service.ts';
+import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
 import { parseDocument } from '../xml-documents.ts';
 
@@ -38,12 +37,7 @@ export const accessControlLists = [
       const { bucket } = request;
       const list = readAskedList(request, owner.id);
       await changeBucketAccess(bucket, primitives, async (current) => {
-        if (current.ownership === 'BucketOwnerEnforced') {
-          const saysTheSame = !isPublic(list) && list.some(({ permission }) => permission === 'FULL_CONTROL');
-          if (saysTheSame) return current;
-          const message = `The ownership of the bucket is ${current.ownership}, so its ACL can only be the owner's FULL_CONTROL.`;
-          throw new S3Error('AccessControlListNotSupported', message);
-        }
+        if (current.ownership === 'BucketOwnerEnforced') throw aclsDisabled();
         await refuseBlockedList(bucket, primitives, list);
         return { ...current, list };
       });
@@ -67,22 +61,33 @@ export const accessControlLists = [
     target: 'object',
     selector,
     parameters: [VERSION_PARAMETER],
-    handler: async (request, { primitives, owner }) => {
-      refuseOtherLists(request, owner.id);
-      await primitives.headObject(request.bucket, request.key, versionOf(request));
+    handler: async (request, service) => {
+      await refuseOtherLists(request, service);
+      await service.primitives.headObject(request.bucket, request.key, versionOf(request));
       return emptyReply(200);
     },
   },
 ] as const satisfies readonly Operation[];
 
-/** Refuses all lists for an object but the one that it has. The headers were checked with those of all requests. */
-function refuseOtherLists({ headers, body }: ControlRequest, ownerId: string): void {
-  if (body.length === 0) {
-    if (headers.has('x-amz-acl')) return;
+function aclsDisabled(): S3Error {
+  return new S3Error('AccessControlListNotSupported', undefined, { Detail: 'The object ownership of the bucket is BucketOwnerEnforced.' });
+}
+
+/** Refuses all ACLs for an object but the one that it has. Headers that grant anything else were refused before. */
+async function refuseOtherLists({ bucket, headers, body }: BucketRequest, { primitives, owner }: S3Service): Promise<void> {
+  if (body.length === 0 && !headers.has('x-amz-acl')) {
     throw new S3Error('MissingSecurityHeader', 'The request needs the header x-amz-acl, or a list as its body.');
   }
-  const grants = parseDocument(body, 'AccessControlPolicy').only('AccessControlList').all('Grant');
-  const isOwners = grants.map((grant) => grant.only('Grantee').text('ID') === ownerId && grant.text('Permission') === 'FULL_CONTROL');
-  if (isOwners.length > 0 && !isOwners.includes(false)) return;
-  throw new S3Error('AccessControlListNotSupported', `The list ${NO_OBJECT_ACLS}`);
+  const grants = body.length === 0 ? [] : parseDocument(body, 'AccessControlPolicy').only('AccessControlList').all('Grant');
+  const isOwners = grants.map((grant) => grant.only('Grantee').text('ID') === owner.id && grant.text('Permission') === 'FULL_CONTROL');
+  // With ACLs disabled, S3 accepts this canned ACL and its equivalent in XML, and no other.
+  if (body.length === 0 ? headers.get('x-amz-acl') === 'bucket-owner-full-control' : isOwners.length > 0 && !isOwners.includes(false))
+    return;
+  if ((await readBucketAccess(bucket, primitives)).ownership === 'BucketOwnerEnforced') throw aclsDisabled();
+  if (body.length === 0) return;
+  const isPublic = grants.some((grant) => grant.only('Grantee').text('URI')?.startsWith(GROUP_PREFIX));
+  if (isPublic && (await isBlocked(bucket, 'block-acls', primitives))) {
+    throw new S3Error('AccessDenied', 'Public access control lists (ACLs) are blocked by the BlockPublicAcls block public access setting.');
+  }
+  throw new S3Error('AccessControlListNotSupported', 'ACLs for objects are not supported. Use a bucket policy instead.');
 }

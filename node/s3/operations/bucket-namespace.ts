@@ -38,7 +38,7 @@ export const bucketNamespace = [
       const { primitives } = service;
       const { name, isNew } = readNamespace(body);
       // In one request, so that hardly anything can come between, and leave a bucket that is nobody's.
-      if (isNew && !(await makeBucket(bucket, primitives))) {
+      if (isNew && !(await makeBucket(bucket, primitives, `namespace ${name}`))) {
         const owner = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
         if (owner?.text !== name)
           throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, and belongs to another namespace or to none.');

@@ -1,11 +1,13 @@
 /** CompleteMultipartUpload: the named parts, in order, become the object. */
 import { EngineError } from '../../engine/errors.ts';
-import type { ChecksumType } from '../../engine/list-page.ts';
+import type { ChecksumKind, ChecksumType } from '../../engine/list-page.ts';
 import type { Checksum, Condition, ObjectHead, PartList, UploadPlace } from '../../engine/primitives.ts';
 import { checksumElements, readCompletionChecksum, readPartChecksum } from '../checksum.ts';
 import { encryptionHeaders } from '../encryption-setting.ts';
 import { S3Error } from '../errors.ts';
 import { locationOf } from '../location.ts';
+import { lacksCustomerKey } from '../notes.ts';
+import { objectSize } from '../object-outcomes.ts';
 import type { Operation } from '../operation.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { uploadOf } from '../upload-id.ts';
@@ -28,9 +30,11 @@ export const completeMultipartUpload = {
     const condition = readCondition(request.headers);
     const elements = parseDocument(request.body, 'CompleteMultipartUpload').all('Part');
     if (elements.length === 0 || elements.length > PART_LIMIT) throw new S3Error('MalformedXML');
-    const parts = elements.map(readPart);
+    // Without the customer's key no checksum is shown, or compared, which would confirm a guess. S3 ignores them in such an upload too.
+    const isSecret = lacksCustomerKey(request);
+    const parts = elements.map(readPart).map((part) => (isSecret ? { ...part, checksum: undefined } : part));
     if (parts.some((part, index) => part.number <= (parts[index - 1]?.number ?? 0))) throw new S3Error('InvalidPartOrder');
-    const checksums = readCompletionChecksum(request.headers);
+    const checksums = { ...readCompletionChecksum(request.headers), ...(isSecret ? { checksum: undefined } : {}) };
     const { checksumType } = checksums;
     await checkParts(place, { parts, service, checksumType, expectedSize: readObjectSize(request.headers) });
     const head = await complete(place, { parts, condition, ...checksums, service });
@@ -39,9 +43,13 @@ export const completeMultipartUpload = {
       Bucket: bucket,
       Key: replaceUnprintable(key),
       ETag: `"${head.etag}"`,
-      ...checksumElements(head.metadata),
+      ...(isSecret ? {} : checksumElements(head.metadata)),
     };
-    return xmlReply('CompleteMultipartUploadResult', content, { ...versionHeader(head), ...encryptionHeaders(head.metadata) });
+    return xmlReply('CompleteMultipartUploadResult', content, {
+      ...versionHeader(head),
+      ...encryptionHeaders(head.metadata),
+      ...objectSize(head.size),
+    });
   },
 } as const satisfies Operation;
 
@@ -120,7 +128,6 @@ async function checkParts(
   },
 ): Promise<void> {
   const { parts, service, checksumType, expectedSize } = options;
-  if (expectedSize === undefined && checksumType === undefined && parts.every((part) => part.checksum === undefined)) return;
   const upload = await findUpload(place, service);
   if (upload === undefined) return;
   // Without an algorithm of its own, an upload gets the CRC64NVME of the whole object.
@@ -131,6 +138,7 @@ async function checkParts(
       `The upload was created using the ${begunWith} checksum mode. The complete request must use the same checksum mode.`,
     );
   }
+  requireChecksums(parts, upload.checksum);
   const stored = new Map(upload.parts.map((part) => [part.number, part]));
   for (const { number, etag, checksum } of parts) {
     const found = stored.get(number);
@@ -151,6 +159,16 @@ async function checkParts(
       `The provided 'x-amz-mp-object-size' header value ${expectedSize} does not match what was computed: ${size}`,
     );
   }
+}
+
+/** A composite checksum is computed from those of the parts, so the request must name each of them. */
+function requireChecksums(parts: readonly Part[], kind: ChecksumKind | undefined): void {
+  const lacking = parts.find(({ checksum }) => checksum === undefined);
+  if (kind?.type !== 'COMPOSITE' || lacking === undefined) return;
+  throw new S3Error(
+    'InvalidRequest',
+    `The upload was created using a ${kind.algorithm.toLowerCase()} checksum. The complete request must include the checksum for each part. It was missing for part ${lacking.number} in the request.`,
+  );
 }
 
 /** Undefined where it is done. */

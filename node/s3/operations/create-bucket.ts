@@ -4,6 +4,7 @@ import { bucketNameProblem } from '../../config/bucket-name.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access-control.ts';
+import { CREATOR_SETTING } from '../access-log-target.ts';
 import { LIST_HEADERS, readListHeaders } from '../asked-access-list.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../bucket-access.ts';
 import { S3Error } from '../errors.ts';
@@ -34,7 +35,7 @@ export const createBucket = {
     }
     const isLocked = asksForLock(request.headers);
     const access = readAccess(request.headers, owner.id);
-    const isNew = await create(name, primitives);
+    const isNew = await create(name, primitives, request.principal);
     // A bucket that is there already may be the work of a first attempt, which came no further. But to a user it may as well be another team's.
     const mayChange = isNew || request.principal === 'root';
     const asksForMore = tags !== undefined || isLocked || access.ownership !== undefined;
@@ -55,20 +56,21 @@ function checkName(name: string): void {
   if (problem !== undefined) throw new S3Error('InvalidBucketName', `The bucket name "${name}" is not valid: ${problem}.`);
 }
 
-/** Makes a bucket without any settings. False: it is there already. */
-export async function makeBucket(name: string, primitives: Primitives): Promise<boolean> {
+/** Makes a bucket and records its creator. False: it is there already. */
+export async function makeBucket(name: string, primitives: Primitives, creator: string): Promise<boolean> {
   checkName(name);
-  return await create(name, primitives);
+  return await create(name, primitives, creator);
 }
 
-async function create(name: string, primitives: Primitives): Promise<boolean> {
+async function create(name: string, primitives: Primitives, creator: string): Promise<boolean> {
   try {
     await primitives.createBucket(name);
-    return true;
   } catch (error) {
     if (error instanceof EngineError && error.code === 'PreconditionFailed') return false;
     throw error;
   }
+  if (creator !== 'root') await afterCreation(() => primitives.writeBucketSettings(name, CREATOR_SETTING, creator));
+  return true;
 }
 
 /** Whatever fails now, the bucket is there, and the client has to know that something was changed. */

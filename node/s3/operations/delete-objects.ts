@@ -84,7 +84,7 @@ function hideMissingKeys(request: BucketRequest, results: readonly Result[]): re
 
 function failed({ key, version }: NamedObject, { code, message }: S3Error): Result {
   const element = { Key: replaceUnprintable(key), VersionId: version, Code: code, Message: message };
-  return { key, status: s3ErrorTable[code].status, code, kind: 'error', element };
+  return { key, version, status: s3ErrorTable[code].status, code, kind: 'error', element };
 }
 
 /** What is wrong with an id, if it can be none. */
@@ -125,7 +125,7 @@ async function deleteOne(name: ObjectName, scope: Scope): Promise<Result> {
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: version ?? name.version } : {};
     // Of a version that was named, the reply says whether it was a delete marker.
     const kind = name.version === undefined ? marker : { DeleteMarker: false, ...marker };
-    return { key: name.key, status: 204, kind: 'deleted', element: { ...named, ...kind } };
+    return { key: name.key, version: name.version ?? version, status: 204, kind: 'deleted', element: { ...named, ...kind } };
   } catch (error) {
     const known = toS3Error(error);
     if (known === undefined) throw error;

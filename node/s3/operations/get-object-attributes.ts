@@ -4,6 +4,7 @@ import { checksumElement, checksumElements } from '../checksum.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import { DEFAULT_STORAGE_CLASS, readCountText } from '../listing.ts';
+import { requireCustomerKey } from '../notes.ts';
 import type { Operation } from '../operation.ts';
 import { xmlReply } from '../service.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
@@ -31,6 +32,7 @@ export const getObjectAttributes = {
     const { head, parts } = asked.has('ObjectParts')
       ? await primitives.objectParts(bucket, key, version)
       : { head: await primitives.headObject(bucket, key, version), parts: [] };
+    requireCustomerKey(request, head);
     const all: Readonly<Record<Attribute, XmlValue>> = {
       ETag: head.etag,
       Checksum: checksumOf(head),

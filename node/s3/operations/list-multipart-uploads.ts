@@ -1,6 +1,7 @@
 /** ListMultipartUploads: the uploads of a bucket that are under way, by key and id, in pages. */
 import type { UploadPage } from '../../engine/primitives.ts';
 import { checksumKindElements } from '../checksum.ts';
+import { initiatorElement } from '../initiator.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import { DEFAULT_STORAGE_CLASS, KEY_BYTES, lastName, listPrefixes, placeBehind, readListParameters } from '../listing.ts';
 import type { Operation } from '../operation.ts';
@@ -53,7 +54,7 @@ export const listMultipartUploads = {
         // Most parsers refuse a page with other characters, and no other upload is meant: its id is its own.
         Key: replaceUnprintable(encode(row.key)),
         UploadId: row.upload,
-        Initiator: owner,
+        Initiator: initiatorElement(row.initiator, service.owner),
         Owner: owner,
         StorageClass: row.storageClass ?? DEFAULT_STORAGE_CLASS,
         Initiated: isoTime(row.begunMs),

@@ -1,6 +1,8 @@
 /** ListParts: the parts of an open upload, by number, in pages. */
 import { checksumElement, checksumKindElements } from '../checksum.ts';
+import { initiatorElement } from '../initiator.ts';
 import { DEFAULT_STORAGE_CLASS, readCount } from '../listing.ts';
+import { initiatorOf, lacksCustomerKey } from '../notes.ts';
 import type { Operation } from '../operation.ts';
 import { isoTime, xmlReply } from '../service.ts';
 import { uploadOf } from '../upload-id.ts';
@@ -28,7 +30,7 @@ export const listParts = {
       Bucket: bucket,
       Key: replaceUnprintable(key),
       UploadId: upload,
-      Initiator: owner,
+      Initiator: initiatorElement(initiatorOf(request), service.owner),
       Owner: owner,
       StorageClass: list.storageClass ?? DEFAULT_STORAGE_CLASS,
       PartNumberMarker: marker,
@@ -41,7 +43,7 @@ export const listParts = {
         LastModified: isoTime(part.lastModifiedMs),
         ETag: `"${part.etag}"`,
         Size: part.size,
-        ...checksumElement(part.checksum),
+        ...checksumElement(lacksCustomerKey(request) ? undefined : part.checksum),
       })),
     });
   },

@@ -25,14 +25,20 @@ export const postObject = {
   handler: async (request) => {
     const sent = [...request.headers].filter(([name]) => name.startsWith(FIELD));
     const fields = new Map(sent.map(([name, value]) => [name.slice(FIELD.length), value]));
-    const policy = readPolicy(fields.get('policy') ?? '');
-    const { least, most } = judgeForm(policy, { bucket: request.bucket, fields, nowMs: wallMs() });
+    const sizes = allowedSizes(request, fields);
     const reply = replyTo(request, fields);
     const tags = readTags(fields.get('tagging'));
-    const headers = { ...reply.headers, 'content-length-range': `${least}-${most}`, ...(tags === '' ? {} : { 'x-amz-tagging': tags }) };
+    const headers = { ...reply.headers, ...sizes, ...(tags === '' ? {} : { 'x-amz-tagging': tags }) };
     return { ...reply, headers };
   },
 } as const satisfies Operation;
+
+/** Checks the form against its policy, which only an anonymous form may omit. */
+function allowedSizes({ bucket, accessKey }: ObjectRequest, fields: ReadonlyMap<string, string>): Readonly<Record<string, string>> {
+  if (accessKey === '' && !fields.has('policy')) return {};
+  const { least, most } = judgeForm(readPolicy(fields.get('policy') ?? ''), { bucket, fields, nowMs: wallMs() });
+  return { 'content-length-range': `${least}-${most}` };
+}
 
 /** Tags as the header of PutObject has them. */
 function readTags(document: string | undefined): string {

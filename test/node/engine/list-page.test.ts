@@ -8,7 +8,7 @@ test('a page reads as it was packed', () => {
   const bytes = Buffer.from(
     '01000000010000000000000002000000' +
       '02000000040003000500000000000000' +
-      '0068e5cf8b01000007070707070707070707070707070707020104' +
+      '0068e5cf8b010000070707070707070707070707070707070201040000' +
       '0a00000002000000' +
       '622f612fc3a9534e4f57622f',
     'hex',
@@ -22,6 +22,7 @@ test('a page reads as it was packed', () => {
         lastModifiedMs: 1_700_000_000_000,
         checksum: { algorithm: 'CRC32C', type: 'COMPOSITE' },
         storageClass: 'SNOW',
+        initiator: undefined,
       },
     ],
     prefixes: ['b/'],

@@ -142,10 +142,10 @@ for (const [name, asked, code, argument] of [
   });
 }
 
-test('where ownership is enforced, a list can only say that everything is the owner', async () => {
+test('where ownership is enforced, no ACL can be put', async () => {
   const { send, bucket } = await oneBucket('BucketOwnerEnforced');
   for (const asked of [{ headers: { 'x-amz-acl': 'private' } }, { body: (await send(controlRequest('GET', '/bucket?acl'))).body }]) {
-    assert.equal((await putAcl(send, asked)).status, 200);
+    assert.equal(documentOf(await putAcl(send, asked))['Code'], 'AccessControlListNotSupported');
   }
   for (const asked of [{ headers: { 'x-amz-acl': 'public-read' } }, { body: listOf(READ) }, { body: listOf('') }]) {
     assert.equal(documentOf(await putAcl(send, asked))['Code'], 'AccessControlListNotSupported');

@@ -219,14 +219,15 @@ test('uploads under way are listed by key and id, in pages, with common prefixes
 test('an upload is not completed with another type of checksum than it began with', async () => {
   const bucket = emptyBucket();
   const { send } = memoryRouter(new Map([['bucket', bucket]]));
-  const body = `<CompleteMultipartUpload><Part><ETag>${storedObject(1).etag}</ETag><PartNumber>1</PartNumber></Part></CompleteMultipartUpload>`;
+  const stored = { ...storedObject(1), checksum: { header: 'x-amz-checksum-crc32', value: 'AAAAAA==' } };
+  const body = `<CompleteMultipartUpload>${part(1, stored.etag, '<ChecksumCRC32>AAAAAA==</ChecksumCRC32>')}</CompleteMultipartUpload>`;
   for (const [begin, good, bad] of [
     [{ 'x-amz-checksum-algorithm': 'CRC32', 'x-amz-checksum-type': 'FULL_OBJECT' }, 'FULL_OBJECT', 'COMPOSITE'],
     [{ 'x-amz-checksum-algorithm': 'CRC32' }, 'COMPOSITE', 'FULL_OBJECT'],
     [{}, 'FULL_OBJECT', 'COMPOSITE'],
   ] as const) {
     const { UploadId: upload } = documentOf(await send(controlRequest('POST', '/bucket/key?uploads', { headers: begin })));
-    bucket.uploads.get(String(upload))?.parts.set(1, storedObject(1));
+    bucket.uploads.get(String(upload))?.parts.set(1, stored);
     const complete = (type: string): ReturnType<typeof send> =>
       send(controlRequest('POST', `/bucket/key?uploadId=${String(upload)}`, { body, headers: { 'x-amz-checksum-type': type } }));
     const refused = documentOf(await complete(bad));

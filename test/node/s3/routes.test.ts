@@ -1,5 +1,6 @@
 /** Which requests are which operation, and that everything else is none. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Operation } from '../../../node/s3/operation.ts';
@@ -18,7 +19,6 @@ const known: readonly [string, string, string][] = [
   ['GET', '/b?location', 'GetBucketLocation'],
   ['DELETE', '/b', 'DeleteBucket'],
   ['GET', '/b?list-type=2', 'ListObjectsV2'],
-  ['GET', '/b?list-type=2&metadata=true', 'ListObjectsV2'],
   [
     'GET',
     '/b?list-type=2&prefix=a&delimiter=/&max-keys=3&start-after=x&continuation-token=y&encoding-type=url&fetch-owner=true',
@@ -89,6 +89,18 @@ test('no request fits two operations, so their order does not matter', () => {
   assert.deepEqual(twins, []);
 });
 
+test('the data plane passes on every parameter that a read knows', () => {
+  const source = readFileSync(new URL('../../../native/http/src/request/parameters.rs', import.meta.url), 'utf8');
+  const [kept = ''] = source.split('#[cfg(test)]');
+  const all: readonly Operation[] = operations;
+  const reads = all.filter(({ method }) => method === 'GET' || method === 'HEAD');
+  const names = reads.flatMap(({ selector, parameters }) => [...(selector === undefined ? [] : [selector.name]), ...parameters]);
+  assert.deepEqual(
+    names.filter((name) => !kept.includes(`"${name}"`)),
+    [],
+  );
+});
+
 test('an unknown parameter beside a known one makes it no operation', () => {
   fc.assert(
     fc.property(fc.constantFrom(...known), fc.stringMatching(/^[a-zA-Z][a-zA-Z0-9-]{0,12}$/), ([method, target], name) => {
@@ -119,6 +131,14 @@ test('what is no operation answers NotImplemented and changes nothing', async ()
     assert.equal(outcomes.at(-1)?.operation, 'NotImplemented');
   }
   assert.deepEqual([...buckets.keys()], ['bucket']);
+});
+
+test('a refusal names the parameter that is unknown', async () => {
+  const { send } = memoryRouter();
+  await send(controlRequest('PUT', '/bucket'));
+  for (const target of ['/bucket?tagging&invented', '/bucket/key?versionId=null&invented']) {
+    assert.match((await send(controlRequest('DELETE', target))).body, /query parameter (&quot;|")invented/);
+  }
 });
 
 test('the reserved bucket is refused by name', async () => {

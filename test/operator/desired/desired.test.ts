@@ -72,7 +72,12 @@ test('nodes are told what to log, and into which bucket', () => {
   const cluster = sampleCluster(({ spec }) => Object.assign(spec, { service }));
   const files = applied(planCluster(samplePlanInput(cluster, sampleCandidates(4)))).children.config.stringData;
   const { log } = JSON.parse(JSON.stringify(parseToml(files[LATER_FILE] ?? ''))) as { log?: object };
-  assert.deepEqual(log, { access_log: 'all', access_log_bucket: 'logs/all/', delivery_seconds: 9 });
+  assert.deepEqual(log, {
+    access_log: 'all',
+    access_log_bucket: 'logs/all/',
+    access_log_namespace: cluster.metadata.namespace,
+    delivery_seconds: 9,
+  });
 });
 
 test('a recorded layout is returned as it stands, and another pool only adds to it', () => {

@@ -83,5 +83,6 @@ fn row(key: Bytes, info: &ObjectInfo) -> ListRow {
         last_modified_ms: info.last_modified_ms,
         checksum: ChecksumKind::of(&info.metadata.encode()),
         storage_class: info.metadata.get(STORAGE_CLASS).map(str::to_owned),
+        initiator: None,
     }
 }

@@ -57,6 +57,7 @@ impl Shared {
                 last_modified_ms: upload.begun_ms,
                 checksum: ChecksumKind::of(&upload.metadata.encode()),
                 storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
+                initiator: None,
             });
         }
         Ok(page)

@@ -2,6 +2,7 @@
 
 use crate::access::context::Dependencies;
 use crate::access::evaluate::Evaluator;
+use crate::access::initiator::is_initiators;
 use crate::access::needs::{Need, Scope, is_batch_delete, is_iam_query, needs_of};
 use crate::access::refusal::{denied, lacks, refuse_strangers, refuse_what_only_owners_do};
 use crate::errors::{Failure, code};
@@ -109,6 +110,7 @@ async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, nee
     }
     match decision {
         Decision::Allow => Ok(dependencies),
+        Decision::ImplicitDeny(_) if is_initiators(state, evaluator, need).await? => Ok(Dependencies::NONE),
         _ => Err(lacks(evaluator, need, decision)),
     }
 }

@@ -33,6 +33,13 @@ impl<'q, 'r> Evaluator<'q, 'r> {
         let decision = self.ask((need.action, need.resource().as_str()), &context, Policies::evaluate);
         (decision, context.dependencies.get())
     }
+    /// Whether the caller has no session policy, or one that allows this.
+    pub(crate) fn is_within_session(&self, need: &Need<'_>) -> bool {
+        let context = RequestContext::new(self.request, self.authorization, &need.scope, None);
+        self.ask((need.action, need.resource().as_str()), &context, |policies, request| {
+            policies.session.is_none_or(|policy| policy.evaluate(request) == Verdict::Allow)
+        })
+    }
     /// The decision for a resource of another service, to which no bucket policy applies.
     pub(crate) fn evaluate_outside_s3(&self, action: &str, resource: &str) -> Decision {
         let context = RequestContext::new(self.request, self.authorization, &Scope::Caller, None);

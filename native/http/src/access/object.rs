@@ -122,7 +122,7 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
             let found = head(state, request, &Need::on_target(request, "s3:GetObject", Scope::Request)).await?;
             found.map(|info| info.metadata).unwrap_or_default()
         }
-        _ if has("uploadId") => state.objects.upload_metadata(bucket, &key, request.upload_id()?).await?,
+        _ if has("uploadId") => state.objects.head_upload(bucket, &key, request.upload_id()?).await?.metadata,
         _ => {
             let sealing = authorized_sealing(state, request, (bucket, &key), encryption::read(&request.fields)?).await?;
             let pairs = sealing.map(|sealing| sealing.pairs).unwrap_or_default();

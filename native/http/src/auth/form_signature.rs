@@ -30,16 +30,15 @@ pub(crate) fn access_key_of_form<'f>(fields: &'f Fields<'_>) -> Option<&'f str> 
     credential.map(|(key, _)| key).or(fields.get(VERSION_2[0]))
 }
 
-/// Checks the signature of a form. Returns the access key that signed it.
-pub(crate) fn verify(fields: &Fields<'_>, keys: &Keys, now_seconds: u64) -> Result<String, Failure> {
+/// Checks the signature of a form. Returns the access key that signed it; `None`: the form is anonymous.
+pub(crate) fn verify(fields: &Fields<'_>, keys: &Keys, now_seconds: u64) -> Result<Option<String>, Failure> {
     let has_any = |names: &[&str]| names.iter().any(|name| fields.get(name).is_some());
     if has_any(&["x-amz-security-token"]) && !keys.of_session {
         let message = "The access key is no temporary one, and takes no session token.";
         return Err(Failure::new(code::InvalidToken, message));
     }
     if !has_any(&VERSION_4) && !has_any(&VERSION_2) {
-        let detail = "The form is not signed; anonymous access is not allowed.";
-        return Err(Failure::plain(code::AccessDenied).with_element("Detail", detail.to_owned()));
+        return Ok(None);
     }
     let policy = required(fields, POLICY)?;
     let (access_key, expected, signature) = if has_any(&VERSION_2) {
@@ -51,7 +50,7 @@ pub(crate) fn verify(fields: &Fields<'_>, keys: &Keys, now_seconds: u64) -> Resu
         (access_key, expected, required(fields, VERSION_4[3])?)
     };
     if is_equal_in_constant_time(expected.as_bytes(), signature.as_bytes()) {
-        return Ok(access_key.to_owned());
+        return Ok(Some(access_key.to_owned()));
     }
     let bytes: Vec<String> = policy.bytes().map(|byte| format!("{byte:02x}")).collect();
     Err(Failure::plain(code::SignatureDoesNotMatch)
@@ -138,7 +137,7 @@ mod tests {
     /// 2015-12-29T12:00:00Z
     const NOON: u64 = 1_451_390_400;
 
-    fn judge(fields: &[(&str, &str)], now_seconds: u64) -> Result<String, (&'static str, String)> {
+    fn judge(fields: &[(&str, &str)], now_seconds: u64) -> Result<Option<String>, (&'static str, String)> {
         let tables = Tables {
             identities: vec![Identity {
                 access_key: "AKIAIOSFODNN7EXAMPLE".to_owned(),
@@ -151,7 +150,7 @@ mod tests {
 
     #[test]
     fn the_example_of_aws_is_accepted_for_seven_days() {
-        assert_eq!(judge(&SIGNED, NOON), Ok("AKIAIOSFODNN7EXAMPLE".to_owned()));
+        assert_eq!(judge(&SIGNED, NOON), Ok(Some("AKIAIOSFODNN7EXAMPLE".to_owned())));
         assert!(judge(&SIGNED, NOON + 6 * 86_400).is_ok());
         let (code, message) = judge(&SIGNED, NOON + 7 * 86_400).unwrap_err();
         assert_eq!(
@@ -182,7 +181,7 @@ mod tests {
             assert_eq!(code, "InvalidArgument");
             assert!(message.contains(&format!("'{name}'")), "{message}");
         }
-        assert_eq!(judge(&SIGNED[..1], NOON).unwrap_err().0, "AccessDenied");
+        assert_eq!(judge(&SIGNED[..1], NOON), Ok(None), "anonymous");
         for (name, value, code) in [
             ("policy", "e30=", "SignatureDoesNotMatch"),
             ("x-amz-signature", "", "SignatureDoesNotMatch"),

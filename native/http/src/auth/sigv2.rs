@@ -8,7 +8,7 @@
 //! Content-MD5
 //! Content-Type
 //! Expires
-//! x-amz-name:value       one line for each such header
+//! x-amz-name:value       one line for each such header or parameter, including the session token
 //! /bucket/key?sub-resources
 //! ```
 //!
@@ -31,16 +31,22 @@ const SIGNATURE: &str = "Signature";
 /// Headers that botocore puts into the query although they do not begin with `x-amz-`.
 const HOISTED: [&str; 2] = ["content-md5", "content-type"];
 /// Parameters that are signed.
-const SIGNED: [&str; 25] = [
+const SIGNED: [&str; 33] = [
+    "accelerate",
     "acl",
+    "analytics",
     "cors",
     "delete",
+    "inventory",
     "lifecycle",
     "location",
     "logging",
+    "metrics",
     "notification",
+    "object-lock",
     "partNumber",
     "policy",
+    "replication",
     "requestPayment",
     "response-cache-control",
     "response-content-disposition",
@@ -49,6 +55,8 @@ const SIGNED: [&str; 25] = [
     "response-content-type",
     "response-expires",
     "restore",
+    "select",
+    "select-type",
     "tagging",
     "torrent",
     "uploadId",
@@ -108,7 +116,7 @@ pub(crate) fn verify<'r>(
     if expires_seconds < now_seconds {
         return Err(expired(expires_seconds, now_seconds));
     }
-    let fields = Fields::presigned(&head.headers, query, &HOISTED);
+    let fields = Fields::hoisted(&head.headers, query, &HOISTED);
     // The signed text consists of lines. With a line break in a value, the signature of one URL would also fit another one.
     if let Some((name, _)) = fields.iter().find(|(name, value)| name.contains('\n') || value.contains('\n')) {
         let message = format!("The parameter {name:?} stands for a header and holds a line break.");
@@ -128,11 +136,6 @@ pub(crate) fn verify<'r>(
     if !signs(path) && (path.rfind('/') != Some(0) || !signs(&[path, "/"].concat())) {
         return Err(Failure::plain(code::SignatureDoesNotMatch));
     }
-    let is_harmless = |name: &str| SIGNED.contains(&name) || OF_LISTS.contains(&name) || is_ignored(name);
-    if let Some((name, _)) = query.pairs.iter().find(|(name, _)| !is_harmless(name)) {
-        let message = format!("Signature Version 2 does not cover the parameter {name:?}. Sign the request with AWS4-HMAC-SHA256.");
-        return Err(Failure::new(code::InvalidRequest, message));
-    }
     let verified = Verified {
         access_key,
         payload_hash,
@@ -141,6 +144,16 @@ pub(crate) fn verify<'r>(
         signed_seconds: None,
     };
     Ok((verified, fields))
+}
+
+/// Refuses a parameter that the signature does not cover. `query` is without the parameters that the operation ignores.
+pub(crate) fn refuse_unsigned(query: &Query) -> Result<(), Failure> {
+    let is_harmless = |name: &str| SIGNED.contains(&name) || OF_LISTS.contains(&name) || is_ignored(name);
+    let Some((name, _)) = query.pairs.iter().find(|(name, _)| !is_harmless(name)) else {
+        return Ok(());
+    };
+    let message = format!("Signature Version 2 does not cover the parameter {name:?}. Sign the request with AWS4-HMAC-SHA256.");
+    Err(Failure::new(code::InvalidRequest, message))
 }
 
 fn string_to_sign(method: &str, path: &str, query: &Query, fields: &Fields<'_>, expires: &str) -> String {
@@ -271,7 +284,16 @@ mod tests {
     #[test]
     fn no_other_operation_can_be_made_of_a_signed_one() {
         let (target, expires) = target(PRESIGNED[0].1, PRESIGNED[0].2);
-        for added in ["uploadId=1", "versionId=null", "partNumber=1", "acl", "x-amz-meta-a=1"] {
+        for added in [
+            "uploadId=1",
+            "versionId=null",
+            "partNumber=1",
+            "acl",
+            "replication",
+            "x-amz-meta-a=1",
+            "x-amz-date=1",
+            "x-amz-content-sha256=UNSIGNED-PAYLOAD",
+        ] {
             assert_eq!(
                 checked("GET", &format!("{target}&{added}"), "", expires),
                 Err("SignatureDoesNotMatch"),

@@ -16,6 +16,21 @@ pub(crate) struct Signature {
     pub seconds: Option<u64>,
 }
 
+impl Signature {
+    /// The field "Signature Version" of S3's server access logs.
+    pub(crate) fn version_in_logs(self) -> &'static str {
+        if self.is_version_2 { "SigV2" } else { "SigV4" }
+    }
+    /// The field "Authentication Type".
+    pub(crate) fn place_in_logs(self) -> &'static str {
+        match self.place {
+            SignaturePlace::Header => "AuthHeader",
+            SignaturePlace::Query => "QueryString",
+            SignaturePlace::Form => "HtmlForm",
+        }
+    }
+}
+
 /// Where a signature stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SignaturePlace {

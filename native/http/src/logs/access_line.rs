@@ -13,6 +13,9 @@ pub(crate) struct AccessLine<'r> {
     pub session: &'r str,
     pub access_key: &'r str,
     pub method: &'r str,
+    pub version: &'r str,
+    /// Of a copy: `BUCKET/KEY`.
+    pub copy_source: &'r str,
     /// The right that the client lacked.
     pub denied: &'r str,
     /// Of a request of IAM or STS: a line with name and value for each thing that it was about.
@@ -43,6 +46,8 @@ impl AccessLine<'_> {
             ("operation", &request.operation),
             ("bucket", bucket),
             ("key", key),
+            ("versionId", self.version),
+            ("copySource", self.copy_source),
             ("error", &request.error),
             ("denied", self.denied),
             ("userAgent", self.user_agent),
@@ -122,6 +127,8 @@ mod tests {
             session: "",
             access_key: "AKIA",
             method: "",
+            version: "",
+            copy_source: "",
             denied: "",
             about: "UserName a\"%0Ab\nStatus Active\n",
             user_agent: "",

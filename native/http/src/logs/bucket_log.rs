@@ -18,7 +18,7 @@ const DAY_SECONDS: u64 = 86_400;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct LogPlace {
     pub bucket: String,
-    /// `None`: whichever has the name.
+    /// `None` for the cluster's access log, whose bucket the control plane verifies.
     pub bucket_id: Option<u64>,
     /// What names begin with.
     pub prefix: String,

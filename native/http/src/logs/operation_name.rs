@@ -1,5 +1,6 @@
 //! What S3's log of a bucket calls an operation: `REST.GET.OBJECT`.
 
+use crate::message::uri::Query;
 use crate::metrics::kind::RequestKind;
 
 /// By query parameter: what it selects in a bucket, and in an object if that has another name.
@@ -33,12 +34,17 @@ const SELECTED: [(&str, &str, &str); 27] = [
     ("website", "WEBSITE", ""),
 ];
 
-/// The name. `query`: as it was sent. `names_key`: the request is about an object.
-pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, names_key: bool) -> String {
-    let has = |wanted: &str| query.split('&').any(|pair| pair.split('=').next() == Some(wanted));
+/// The name. `query`: as it was sent. `names_key`: the request is about an object. `is_copy`: it names a source.
+pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, (names_key, is_copy): (bool, bool)) -> String {
+    let query = Query::parse(query).unwrap_or_default();
+    let has = |name: &str| query.get(name).is_some();
     let (method, subject) = match kind {
         RequestKind::CopyObject => ("COPY", "OBJECT"),
         RequestKind::UploadPartCopy => ("COPY", "PART"),
+        RequestKind::Refused if is_copy => ("COPY", if has("uploadId") { "PART" } else { "OBJECT" }),
+        // A transfer over queue pairs has another method than its operation.
+        RequestKind::GetObject => ("GET", "OBJECT"),
+        RequestKind::PutObject => ("PUT", "OBJECT"),
         RequestKind::UploadPart => ("PUT", "PART"),
         RequestKind::Preflight => (method, "PREFLIGHT"),
         _ if has("uploads") => (method, "UPLOADS"),
@@ -63,7 +69,7 @@ mod tests {
 
     #[test]
     fn operations_have_the_names_that_programs_look_for() {
-        let of = |kind, method, query, names_key| operation_name(kind, method, query, names_key);
+        let of = |kind, method, query, names_key| operation_name(kind, method, query, (names_key, false));
         for (kind, method, query, names_key, name) in [
             (RequestKind::GetObject, "GET", "", true, "REST.GET.OBJECT"),
             (RequestKind::GetObject, "GET", "versionId=tagging", true, "REST.GET.OBJECT"),

@@ -4,7 +4,6 @@ use crate::date::http_date;
 use crate::logs::operation_name::operation_name;
 use crate::message::encoding::push_percent_encoded;
 use crate::message::head::Head;
-use crate::message::reply::{Content, Reply};
 use crate::message::uri::decode;
 use crate::metrics::kind::RequestKind;
 use crate::metrics::slow::SlowRequest;
@@ -13,7 +12,9 @@ use crate::transport::stream::Cipher;
 use std::time::Duration;
 
 /// Parameters of a query whose values open something.
-const SECRETS: [&str; 5] = [
+const SECRETS: [&str; 7] = [
+    "webidentitytoken",
+    "x-amz-rdma-token",
     "x-amz-signature",
     "x-amz-security-token",
     "signature",
@@ -21,32 +22,21 @@ const SECRETS: [&str; 5] = [
     "x-amz-copy-source-server-side-encryption-customer-key",
 ];
 
-/// What a reply tells of its object. It is gone when the reply was sent.
-#[derive(Default)]
+/// What a line says of its object besides the name.
+#[derive(Clone, Default)]
 pub(crate) struct Described {
-    object_bytes: Option<u64>,
-    version: Option<String>,
-    /// From the last byte of the request to the first one of the reply.
-    pub turn_around: Duration,
+    pub object_bytes: Option<u64>,
+    pub version: Option<String>,
 }
 
-impl Described {
-    pub(crate) fn new<R>(reply: &Reply<R>, kind: RequestKind, received_bytes: u64, turn_around: Duration) -> Described {
-        let of_range = || reply.value("content-range")?.rsplit_once('/')?.1.parse().ok();
-        let object_bytes = match kind {
-            RequestKind::PutObject | RequestKind::UploadPart | RequestKind::PostObject => Some(received_bytes),
-            RequestKind::GetObject | RequestKind::HeadObject => of_range().or(match &reply.content {
-                Content::Stream { length, .. } | Content::HeadOnly(length) => Some(*length),
-                Content::None | Content::Bytes(_) => None,
-            }),
-            _ => None,
-        };
-        Described {
-            object_bytes: object_bytes.filter(|_| reply.status < 300),
-            version: reply.value("x-amz-version-id").map(str::to_owned),
-            turn_around,
-        }
-    }
+/// Which object of a request a line is about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Subject {
+    /// The one that it addresses, if any.
+    Target,
+    CopySource,
+    /// One of several that it deletes.
+    Deleted,
 }
 
 /// One request, and how it ended.
@@ -57,9 +47,10 @@ pub(crate) struct Record<'r> {
     pub request: &'r SlowRequest,
     pub sender: &'r Sender,
     pub is_visit: bool,
-    /// The line is about one object of several that the request deletes.
-    pub is_of_batch: bool,
+    pub subject: Subject,
     pub reply: &'r Described,
+    /// From the last byte of the request to the first one of the reply.
+    pub turn_around: Duration,
     pub sent_bytes: u64,
     /// When the request came, in seconds since 1970.
     pub at_seconds: u64,
@@ -78,20 +69,17 @@ impl Record<'_> {
         } = self;
         let (bucket, key) = request.object.split_once('/').unwrap_or((&request.object, ""));
         let (_, query) = head.target.split_once('?').unwrap_or((head.target, ""));
-        let mut operation = operation_name(self.kind, head.method, query, !key.is_empty());
+        let is_copy = sender.copy_source.is_some() && !key.is_empty();
+        let mut operation = operation_name(self.kind, head.method, query, (!key.is_empty(), is_copy));
         if self.is_visit {
             operation = operation.replacen("REST", "WEBSITE", 1);
         }
-        if self.is_of_batch {
-            "BATCH.DELETE.OBJECT".clone_into(&mut operation);
+        match self.subject {
+            Subject::Target => {}
+            Subject::CopySource => operation.push_str("_GET"),
+            Subject::Deleted => "BATCH.DELETE.OBJECT".clone_into(&mut operation),
         }
-        let is_signed = !sender.access_key.is_empty();
         let requester = if sender.who == "root" { self.owner } else { &sender.arn };
-        let authentication = match head.header("authorization") {
-            _ if !is_signed => "",
-            Some(_) => "AuthHeader",
-            None => "QueryString",
-        };
         let client = request.client.map(|client| client.to_canonical().to_string()).unwrap_or_default();
         let some = |bytes: u64| if bytes == 0 { String::new() } else { bytes.to_string() };
         let (cipher, version) = self.cipher.as_ref().map_or(("", ""), |cipher| (&cipher.suite, cipher.version));
@@ -105,7 +93,7 @@ impl Record<'_> {
             plain(&request.request_id),
             operation,
             encoded(key),
-            if self.is_of_batch {
+            if self.subject != Subject::Target {
                 "-".to_owned()
             } else {
                 quoted(&format!("{} {} HTTP/1.1", head.method, without_secrets(head.target)))
@@ -115,14 +103,14 @@ impl Record<'_> {
             plain(&some(self.sent_bytes)),
             plain(&reply.object_bytes.map(|bytes| bytes.to_string()).unwrap_or_default()),
             milliseconds(request.times.total),
-            milliseconds(reply.turn_around),
-            quoted(head.header("referer").unwrap_or("-")),
+            milliseconds(self.turn_around),
+            quoted(&without_secrets(head.header("referer").unwrap_or("-"))),
             quoted(head.header("user-agent").unwrap_or("-")),
             plain(reply.version.as_deref().unwrap_or_default()),
             "-".to_owned(),
-            plain(if is_signed { "SigV4" } else { "" }),
+            plain(sender.signature_version),
             plain(cipher),
-            plain(authentication),
+            plain(sender.authentication),
             plain(head.header("host").unwrap_or_default()),
             plain(version),
             "-".to_owned(),
@@ -172,15 +160,13 @@ fn encoded(key: &str) -> String {
     plain(&String::from_utf8_lossy(&bytes))
 }
 
-/// A target whose query opens nothing any more.
-fn without_secrets(target: &str) -> String {
-    let Some((path, query)) = target.split_once('?') else {
-        return target.to_owned();
-    };
+/// A URL without signatures, tokens and keys, also in its fragment.
+fn without_secrets(url: &str) -> String {
+    const SEPARATORS: [char; 3] = ['?', '&', '#'];
     let is_secret = |name: &str| decode(name).is_ok_and(|name| SECRETS.iter().any(|secret| name.eq_ignore_ascii_case(secret)));
-    let pairs = query.split('&').map(|pair| match pair.split_once('=') {
-        Some((name, _)) if is_secret(name) => format!("{name}=-"),
-        _ => pair.to_owned(),
+    let pieces = url.split_inclusive(SEPARATORS).map(|piece| match piece.split_once('=') {
+        Some((name, value)) if is_secret(name) => format!("{name}=-{}", value.matches(SEPARATORS).collect::<String>()),
+        _ => piece.to_owned(),
     });
-    format!("{path}?{}", pairs.collect::<Vec<_>>().join("&"))
+    pieces.collect()
 }

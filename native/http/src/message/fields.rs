@@ -5,8 +5,8 @@ use crate::message::encoding::base64;
 use crate::message::uri::Query;
 use openlake_checksum::{Algorithm, Hasher};
 
-/// Query parameters that only carry the signature.
-const SIGNATURE_PARAMETERS: [&str; 8] = [
+/// Query parameters that only carry a signature of version 4.
+const SIGV4_PARAMETERS: [&str; 8] = [
     "x-amz-algorithm",
     "x-amz-credential",
     "x-amz-date",
@@ -29,16 +29,21 @@ impl<'r> Fields<'r> {
     pub(crate) fn new(sent: &'r [(&'r str, &'r str)]) -> Fields<'r> {
         Fields { sent, hoisted: Vec::new() }
     }
-    /// The headers that were sent and those in a presigned query. These leave `query`, and so do the parameters of the signature. `others`:
-    /// names that are headers although they do not begin with `x-amz-`.
-    pub(crate) fn presigned(sent: &'r [(&'r str, &'r str)], query: &mut Query, others: &[&str]) -> Fields<'r> {
+    /// The headers that were sent and those in the query of a SigV4 URL. These leave `query`, and so do the parameters of the signature.
+    pub(crate) fn presigned(sent: &'r [(&'r str, &'r str)], query: &mut Query) -> Fields<'r> {
+        let mut fields = Fields::hoisted(sent, query, &[]);
+        fields.hoisted.retain(|(name, _)| !SIGV4_PARAMETERS.contains(&name.as_str()));
+        fields
+    }
+    /// The headers that were sent and all `x-amz-` parameters, which leave `query`. `others`: more parameters that stand for headers.
+    pub(crate) fn hoisted(sent: &'r [(&'r str, &'r str)], query: &mut Query, others: &[&str]) -> Fields<'r> {
         let mut hoisted = Vec::new();
         query.pairs.retain_mut(|(name, value)| {
             let lower = name.to_ascii_lowercase();
             if !lower.starts_with("x-amz-") && !others.contains(&lower.as_str()) {
                 return true;
             }
-            if !SIGNATURE_PARAMETERS.contains(&lower.as_str()) && sent.iter().all(|(name, _)| *name != lower) {
+            if sent.iter().all(|(name, _)| *name != lower) {
                 hoisted.push((lower, std::mem::take(value)));
             }
             false
@@ -85,7 +90,7 @@ mod tests {
             Query::parse("X-Amz-Algorithm=a&x-id=PutObject&X-Amz-Meta-Colour=red&x-amz-checksum-crc32=AAAA&uploadId=u&X-Amz-Signature=s")
                 .unwrap();
         let sent = [("host", "h"), ("x-amz-meta-colour", "blue")];
-        let fields = Fields::presigned(&sent, &mut query, &[]);
+        let fields = Fields::presigned(&sent, &mut query);
         let left: Vec<&str> = query.pairs.iter().map(|(name, _)| name.as_str()).collect();
         assert_eq!(left, ["x-id", "uploadId"]);
         assert_eq!(fields.get("x-amz-checksum-crc32"), Some("AAAA"));

@@ -27,12 +27,15 @@ pub(crate) struct Reply<R> {
     pub content: Content<R>,
     /// The operation's name, if the control plane answered; otherwise empty.
     pub operation: String,
-    /// What became of each object that the request named in its body, for logs: a line with status, error code and key for each.
+    /// What became of each object that the request named in its body, for logs: a line with status, error code, version id and key for each.
     pub objects: String,
     /// Whom and what a request of IAM or STS was about, for logs: a line with name and value for each.
     pub about: String,
     /// Bytes that went into the client's memory instead of the body.
     pub moved_bytes: u64,
+    /// For logs: the size of the object or part that was read or written, and that of the source of a copy.
+    pub object_bytes: Option<u64>,
+    pub source_bytes: Option<u64>,
 }
 
 impl<R> Reply<R> {
@@ -46,6 +49,8 @@ impl<R> Reply<R> {
             objects: String::new(),
             about: String::new(),
             moved_bytes: 0,
+            object_bytes: None,
+            source_bytes: None,
         }
     }
     /// Sets the content.

@@ -5,9 +5,10 @@ use crate::errors::{Failure, code};
 use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::operations::copying::{self, RESTARTS, algorithm_of, open_source};
-use crate::operations::precondition::{precheck, unmet_condition};
+use crate::operations::lifecycle_headers::with_expiration;
+use crate::operations::precondition::{precheck, put_in_call, unmet_condition};
 use crate::request::Request;
-use crate::request::attributes_of_copy::AttributesOfCopy;
+use crate::request::attributes_of_copy::{AttributesOfCopy, loses_in_copy};
 use crate::request::conditions;
 use crate::request::copy_source::CopySource;
 use crate::request::encryption;
@@ -39,19 +40,6 @@ pub(crate) async fn copy_object<O: Objects>(
     let is_itself = !names_older && (request.address.bucket.as_ref(), &source.key) == (Some(&source.bucket), &key);
     let name = request.address.bucket.as_deref().unwrap_or_default();
     let asks_for_nothing = is_itself && !attributes.changes_something() && wanted.is_none() && encryption == AskedEncryption::ByBucket;
-    // It is how objects get the encryption that their bucket has got since.
-    if asks_for_nothing
-        && state
-            .objects
-            .encryption_of_new((name, bucket), &key, AskedEncryption::ByBucket)
-            .await?
-            .is_none()
-    {
-        return Err(Failure::new(
-            code::InvalidRequest,
-            "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
-        ));
-    }
     let lock = object_lock::of_new(&state.objects, (name, bucket), lock).await?;
     let call = request.call_mark(&condition);
     if condition != Condition::None {
@@ -68,6 +56,13 @@ pub(crate) async fn copy_object<O: Objects>(
         metadata.pairs.extend_from_slice(&lock.pairs);
         // No two bodies have the same key, so each try gets a new one.
         let sealing = authorized_sealing(state, request, (bucket, &key), encryption.clone()).await?;
+        // A copy onto itself is how an object gets its bucket's default encryption, or loses an encryption or a storage class.
+        if asks_for_nothing && sealing.is_none() && !loses_in_copy(&info.metadata) {
+            return Err(Failure::new(
+                code::InvalidRequest,
+                "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+            ));
+        }
         metadata.pairs.extend(sealing.iter().flat_map(|sealing| sealing.pairs.clone()));
         let keys = (sealing.map(|sealing| sealing.key), None);
         let mut body = copying::body::<O>(state, (&opened, reader), metadata, Some(checksum), keys);
@@ -80,8 +75,11 @@ pub(crate) async fn copy_object<O: Objects>(
                 condition.clone()
             },
         };
-        match state.objects.put_in_call(target, call, &mut body).await {
-            Ok(stored) => return Ok(copying::result("CopyObjectResult", request, &opened, &stored)),
+        match put_in_call(&state.objects, target, call, &mut body).await {
+            Ok(stored) => {
+                let reply = copying::result("CopyObjectResult", request, &opened, &stored);
+                return Ok(with_expiration(state, request, &stored, reply).await);
+            }
             Err(StoreError::PreconditionFailed) if is_itself => {}
             Err(StoreError::PreconditionFailed) if !condition.holds(None) => {
                 return Err(unmet_condition(&state.objects, bucket, &key).await);

@@ -116,13 +116,14 @@ pub(crate) fn body<O: Objects>(
 ) -> CopiedBody<O::Reader> {
     let (info, length) = (&source.info, source.length);
     let is_plain = info.etag_parts == 0 && length == info.size;
+    let md5 = (is_plain && !info.metadata.has_opaque_etag()).then_some(info.etag);
     let known_checksums = || {
-        let md5 = (Algorithm::Md5.header_name().to_owned(), base64(&info.etag));
-        info.metadata.pairs.iter().cloned().chain([md5]).collect()
+        let md5 = md5.map(|md5| (Algorithm::Md5.header_name().to_owned(), base64(&md5)));
+        info.metadata.pairs.iter().cloned().chain(md5).collect()
     };
     let bytes = CopiedBytes {
         length,
-        md5: is_plain.then_some(info.etag),
+        md5,
         checksum,
         known_checksums: if is_plain { known_checksums() } else { Vec::new() },
         metadata,
@@ -155,6 +156,7 @@ pub(crate) fn result<R>(element: &str, request: &Request<'_>, source: &Source, s
     }
     xml.push_str(&format!("</{element}>"));
     let mut reply = Reply::new(200);
+    (reply.object_bytes, reply.source_bytes) = (Some(stored.size), Some(source.info.size));
     reply.header("content-type", "application/xml");
     if let Some(version) = &source.version {
         reply.header("x-amz-copy-source-version-id", version);

@@ -20,6 +20,9 @@ use openlake_object::{Body, HeldMemory, StoreError};
 /// What the control plane says to logs alone (`node/s3/object-outcomes.ts`, `node/iam/audit.ts`).
 const OBJECTS: &str = "openlake-objects";
 const ABOUT: &str = "openlake-about";
+const SIZE: &str = "openlake-object-size";
+/// Request headers with this prefix come from the data plane, never from a client.
+const NOTE_PREFIX: &str = "openlake-";
 /// Reply headers that only this crate sets.
 const OWN_HEADERS: [&str; 7] = [
     "content-length",
@@ -41,6 +44,17 @@ pub(crate) async fn forward<O: Objects>(
     request: &Request<'_>,
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
+    forward_with_notes(state, settings, request, input, Vec::new()).await
+}
+
+/// The same with notes for the control plane, which travel as headers.
+pub(crate) async fn forward_with_notes<O: Objects>(
+    state: &ServerState<O>,
+    settings: &Settings,
+    request: &Request<'_>,
+    input: &mut Input,
+    notes: Vec<(&'static str, String)>,
+) -> Result<Reply<O::Reader>, Failure> {
     authorize_unseen_key(state, request).await?;
     // The control plane may have many of them at once, so the memory is kept until it replied.
     let (body, _memory) = match &request.received {
@@ -54,13 +68,15 @@ pub(crate) async fn forward<O: Objects>(
         };
         (name.to_owned(), value.to_owned())
     };
+    let sent = request.fields.iter().filter(|(name, _)| !name.starts_with(NOTE_PREFIX));
+    let notes = notes.into_iter().map(|(name, value)| (name.to_owned(), value));
     let question = ControlRequest {
         request_id: request.id.to_owned(),
         method: request.method.to_owned(),
         bucket: request.address.bucket.clone(),
         key: request.address.key.as_ref().map(|key| String::from_utf8_lossy(key).into_owned()),
         query: request.query.pairs.clone(),
-        headers: told(request.fields.iter().map(pair), input),
+        headers: told(sent.map(pair).chain(notes), input),
         body,
         access_key: request.access_key.clone(),
         principal: request.caller.principal().to_string(),
@@ -103,6 +119,8 @@ pub(crate) fn reply_of<R>(method: &str, reply: ControlReply) -> Reply<R> {
         let lower = name.to_ascii_lowercase();
         if lower == OBJECTS {
             reply.objects.clone_from(value);
+        } else if lower == SIZE {
+            reply.object_bytes = value.parse().ok();
         } else if lower == ABOUT {
             reply.about.clone_from(value);
         } else if !OWN_HEADERS.contains(&lower.as_str()) {

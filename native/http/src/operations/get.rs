@@ -5,6 +5,7 @@ use crate::errors::Failure;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::get_part::{get_part, head_part};
+use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_reply::{judge_conditions, modified_seconds, object_head, wants_checksum, with_body};
 use crate::request::Request;
 use crate::request::conditions::{self, Verdict};
@@ -41,6 +42,7 @@ pub(crate) async fn get_object<O: Objects>(
     }
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, (bucket, &info), range.map(|_| (first, length)))?;
+    let reply = with_expiration(state, request, &info, reply).await;
     with_body(request, reply, reader, length).await
 }
 
@@ -68,7 +70,8 @@ pub(crate) async fn head_object<O: Objects>(
         Some(range) => Some(range::resolve(range, info.size).ok_or(StoreError::InvalidRange { size: info.size })?),
     };
     let length = range.map_or(info.size, |(_, length)| length);
-    Ok(object_head(request, (bucket, &info), range)?.with(Content::HeadOnly(length)))
+    let reply = object_head(request, (bucket, &info), range)?.with(Content::HeadOnly(length));
+    Ok(with_expiration(state, request, &info, reply).await)
 }
 
 /// Reads from the store. If the object has no such range, conditions still come first (RFC 9110 section 13.2.2).

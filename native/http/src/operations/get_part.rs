@@ -5,6 +5,7 @@ use crate::access::object::authorize_read;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
+use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_reply::{judge_conditions, object_head, wants_checksum, with_body};
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
@@ -35,14 +36,15 @@ pub(crate) async fn get_part<O: Objects>(
             return Ok(reply);
         }
         let (first, length) = span.ok_or_else(|| no_such_part(number, &info))?;
+        let reply = with_expiration(state, request, &info, part_head(request, (bucket, &info), (first, length))?).await;
         if length == 0 {
-            return Ok(part_head(request, (bucket, &info), (first, length))?.with(Content::Bytes(Bytes::new())));
+            return Ok(reply.with(Content::Bytes(Bytes::new())));
         }
         let range = Range::FromTo(first, first.saturating_add(length - 1));
         match state.objects.get(bucket, key, version, Some(range)).await {
             Ok((found, _, length, mut reader)) if found.version == info.version => {
                 encryption::open(customer.as_ref(), (bucket, key), &found, &mut reader)?;
-                return with_body(request, part_head(request, (bucket, &info), (first, length))?, reader, length).await;
+                return with_body(request, reply, reader, length).await;
             }
             Ok(_) | Err(StoreError::InvalidRange { .. }) => {}
             Err(error) => return Err(error.into()),
@@ -70,7 +72,8 @@ pub(crate) async fn head_part<O: Objects>(
         return Ok(reply);
     }
     let span = span.ok_or_else(|| no_such_part(number, &info))?;
-    Ok(part_head(request, (bucket, &info), span)?.with(Content::HeadOnly(span.1)))
+    let reply = part_head(request, (bucket, &info), span)?.with(Content::HeadOnly(span.1));
+    Ok(with_expiration(state, request, &info, reply).await)
 }
 
 fn part_head<R>(request: &Request<'_>, (bucket, info): (BucketView, &ObjectInfo), span: (u64, u64)) -> Result<Reply<R>, Failure> {

@@ -79,6 +79,7 @@ pub(crate) fn object_head<R>(
     let (first, length) = range.unwrap_or((0, info.size));
     let mut reply = Reply::new(if partial { 206 } else { 200 });
     push_validators(&mut reply, (bucket, info));
+    reply.object_bytes = Some(info.size);
     reply.header("accept-ranges", "bytes");
     if partial {
         reply.header(
@@ -175,6 +176,7 @@ pub(crate) fn modified_seconds(info: &ObjectInfo) -> u64 {
 pub(crate) fn upload_reply<R>(info: &ObjectInfo, checksum: Option<(&'static str, &str)>) -> Reply<R> {
     let mut reply = Reply::new(200);
     reply.header("etag", &conditions::quoted_etag(info));
+    reply.object_bytes = Some(info.size);
     name_new_version(&mut reply, info);
     if let Some((name, value)) = checksum {
         reply.header(name, value);

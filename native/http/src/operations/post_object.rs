@@ -1,7 +1,7 @@
 //! PostObject: an upload from an HTML form.
 //!
-//! The form's signature is checked here. What its policy allows is up to the control plane (`node/s3/operations/post-object.ts`), which reads
-//! JSON and XML and needs no byte of the file. It is asked before the file is read:
+//! The form's signature is checked here; a form without one is authorized like an anonymous PUT. What its policy allows is up to the
+//! control plane (`node/s3/operations/post-object.ts`), which reads JSON and XML. It is asked before the file is read:
 //!
 //! ```text
 //! up      method "POST form", bucket and key, a header `field-NAME` for each field
@@ -30,12 +30,15 @@ use crate::message::uri::{Address, Query, check_key, endpoint, path_style, split
 use crate::objects::Objects;
 use crate::operations::cross_origin::is_name;
 use crate::operations::forward::{reply_of, told, unanswered};
+use crate::operations::lifecycle_headers::with_expiration;
+use crate::operations::object_acl::refuse_object_acl;
 use crate::operations::object_reply::upload_reply;
-use crate::request::caller::KeyHolder;
+use crate::request::caller::{Caller, KeyHolder};
 use crate::request::{Request, attributes, conditions, encryption, object_lock};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
+use crate::transport::sender::NamedObject;
 use crate::{ControlReply, ControlRequest};
 use bytes::Bytes;
 use openlake_object::{Condition, PutTarget};
@@ -66,6 +69,14 @@ pub(crate) async fn post_object<O: Objects>(
     let Form { fields, mut file } = read_form(input, &boundary).await.map_err(in_bucket)?;
     let now_seconds = state.runtime.wall_ms() / 1000;
     let signed = Fields::of_form(fields.clone());
+    input.sender.object = signed
+        .get("key")
+        .filter(|key| check_key(key.as_bytes()).is_ok())
+        .map(|key| NamedObject {
+            bucket: bucket.clone(),
+            key: key.to_owned(),
+            version: None,
+        });
     let holder = match access_key_of_form(&signed) {
         Some(access_key) => of_key(state, settings, access_key, signed.get("x-amz-security-token"))
             .await
@@ -73,11 +84,16 @@ pub(crate) async fn post_object<O: Objects>(
         None => KeyHolder::Owner,
     };
     let access_key = verify(&signed, holder.keys(&settings.keys), now_seconds).map_err(in_bucket)?;
+    let caller = access_key.as_ref().map_or(Caller::Anonymous, |_| holder.caller());
     let key = signed.get("key").unwrap_or_default().to_owned();
     if key.is_empty() {
         return Err(in_bucket(missing("key")));
     }
     check_key(key.as_bytes()).map_err(in_bucket)?;
+
+    // The logs name the signer even if the form violates its policy.
+    let signature = access_key.as_deref().map(|key| (&holder, key, signature_of_form(&signed)));
+    Request::of_form(id, (&bucket, &key), Fields::default(), signature).note_sender(input, &settings.tables.account);
 
     let in_object = |failure: Failure| in_bucket(failure).with_element("Key", key.clone());
     let question = ControlRequest {
@@ -88,8 +104,8 @@ pub(crate) async fn post_object<O: Objects>(
         query: Vec::new(),
         headers: told(headers_for_control(settings, head, &fields).into_iter(), input),
         body: Bytes::new(),
-        access_key: access_key.clone(),
-        principal: holder.caller().principal().to_string(),
+        access_key: access_key.clone().unwrap_or_default(),
+        principal: caller.principal().to_string(),
         session: None,
         terms: None,
     };
@@ -106,16 +122,11 @@ pub(crate) async fn post_object<O: Objects>(
         return Err(in_object(Failure::argument(name, value, message)));
     }
     let fields = Fields::of_form(as_headers(head, fields, tags));
-    attributes::check(&fields, &settings.tables.header_rules, &[]).map_err(|failure| in_object(failure.in_s3_words()))?;
-    let upload = Request::of_form(
-        id,
-        (&bucket, &key),
-        fields.clone(),
-        (&holder, &access_key, signature_of_form(&signed)),
-    );
+    let upload = Request::of_form(id, (&bucket, &key), fields.clone(), signature);
     note_use(state, settings, head, &upload.caller, now_seconds);
-    upload.note_sender(input, &settings.tables.account);
     authorize(state, &upload, input.client()).await.map_err(in_object)?;
+    refuse_object_acl(state, &upload).await.map_err(in_object)?;
+    attributes::check(&fields, &settings.tables.header_rules, &[]).map_err(|failure| in_object(failure.in_s3_words()))?;
     let metadata = attributes::read(&fields).map_err(in_object)?;
     let lock = object_lock::read(&fields).map_err(in_object)?;
     let encryption = encryption::read(&fields).map_err(in_object)?;
@@ -133,7 +144,7 @@ pub(crate) async fn post_object<O: Objects>(
         Ok::<_, Failure>(objects.put(target, &mut payload).await?)
     };
     let info = store.await.map_err(in_object)?;
-    let mut stored = upload_reply(&info, payload.checksum());
+    let mut stored = with_expiration(state, &upload, &info, upload_reply(&info, payload.checksum())).await;
     encryption::tell_of_new(&mut stored, &info.metadata, &fields);
     let with_etag = |text: &str| fill_template(text, &[("etag", conditions::etag(&info))]);
     stored.status = reply.status;

@@ -1,9 +1,10 @@
 //! Write conditions that the stored object does not meet.
 
+use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::errors::{Failure, code};
 use crate::objects::Objects;
 use bytes::Bytes;
-use openlake_object::{BucketView, CallMark, Condition, StoreError};
+use openlake_object::{Body, BucketView, CallMark, Condition, Metadata, ObjectInfo, PutTarget, StoreError};
 
 /// Why an If-Match that names no possible ETag fails: the key is absent, or holds something else.
 pub(crate) async fn unmet_condition<O: Objects>(objects: &O, bucket: BucketView, key: &Bytes) -> Failure {
@@ -28,4 +29,33 @@ pub(crate) async fn precheck<O: Objects>(
         Err(StoreError::NoSuchKey | StoreError::Deleted(_)) if !condition.holds(None) => Err(Failure::plain(code::NoSuchKey)),
         _ => Ok(()),
     }
+}
+
+/// Stores a body in a call that the client may repeat. The store recognizes an earlier try by its ETag, but each try with SSE-C or SSE-KMS
+/// has another one. These are recognized here, by size and checksum.
+pub(crate) async fn put_in_call<O: Objects>(
+    objects: &O,
+    target: PutTarget,
+    call: Option<CallMark>,
+    body: &mut dyn Body,
+) -> Result<ObjectInfo, StoreError> {
+    let (bucket, key) = (target.bucket, target.key.clone());
+    let outcome = objects.put_in_call(target, call, body).await;
+    let (Err(StoreError::PreconditionFailed), Some(call)) = (&outcome, call) else {
+        return outcome;
+    };
+    let sent = Metadata::decode(&body.finish().metadata);
+    let has_checksum = |stored: &ObjectInfo| {
+        let mut checksums = sent.pairs.iter().filter(|(name, _)| name.starts_with(CHECKSUM_PREFIX));
+        checksums.any(|checksum| stored.metadata.pairs.contains(checksum))
+    };
+    if sent.has_opaque_etag()
+        && let Ok(stored) = objects.head(bucket, &key, None).await
+        && stored.size == body.length()
+        && has_checksum(&stored)
+        && objects.was_written_in(bucket, &key, call).await
+    {
+        return Ok(stored);
+    }
+    outcome
 }

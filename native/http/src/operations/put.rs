@@ -4,8 +4,9 @@ use crate::access::object::authorized_sealing;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
+use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_reply::upload_reply;
-use crate::operations::precondition::{precheck, unmet_condition};
+use crate::operations::precondition::{precheck, put_in_call, unmet_condition};
 use crate::operations::windows::{acknowledge, upload};
 use crate::request::Request;
 use crate::request::attributes;
@@ -51,11 +52,12 @@ pub(crate) async fn put_object<O: Objects>(
         key: key.clone(),
         condition,
     };
-    match state.objects.put_in_call(target, call, &mut payload).await {
+    match put_in_call(&state.objects, target, call, &mut payload).await {
         Ok(info) => {
             let mut reply = upload_reply(&info, payload.checksum());
             reply.header("x-amz-object-size", &info.size.to_string());
             encryption::tell_of_new(&mut reply, &info.metadata, &request.fields);
+            let reply = with_expiration(state, request, &info, reply).await;
             Ok(acknowledge(request, payload.length(), reply))
         }
         // S3 answers 404 if the key is absent, 412 if it holds another object.

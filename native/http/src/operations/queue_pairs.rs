@@ -89,6 +89,8 @@ pub(crate) async fn serve<O: Objects>(
         Err(failure) => (RequestKind::Refused, Err(failure)),
         Ok(request) => {
             note_use(state, settings, head, &request.caller, now_seconds);
+            // Any bucket may be the target of the transfer.
+            input.wants_sender = true;
             request.note_sender(input, &settings.tables.account);
             match step {
                 Step::Ready => {

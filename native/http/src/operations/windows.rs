@@ -5,6 +5,7 @@
 //!
 //! The client may use its memory anew as soon as it has the reply. So a reply is sent only when nothing can be written there any more.
 
+use crate::access::authorize::authorize;
 use crate::body::payload::Payload;
 use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
@@ -17,6 +18,7 @@ use crate::request::Request;
 use crate::request::window_token::{TOKEN, Token, names_queue_pair};
 use crate::state::ServerState;
 use crate::transport::input::Input;
+use crate::transport::stream::Client;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use openlake_checksum::combine;
@@ -39,8 +41,34 @@ pub(crate) enum Proposal {
     Declined(String),
 }
 
-/// Judges the token of a request.
-pub(crate) async fn judge<O: Objects>(state: &ServerState<O>, input: &Input, text: &str) -> Result<Proposal, Failure> {
+/// Why a transfer is declined that only TLS would allow.
+pub(crate) const NEEDS_TLS: &str = "a policy requires TLS for this request, and RDMA transfers are not encrypted";
+/// Why a transfer to another network is declined.
+pub(crate) const OTHER_NETWORK: &str = "the client's RDMA address is not in network.rdma_client_networks";
+
+/// The token of a request. An anonymous request may not have one: it would make the node connect to any address.
+fn token_of<'q>(request: &'q Request<'_>) -> Result<Option<&'q str>, Failure> {
+    let token = request.fields.get(TOKEN);
+    if token.is_some() && request.caller.is_anonymous() {
+        let detail = format!("Anonymous requests cannot use {TOKEN}. Sign the request, or remove the header.");
+        return Err(Failure::plain(code::AccessDenied).with_element("Detail", detail));
+    }
+    Ok(token)
+}
+
+/// Whether a request that was authorized is allowed only because its connection has TLS.
+pub(crate) async fn needs_tls<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<bool, Failure> {
+    if !client.is_secured {
+        return Ok(false);
+    }
+    match Box::pin(authorize(state, request, client.without_tls())).await {
+        Err(failure) if failure.code == code::AccessDenied => Ok(true),
+        outcome => outcome.map(|()| false),
+    }
+}
+
+/// Accepts or declines the token of a request.
+async fn judge<O: Objects>(state: &ServerState<O>, request: &Request<'_>, input: &Input, text: &str) -> Result<Proposal, Failure> {
     let remote = match Token::parse(text)? {
         Token::Window(window) => window,
         Token::Foreign(reason) => return Ok(Proposal::Declined(reason.to_owned())),
@@ -51,6 +79,12 @@ pub(crate) async fn judge<O: Objects>(state: &ServerState<O>, input: &Input, tex
     if is_local && !input.is_from_here() {
         let reason = "the window is on this server's machine, and the request comes from another one";
         return Ok(Proposal::Declined(reason.to_owned()));
+    }
+    if remote.wire != Wire::Shm && !state.settings().allows_rdma_to(remote.host()) {
+        return Ok(Proposal::Declined(OTHER_NETWORK.to_owned()));
+    }
+    if needs_tls(state, request, input.client()).await? {
+        return Ok(Proposal::Declined(NEEDS_TLS.to_owned()));
     }
     Ok(match windows.open(&remote).await {
         Ok(window) => Proposal::Accepted { window, remote },
@@ -69,12 +103,13 @@ pub(crate) async fn get_into_window<O: Objects>(
     input: &Input,
     part: Option<u16>,
 ) -> Result<Reply<O::Reader>, Failure> {
+    let token = token_of(request)?;
     let mut reply = get_object(state, request, part).await?;
-    let Some(token) = request.fields.get(TOKEN) else { return Ok(reply) };
+    let Some(token) = token else { return Ok(reply) };
     if !matches!(reply.status, 200 | 206) {
         return Ok(reply);
     }
-    let reason = match judge(state, input, token).await? {
+    let reason = match judge(state, request, input, token).await? {
         Proposal::Declined(reason) => reason,
         Proposal::Accepted { remote, .. } if remote.length < reply.body_bytes() => {
             let detail = format!("The window has {} bytes, and the reply {}.", remote.length, reply.body_bytes());
@@ -167,10 +202,10 @@ pub(crate) async fn upload<'c, O: Objects>(
         let received = (Rc::new(bytes.clone()) as Rc<dyn Window>, bytes.len() as u64);
         return request.upload_from_window(input, received, limit, metadata, &state.digest_lanes);
     }
-    let Some(token) = request.fields.get(TOKEN) else {
+    let Some(token) = token_of(request)? else {
         return request.upload(input, limit, metadata, &state.digest_lanes);
     };
-    match judge(state, input, token).await? {
+    match judge(state, request, input, token).await? {
         Proposal::Accepted { window, remote } => {
             request.upload_from_window(input, (window, remote.length), limit, metadata, &state.digest_lanes)
         }

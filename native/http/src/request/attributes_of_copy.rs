@@ -3,7 +3,7 @@
 use crate::errors::Failure;
 use crate::message::fields::Fields;
 use crate::request::{attributes, tags};
-use openlake_object::{Metadata, STORAGE_CLASS};
+use openlake_object::{CUSTOMER_ALGORITHM, ENCRYPTION, Metadata, STORAGE_CLASS};
 
 const METADATA_DIRECTIVE: &str = "x-amz-metadata-directive";
 const TAGGING_DIRECTIVE: &str = "x-amz-tagging-directive";
@@ -53,6 +53,12 @@ impl AttributesOfCopy {
         attributes::check_size(&metadata)?;
         Ok(metadata)
     }
+}
+
+/// Whether the source has an attribute that a copy gets only from its own request.
+pub(crate) fn loses_in_copy(source: &Metadata) -> bool {
+    let names = [ENCRYPTION, CUSTOMER_ALGORITHM, STORAGE_CLASS, attributes::REDIRECT];
+    names.iter().any(|name| source.get(name).is_some())
 }
 
 /// Whether a copy gets the tags of its source, whichever it names itself.

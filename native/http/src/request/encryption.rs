@@ -70,6 +70,22 @@ pub(crate) fn customer_key(fields: &Fields<'_>) -> Result<Option<CustomerKey>, F
 
 /// The same with a request that reads. As in S3, it may come without its digest.
 pub(crate) fn key_to_read(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Failure> {
+    // Only a write chooses the kind of encryption.
+    let chosen = fields
+        .iter()
+        .find(|(name, value)| [ENCRYPTION, SERVICE_KEY].contains(name) && !value.is_empty());
+    if let Some((name, value)) = chosen {
+        return Err(Failure::argument(
+            name,
+            value,
+            format!("{name} header is not supported for this operation."),
+        ));
+    }
+    key_under(fields, CUSTOMER, false)
+}
+
+/// The same with a request that lists or completes an upload.
+pub(crate) fn key_of_upload(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Failure> {
     key_under(fields, CUSTOMER, false)
 }
 

@@ -67,6 +67,8 @@ pub(crate) fn write_of_admin<O>(state: &ServerState<O>, request: &SlowRequest, a
         session: "",
         access_key: "",
         method: "POST",
+        version: "",
+        copy_source: "",
         denied: "",
         about,
         user_agent: "",

@@ -167,7 +167,7 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
     });
     close |= !input.is_drainable(DRAIN_BYTES);
     input.end_expectation();
-    log.describe(&reply, kind, input, state.runtime.now().since(started));
+    log.describe(&reply, input, state.runtime.now().since(started));
     let (status, response_bytes, operation) = (reply.status, reply.body_bytes(), std::mem::take(&mut reply.operation));
     let memory = input.memory + reply.memory_wait();
     output.sending.set(Duration::ZERO);

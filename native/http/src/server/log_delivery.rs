@@ -1,5 +1,6 @@
 //! Writes the lines that wait into their buckets.
 
+use crate::ControlRequest;
 use crate::logs::bucket_log::LogPlace;
 use crate::logs::collector::count;
 use crate::objects::Objects;
@@ -36,15 +37,15 @@ pub(crate) async fn deliver_rest<O: Objects>(state: &ServerState<O>) {
     deliver(state, Duration::ZERO).await;
 }
 
-/// Delivers what has waited for `patience`. What can't be written waits for another try, unless its bucket is gone.
+/// Delivers what has waited for `patience`. What can't be written waits for another try, unless its bucket is gone or may not receive it.
 async fn deliver<O: Objects>(state: &ServerState<O>, patience: Duration) {
     for (place, lines) in state.collector.take(state.runtime.now(), patience) {
         let mut lines = Bytes::from(lines);
         while !lines.is_empty() {
             let part = lines.slice(..end_of_object(&lines));
-            if let Err(error) = write(state, &place, part.clone()).await {
-                state.control.log(describe(&place, &lines, &error));
-                if error != StoreError::NoSuchBucket {
+            if let Err(failure) = write(state, &place, part.clone()).await {
+                state.control.log(describe(&place, &lines, &failure));
+                if !failure.is_final {
                     state.collector.give_back(place, lines.to_vec(), state.runtime.now());
                 }
                 break;
@@ -66,20 +67,60 @@ fn end_of_object(lines: &[u8]) -> usize {
     end.map_or(lines.len(), |end| OBJECT_BYTES + end + 1)
 }
 
-fn describe(place: &LogPlace, lines: &[u8], error: &StoreError) -> String {
+fn describe(place: &LogPlace, lines: &[u8], Undelivered { reason, is_final }: &Undelivered) -> String {
     let (number, bucket) = (count(lines), &place.bucket);
-    let outcome = if *error == StoreError::NoSuchBucket {
-        "they are lost"
-    } else {
-        "they wait for another try"
-    };
-    format!("{number} lines of a log can't be delivered into the bucket {bucket}: {error}; {outcome}")
+    let outcome = if *is_final { "they are lost" } else { "they wait for another try" };
+    format!("{number} lines of a log can't be delivered into the bucket {bucket}: {reason}; {outcome}")
 }
 
-async fn write<O: Objects>(state: &ServerState<O>, place: &LogPlace, lines: Bytes) -> Result<(), StoreError> {
+/// Why lines were not delivered.
+struct Undelivered {
+    reason: String,
+    /// Another try would fail too.
+    is_final: bool,
+}
+
+impl From<StoreError> for Undelivered {
+    fn from(error: StoreError) -> Undelivered {
+        Undelivered {
+            reason: error.to_string(),
+            is_final: error == StoreError::NoSuchBucket,
+        }
+    }
+}
+
+/// The id of the bucket that may receive the cluster's access log. The control plane decides (`node/s3/access-log-target.ts`).
+async fn target_of_access_log<O: Objects>(state: &ServerState<O>, place: &LogPlace) -> Result<u64, Undelivered> {
+    let question = ControlRequest {
+        request_id: state.new_request_id(),
+        method: "GET log target".to_owned(),
+        bucket: Some(place.bucket.clone()),
+        key: Some(place.prefix.clone()),
+        query: Vec::new(),
+        headers: Vec::new(),
+        body: Bytes::new(),
+        access_key: String::new(),
+        principal: String::new(),
+        session: None,
+        terms: None,
+    };
+    let reply = state.control.ask(question).await;
+    let reply = reply.map_err(|_| StoreError::Unavailable("the control plane does not answer".to_owned()))?;
+    let text = String::from_utf8_lossy(&reply.body).into_owned();
+    text.parse().map_err(|_| Undelivered {
+        reason: text,
+        is_final: reply.status == 403,
+    })
+}
+
+async fn write<O: Objects>(state: &ServerState<O>, place: &LogPlace, lines: Bytes) -> Result<(), Undelivered> {
     let bucket = state.objects.bucket(&place.bucket).await?.for_owner();
-    if place.bucket_id.is_some_and(|id| id != bucket.id) {
-        return Err(StoreError::NoSuchBucket);
+    let id = match place.bucket_id {
+        Some(id) => id,
+        None => target_of_access_log(state, place).await?,
+    };
+    if id != bucket.id {
+        return Err(StoreError::NoSuchBucket.into());
     }
     let name = place.object_name(state.runtime.wall_ms() / 1000, state.runtime.random_u64());
     let key = Bytes::from(name);
@@ -108,7 +149,8 @@ async fn write<O: Objects>(state: &ServerState<O>, place: &LogPlace, lines: Byte
         key,
         condition: Condition::None,
     };
-    state.objects.put(target, &mut body).await.map(|_| ())
+    state.objects.put(target, &mut body).await?;
+    Ok(())
 }
 
 /// The body of an object with lines.

@@ -5,9 +5,10 @@ use crate::control::error_code_in;
 use crate::errors::Failure;
 use crate::logs::access_line::AccessLine;
 use crate::logs::known_logs::Place;
-use crate::logs::record::{Described, Record};
+use crate::logs::record::{Described, Record, Subject};
 use crate::message::head::Head;
 use crate::message::reply::{Content, Reply};
+use crate::message::uri::Query;
 use crate::metrics::counters::Sample;
 use crate::metrics::kind::RequestKind;
 use crate::metrics::slow::{SlowRequest, object_of};
@@ -16,6 +17,7 @@ use crate::server::access_log;
 use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
+use crate::transport::sender::NamedObject;
 use openlake_policy::unescaped;
 use std::borrow::Cow;
 use std::time::Duration;
@@ -25,7 +27,10 @@ pub(crate) struct RequestLog<'r> {
     head: &'r Head<'r>,
     id: &'r str,
     bucket: Cow<'r, str>,
-    described: Described,
+    target: Described,
+    /// Of a copy.
+    source: Described,
+    turn_around: Duration,
     /// Of a request that names several.
     objects: String,
     /// Of a request of IAM or STS.
@@ -49,7 +54,9 @@ impl<'r> RequestLog<'r> {
             head,
             id,
             bucket,
-            described: Described::default(),
+            target: Described::default(),
+            source: Described::default(),
+            turn_around: Duration::ZERO,
             objects: String::new(),
             about: String::new(),
             error: String::new(),
@@ -61,7 +68,7 @@ impl<'r> RequestLog<'r> {
         self.denied = failure.denied;
     }
     /// Notes what only the reply tells, before it is sent. `passed`: since the request came.
-    pub(crate) fn describe<R>(&mut self, reply: &Reply<R>, kind: RequestKind, input: &Input, passed: Duration) {
+    pub(crate) fn describe<R>(&mut self, reply: &Reply<R>, input: &Input, passed: Duration) {
         if !input.wants_sender {
             return;
         }
@@ -71,58 +78,72 @@ impl<'r> RequestLog<'r> {
         {
             self.error = error_code_in(body).to_owned();
         }
-        let turn_around = passed.saturating_sub(input.pace.waited);
+        self.turn_around = passed.saturating_sub(input.pace.waited);
         self.objects.clone_from(&reply.objects);
         self.about.clone_from(&reply.about);
-        self.described = Described::new(reply, kind, input.body_bytes, turn_around);
+        // The reply to a request that failed names no version.
+        let in_query = || Query::parse(self.head.target.split_once('?')?.1).ok()?.take("versionId");
+        self.target = Described {
+            object_bytes: reply.object_bytes,
+            version: reply.value("x-amz-version-id").map(str::to_owned).or_else(in_query),
+        };
+        let in_header = || input.sender.copy_source.as_ref()?.version.clone();
+        self.source = Described {
+            object_bytes: reply.source_bytes,
+            version: reply.value("x-amz-copy-source-version-id").map(str::to_owned).or_else(in_header),
+        };
     }
     /// Writes the lines of a request that is over.
-    pub(crate) fn end<O: Objects>(mut self, state: &ServerState<O>, settings: &Settings, sample: &Sample, input: &Input) {
-        let tables = &settings.tables;
+    pub(crate) fn end<O: Objects>(self, state: &ServerState<O>, settings: &Settings, sample: &Sample, input: &Input) {
+        let sender = &input.sender;
+        let bucket = sender.object.as_ref().map_or(&*self.bucket, |object| &object.bucket);
         let is_logged = access_log::is_logged(settings, sample, self.head);
         // As it is after the request, which may have turned the log on.
-        let is_of_bucket = sample.kind != RequestKind::Live
-            && self.error != "NoSuchBucket"
-            && state.logs.may_want(&state.objects, &self.bucket, state.runtime.now());
-        if !sample.is_slow && !is_logged && !is_of_bucket {
+        let wants = |bucket: &str| {
+            sample.kind != RequestKind::Live
+                && self.error != "NoSuchBucket"
+                && state.logs.may_want(&state.objects, bucket, state.runtime.now())
+        };
+        let is_of_bucket = wants(bucket);
+        let source = sender
+            .copy_source
+            .as_ref()
+            .filter(|source| sample.kind != RequestKind::Control && wants(&source.bucket));
+        if !sample.is_slow && !is_logged && !is_of_bucket && source.is_none() {
             return;
         }
+        let in_path = || settings.path(self.head).map(|path| object_of(&path)).unwrap_or_default();
         let request = SlowRequest {
             operation: sample.name().to_owned(),
-            object: settings.path(self.head).map(|path| object_of(&path)).unwrap_or_default(),
+            object: sender.object.as_ref().map_or_else(in_path, name_of),
             status: sample.status,
-            error: std::mem::take(&mut self.error),
+            error: self.error.clone(),
             body_bytes: sample.request_bytes + sample.response_bytes,
             client: input.client().address,
             times: sample.times,
             request_id: self.id.to_owned(),
         };
-        let to_write = Lines {
+        let writer = Writer {
             state,
             settings,
             sample,
             input,
-            is_logged,
-            is_of_bucket,
+            known: &self,
         };
-        let mut of_bucket = Vec::from_iter(to_write.add(&self, &request, false));
-        for object in self.objects.lines() {
-            let mut words = object.splitn(3, ' ');
-            let (status, error, key) = (words.next(), words.next(), words.next());
-            let of_object = SlowRequest {
-                object: format!("{}/{}", self.bucket, key.map(unescaped).unwrap_or_default()),
-                status: status.and_then(|status| status.parse().ok()).unwrap_or(sample.status),
-                error: error.unwrap_or_default().to_owned(),
-                ..request.clone()
-            };
-            of_bucket.extend(to_write.add(&self, &of_object, true));
+        let mut lines = vec![(Subject::Target, request.clone(), self.target.clone())];
+        lines.extend(self.objects.lines().map(|object| deleted(object, bucket, &request)));
+        if is_logged {
+            lines.iter().for_each(|line| writer.to_access_log(line));
         }
-        if !of_bucket.is_empty() {
-            let to = Place {
-                collector: state.collector.clone(),
-                tables: tables.clone(),
-            };
-            state.logs.add((&state.runtime, &state.objects), &self.bucket, of_bucket, &to);
+        if is_of_bucket {
+            writer.to_bucket_log(bucket, &lines);
+        }
+        if let Some(source) = source {
+            let object = name_of(source);
+            writer.to_bucket_log(
+                &source.bucket,
+                &[(Subject::CopySource, SlowRequest { object, ..request.clone() }, self.source.clone())],
+            );
         }
         if sample.is_slow {
             state.control.note_slow(request);
@@ -130,61 +151,95 @@ impl<'r> RequestLog<'r> {
     }
 }
 
-/// Where the lines of a request go.
-struct Lines<'r, O> {
+/// What a line says about one object of a request.
+type Line = (Subject, SlowRequest, Described);
+
+fn name_of(object: &NamedObject) -> String {
+    format!("{}/{}", object.bucket, object.key)
+}
+
+/// The line for one key of DeleteObjects, from what the control plane reported (`node/s3/object-outcomes.ts`).
+fn deleted(outcome: &str, bucket: &str, request: &SlowRequest) -> Line {
+    let mut words = outcome.splitn(4, ' ');
+    let [status, error, version, key] = [(); 4].map(|()| words.next().unwrap_or_default());
+    let of_object = SlowRequest {
+        object: format!("{bucket}/{}", unescaped(key)),
+        status: status.parse().unwrap_or(request.status),
+        error: error.to_owned(),
+        ..request.clone()
+    };
+    let described = Described {
+        object_bytes: None,
+        version: Some(version.to_owned()),
+    };
+    (Subject::Deleted, of_object, described)
+}
+
+/// Writes the lines of one request.
+struct Writer<'r, O> {
     state: &'r ServerState<O>,
     settings: &'r Settings,
     sample: &'r Sample,
     input: &'r Input,
-    is_logged: bool,
-    is_of_bucket: bool,
+    known: &'r RequestLog<'r>,
 }
 
-impl<O> Lines<'_, O> {
-    /// Adds a line about the request itself to the access log, or about one object of several that it deletes (`is_of_batch`). Returns the one
-    /// for the bucket's log.
-    fn add(&self, known: &RequestLog<'_>, request: &SlowRequest, is_of_batch: bool) -> Option<(u64, String)> {
-        let Lines { state, sample, input, .. } = self;
-        let tables = &self.settings.tables;
-        let wall_ms = state.runtime.wall_ms();
-        let (received_bytes, sent_bytes) = if is_of_batch {
-            (0, 0)
-        } else {
-            (sample.request_bytes, sample.response_bytes)
+impl<O: Objects> Writer<'_, O> {
+    /// Bytes received and sent. Only the request's own line counts them.
+    fn bytes(&self, subject: Subject) -> (u64, u64) {
+        match subject {
+            Subject::Target => (self.sample.request_bytes, self.sample.response_bytes),
+            Subject::CopySource | Subject::Deleted => (0, 0),
+        }
+    }
+    fn to_access_log(&self, (subject, request, described): &Line) {
+        let (known, sender) = (self.known, &self.input.sender);
+        let (received_bytes, sent_bytes) = self.bytes(*subject);
+        let line = AccessLine {
+            request,
+            who: &sender.who,
+            session: &sender.session,
+            access_key: &sender.access_key,
+            method: known.head.method,
+            version: described.version.as_deref().unwrap_or_default(),
+            copy_source: &sender.copy_source.as_ref().map(name_of).unwrap_or_default(),
+            denied: known.denied,
+            about: &known.about,
+            user_agent: known.head.header("user-agent").unwrap_or_default(),
+            received_bytes,
+            sent_bytes,
+            wall_ms: self.state.runtime.wall_ms(),
         };
-        if self.is_logged {
-            let line = AccessLine {
-                request,
-                who: &input.sender.who,
-                session: &input.sender.session,
-                access_key: &input.sender.access_key,
-                method: known.head.method,
-                denied: known.denied,
-                about: &known.about,
-                user_agent: known.head.header("user-agent").unwrap_or_default(),
-                received_bytes,
-                sent_bytes,
-                wall_ms,
-            };
-            access_log::write(state, tables, &line);
-        }
-        if !self.is_of_bucket {
-            return None;
-        }
-        let at_seconds = wall_ms.saturating_sub(sample.times.total.as_millis() as u64) / 1000;
-        let record = Record {
-            owner: &tables.owner,
+        access_log::write(self.state, &self.settings.tables, &line);
+    }
+    fn to_bucket_log(&self, bucket: &str, lines: &[Line]) {
+        let Writer {
+            state,
+            settings,
+            sample,
+            input,
+            known,
+        } = self;
+        let at_seconds = state.runtime.wall_ms().saturating_sub(sample.times.total.as_millis() as u64) / 1000;
+        let records = lines.iter().map(|(subject, request, described)| Record {
+            owner: &settings.tables.owner,
             kind: sample.kind,
             head: known.head,
             request,
             sender: &input.sender,
-            is_visit: self.settings.website(known.head).is_some(),
-            is_of_batch,
-            reply: &known.described,
-            sent_bytes,
+            is_visit: settings.website(known.head).is_some(),
+            subject: *subject,
+            reply: described,
+            turn_around: known.turn_around,
+            sent_bytes: self.bytes(*subject).1,
             at_seconds,
             cipher: input.cipher(),
+        });
+        let to = Place {
+            collector: state.collector.clone(),
+            tables: settings.tables.clone(),
         };
-        Some((at_seconds, record.line()))
+        let lines = records.map(|record| (at_seconds, record.line())).collect();
+        state.logs.add((&state.runtime, &state.objects), bucket, lines, &to);
     }
 }

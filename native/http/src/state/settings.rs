@@ -7,8 +7,10 @@ use crate::message::head::Head;
 use crate::message::reply::{Content, Reply, escaped, fill_template};
 use crate::message::uri::{bucket_of_path, decode, path_style, split_target, website_of_host};
 use crate::{ErrorText, Tables};
+use openlake_policy::Network;
 use std::borrow::Cow;
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 /// One version of the tables, with what is looked up in them.
@@ -54,6 +56,12 @@ impl Settings {
             message,
             elements: elements.chain(detail).collect(),
         }
+    }
+    /// Whether this node may connect to an RDMA client at an address. `None`: the address is unknown.
+    pub(crate) fn allows_rdma_to(&self, address: Option<IpAddr>) -> bool {
+        let allowed = &self.tables.rdma_client_networks;
+        let mut networks = allowed.iter().filter_map(|text| Network::parse(text));
+        allowed.is_empty() || address.is_some_and(|address| networks.any(|network| network.has(address)))
     }
     /// The bucket whose website a request visits.
     pub(crate) fn website(&self, head: &Head<'_>) -> Option<String> {

@@ -1,4 +1,4 @@
-//! Who sent a request.
+//! Who sent a request, and the objects that it names outside its path.
 
 /// Known once the signature was checked, and only if a log wants to know.
 #[derive(Debug, Default)]
@@ -11,4 +11,18 @@ pub(crate) struct Sender {
     pub arn: String,
     /// What somebody who has taken a role calls himself.
     pub session: String,
+    /// `SigV2` or `SigV4`, and where the signature is, as S3's logs name them; empty without a signature.
+    pub signature_version: &'static str,
+    pub authentication: &'static str,
+    /// The object of a form or of a transfer over queue pairs.
+    pub object: Option<NamedObject>,
+    pub copy_source: Option<NamedObject>,
+}
+
+/// An object that a request names.
+#[derive(Debug)]
+pub(crate) struct NamedObject {
+    pub bucket: String,
+    pub key: String,
+    pub version: Option<String>,
 }

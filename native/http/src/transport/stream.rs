@@ -19,6 +19,13 @@ pub(crate) struct Client {
     pub is_tls_1_2: bool,
 }
 
+impl Client {
+    /// The same client, for bytes that bypass its connection and so are not encrypted.
+    pub(crate) fn without_tls(self) -> Client {
+        Client { is_secured: false, ..self }
+    }
+}
+
 /// How a connection is encrypted, in the words of OpenSSL.
 pub(crate) struct Cipher {
     pub suite: String,

@@ -9,14 +9,14 @@ use openlake_http::{AccessTerms, Decision, Permission};
 const PUBLIC_READ: &str = "public\nallow\nwho *\naction s3:getobject\nresource arn:aws:s3:::bucket/open/*\n";
 
 /// A request without a signature.
-async fn stranger(world: &World, method: &str, target: &str, rest: &str) -> Answer {
+pub async fn stranger(world: &World, method: &str, target: &str, rest: &str) -> Answer {
     let mut client = world.client().await;
     client.send(format!("{method} {target} HTTP/1.1\r\nhost: a\r\n{rest}")).await;
     client.read(method == "HEAD").await
 }
 
 /// Gives all buckets these settings.
-fn set(world: &World, settings: &[(&'static str, &'static str)]) {
+pub fn set(world: &World, settings: &[(&'static str, &'static str)]) {
     let mut state = world.memory.0.borrow_mut();
     state.access = (state.access.0 + 1, settings.iter().copied().collect());
 }

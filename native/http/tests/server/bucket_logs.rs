@@ -156,7 +156,7 @@ fn each_object_that_a_request_deletes_has_a_line_of_its_own() {
         want_log(&world, OWN_LOG);
         *world.control.reply.borrow_mut() = Some(ControlReply {
             status: 200,
-            headers: vec![("openlake-objects".to_owned(), "204  a b%0Ac\n403 AccessDenied d\n".to_owned())],
+            headers: vec![("openlake-objects".to_owned(), "204   a b%0Ac\n403 AccessDenied null d\n".to_owned())],
             body: Bytes::from_static(b"<DeleteResult/>"),
             operation: "DeleteObjects".to_owned(),
         });
@@ -170,7 +170,9 @@ fn each_object_that_a_request_deletes_has_a_line_of_its_own() {
         assert!(lines[1].contains(" BATCH.DELETE.OBJECT a%20b%0Ac - 204 - - "), "{}", lines[1]);
         assert!(lines[2].contains(" BATCH.DELETE.OBJECT d - 403 AccessDenied - "), "{}", lines[2]);
         let json = world.control.lines.borrow();
-        assert!(json[2].contains("\"operation\":\"DeleteObjects\",\"bucket\":\"bucket\",\"key\":\"d\",\"error\":\"AccessDenied\""));
+        assert!(json[2].contains(
+            "\"operation\":\"DeleteObjects\",\"bucket\":\"bucket\",\"key\":\"d\",\"versionId\":\"null\",\"error\":\"AccessDenied\""
+        ));
     });
 }
 
@@ -188,6 +190,13 @@ fn the_access_log_is_delivered_too() {
             .clone()
         };
         world.server.set_tables(Arc::new(with_access_log));
+        // The control plane names the id of the bucket that may receive it.
+        *world.control.reply.borrow_mut() = Some(ControlReply {
+            status: 200,
+            headers: Vec::new(),
+            body: Bytes::from_static(b"77"),
+            operation: String::new(),
+        });
         world.ask(Ask::new("GET", "/bucket?policy")).await;
         world.ask(Ask::new("DELETE", "/bucket?policy")).await;
         world.server.drain(PATIENCE).await;

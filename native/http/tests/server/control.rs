@@ -50,13 +50,13 @@ fn unknown_sub_resources_never_become_plain_operations() {
             ("DELETE", "/bucket/k?uploadId=abababababababababababababababab"),
             ("DELETE", "/bucket/k?tagging&versionId=other"),
             ("GET", "/bucket/k?uploadId=abababababababababababababababab"),
-            ("GET", "/bucket/k?invented"),
+            ("GET", "/bucket/k?torrent&v=3"),
             ("PATCH", "/bucket/k"),
         ] {
             assert_eq!(world.ask(Ask::new(method, target)).await.text(), "<Answer/>", "{method} {target}");
         }
         assert_eq!(world.control.asked.borrow().len(), 8);
-        assert_eq!(world.ask(Ask::new("GET", "/bucket/k")).await.text(), "kept");
+        assert_eq!(world.ask(Ask::new("GET", "/bucket/k?invented")).await.text(), "kept");
     });
 }
 

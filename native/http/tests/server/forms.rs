@@ -161,7 +161,7 @@ fn a_form_that_keeps_no_promise_stores_nothing() {
             (with("x-ignore-a", &"a".repeat(21_000)), "MaxPostPreDataLengthExceeded", false),
             ("--b--".to_owned(), "InvalidArgument", false),
             ("no form".to_owned(), "MalformedPOSTRequest", false),
-            (beginning(&[("key", "k".to_owned())]) + "file\r\n--b--", "AccessDenied", false),
+            (beginning(&[("key", "k".to_owned())]) + "file\r\n--b--", "AccessDenied", true),
             (with("x-amz-object-lock-mode", "ON"), "NotImplemented", true),
             (with("x-amz-meta-a b", "c"), "InvalidArgument", true),
             (with("Content-MD5", "1B2M2Y8AsgTpgAmY7PhCfg=="), "BadDigest", true),

@@ -307,3 +307,22 @@ fn what_is_not_built_is_refused() {
         assert!(world.memory.0.borrow().objects.contains_key(&(7, key)));
     });
 }
+
+#[test]
+fn objects_are_served_while_lifecycle_rules_cannot_be_read() {
+    with_server(async |world: World| {
+        crate::access::set(&world, &[("lifecycle", "rule\nid a b\nstatus Enabled\ndays 1\n")]);
+        let written = world.ask(Ask::new("PUT", "/bucket/k").body(b"content")).await;
+        let expiration = "expiry-date=\"Thu, 16 Nov 2023 00:00:00 GMT\", rule-id=\"a%20b\"";
+        assert_eq!(written.header("x-amz-expiration"), Some(expiration));
+        world.memory.0.borrow_mut().unreadable = Some("lifecycle");
+        let read = world.ask(Ask::new("GET", "/bucket/k")).await;
+        assert_eq!(read.header("x-amz-expiration"), Some(expiration), "the rules are read once");
+        crate::access::set(&world, &[]);
+        // If each of these waited for the rules, the test would time out.
+        for _ in 0..40 {
+            let read = world.ask(Ask::new("GET", "/bucket/k")).await;
+            assert_eq!((read.status, read.header("x-amz-expiration")), (200, None));
+        }
+    });
+}

@@ -1,13 +1,14 @@
 //! S3 over RDMA for clients with queue pairs of their own, over a network in memory. The requests of a transfer go to different cores.
 
-use crate::client::{ACCESS_KEY, Ask, Client};
+use crate::client::{ACCESS_KEY, Ask, Client, TLS};
 use crate::pair_network::Fault;
 use crate::pair_node::{COOKIE, Node, step};
 use crate::world::{World, tables, with_limits, with_server};
 use futures_util::future::join;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_fabric::{Direction, NoQueuePair};
-use openlake_http::Limits;
+use openlake_http::{AccessLog, Limits, Tables};
+use std::sync::Arc;
 use std::time::Duration;
 
 fn pattern(length: usize) -> Vec<u8> {
@@ -319,6 +320,40 @@ fn a_transfer_is_judged_by_its_headers_as_any_request() {
         for (headers, status) in [(&[][..], 403), (&[OURS], 200)] {
             let session = node.prepared(&[OURS]).await;
             assert_eq!(node.ready(&session, headers).await.status, status);
+        }
+    });
+}
+
+#[test]
+fn a_transfer_stays_within_policy_and_allowed_networks_and_is_logged() {
+    with_server(async |world: World| {
+        let limits = Limits {
+            access_log: AccessLog::All,
+            ..Limits::default()
+        };
+        let node = Node::new(&world, limits.clone());
+        store(&world, &pattern(50_000)).await;
+        node.network.state().memory = vec![0; 50_000];
+        let allow = |network: &str| {
+            let rdma_client_networks = vec![network.to_owned()];
+            world.server.set_tables(Arc::new(Tables {
+                rdma_client_networks,
+                ..(*tables(limits.clone())).clone()
+            }));
+        };
+        allow("10.2.0.0/16");
+        assert_eq!(node.prepare(&[]).await.status, 501);
+        allow("10.0.0.0/16");
+        assert_eq!(node.ready(&node.prepared(&[]).await, &[]).await.status, 200);
+        let is_logged = |line: &String| line.contains("\"GetObject\",\"bucket\":\"bucket\",\"key\":\"object\"");
+        // A line is written after its reply was sent.
+        while !world.control.lines.borrow().iter().any(is_logged) {
+            world.runtime.sleep(Duration::from_millis(1)).await;
+        }
+        if TLS.with_borrow(Option::is_some) {
+            let policy = "deny\nwho *\naction s3:*\nresource arn:aws:s3:::bucket/*\nif Bool aws:securetransport\nis false\n";
+            crate::access::set(&world, &[("policy", policy)]);
+            assert!(node.prepare(&[]).await.text().contains("requires TLS"));
         }
     });
 }

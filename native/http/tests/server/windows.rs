@@ -1,15 +1,18 @@
 //! S3 over RDMA, with windows that are slow, break and answer out of order. After a reply, nobody may write into the client's memory.
 
-use crate::client::Ask;
-use crate::world::{World, with_server};
+use crate::access::{set, stranger};
+use crate::client::{Ask, TLS};
+use crate::world::{World, tables, with_server};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_fabric::{FabricError, Opening, RemoteWindow, Window, Windows};
+use openlake_http::{Limits, Tables};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 const ROOM: usize = 100_000;
@@ -326,5 +329,47 @@ fn a_length_without_a_body_ends_the_connection_not_the_next_request() {
             answer.text()
         );
         assert!(world.ask(Ask::new("GET", "/bucket/object")).await.body == pattern(ROOM)[..50_000]);
+    });
+}
+
+#[test]
+fn only_a_signed_request_within_policy_and_allowed_networks_reaches_a_window() {
+    with_server(async |world: World| {
+        store(&world, b"0123456789").await;
+        let client = Client::of(&world);
+        set(
+            &world,
+            &[("policy", "public\nallow\nwho *\naction s3:*\nresource arn:aws:s3:::bucket/*\n")],
+        );
+        let rest = format!("x-amz-rdma-token: {TOKEN}\r\ncontent-length: 0\r\n\r\n");
+        let part = "/bucket/object?partNumber=1&uploadId=abababababababababababababababab";
+        for (method, target) in [("GET", "/bucket/object"), ("PUT", "/bucket/object"), ("PUT", part)] {
+            let answer = stranger(&world, method, target, &rest).await;
+            assert_eq!(answer.error(), (403, "AccessDenied".to_owned()), "{method} {target}");
+            assert!(answer.text().contains("x-amz-rdma-token"), "{}", answer.text());
+        }
+        let is_declined = async |reason: &str| {
+            let read = world.ask(get()).await;
+            assert_eq!((read.text().as_str(), read.header("x-amz-rdma-reply")), ("0123456789", Some("501")));
+            let written = world.ask(Ask::new("PUT", "/bucket/object").header("x-amz-rdma-token", TOKEN)).await;
+            assert!(written.status == 501 && written.text().contains(reason), "{}", written.text());
+        };
+        if TLS.with_borrow(Option::is_some) {
+            let policy = "deny\nwho *\naction s3:*\nresource arn:aws:s3:::bucket/*\nif Bool aws:securetransport\nis false\n";
+            set(&world, &[("policy", policy)]);
+            is_declined("requires TLS").await;
+            set(&world, &[]);
+        }
+        let allow = |network: &str| {
+            world.server.set_tables(Arc::new(Tables {
+                rdma_client_networks: vec!["fd00::/8".to_owned(), network.to_owned()],
+                ..(*tables(Limits::default())).clone()
+            }));
+        };
+        allow("10.2.0.0/16");
+        is_declined("rdma_client_networks").await;
+        assert_eq!(client.0.transfers.get(), 0);
+        allow("127.0.0.0/8");
+        assert_eq!(world.ask(get()).await.header("x-amz-rdma-reply"), Some("200"));
     });
 }

@@ -8,6 +8,7 @@
 //! A name is that of a header in lower case, or begins with `openlake-`: a tag is `openlake-tag-KEY`, and `openlake-stored-ms` is when an
 //! object was stored whose metadata was changed since. `openlake-version` tells versions of an object apart (`version_id.rs`).
 //! `openlake-restored`, as the first pair, says that the current version also has a noncurrent record: drives count the two as one.
+//! `openlake-initiator` names who initiated a multipart upload.
 //!
 //! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one changes
 //! no format. Nodes of commit cf78c5e know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. Beside newer nodes, they return other checksums with the
@@ -22,6 +23,8 @@ pub const METADATA_BYTES: usize = (16 << 10) - 1024;
 pub const STORAGE_CLASS: &str = "x-amz-storage-class";
 /// When the object was stored, if its metadata was changed since. The version that has the new metadata is younger.
 pub(crate) const STORED_MS: &str = "openlake-stored-ms";
+/// Of a multipart upload: the unique id of the user or role session that initiated it, a space, and its ARN. Absent: the root user.
+pub const INITIATOR: &str = "openlake-initiator";
 const TAG_PREFIX: &str = "openlake-tag-";
 
 /// Lower-case header names and their values, in order: `content-type`, `x-amz-meta-...`, `x-amz-checksum-crc32`, ...

@@ -19,7 +19,7 @@
 //! ```
 //! In values, `%` and control characters are written as `%25` and the like, in a tag's key spaces too.
 
-use crate::body::info::last_modified_ms;
+use crate::body::info::{ObjectInfo, last_modified_ms};
 use crate::body::metadata::Metadata;
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
@@ -38,6 +38,7 @@ enum Expiration {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Rule {
+    id: String,
     prefix: Bytes,
     tags: Vec<(String, String)>,
     above: Option<u64>,
@@ -50,7 +51,15 @@ struct Rule {
 
 /// The rules of a bucket that are enabled.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Rules(Vec<Rule>);
+pub struct Rules(Vec<Rule>);
+
+/// When a rule applies to an object or an upload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Due<'rules> {
+    /// In milliseconds since 1970.
+    pub at_ms: u64,
+    pub rule_id: &'rules str,
+}
 
 /// The day of a time, counted from 1970.
 pub(crate) fn day_of(time_ms: u64) -> u64 {
@@ -59,7 +68,20 @@ pub(crate) fn day_of(time_ms: u64) -> u64 {
 
 /// S3 counts days to the next midnight UTC.
 fn is_over(since_ms: u64, days: u64, now_ms: u64) -> bool {
-    day_of(now_ms) > day_of(since_ms).saturating_add(days)
+    now_ms >= end_of_days(since_ms, days)
+}
+
+fn end_of_days(since_ms: u64, days: u64) -> u64 {
+    (day_of(since_ms) + 1).saturating_add(days).saturating_mul(DAY_MS)
+}
+
+impl Rule {
+    fn fits_size(&self, size: u64) -> bool {
+        self.above.is_none_or(|bytes| size > bytes) && self.below.is_none_or(|bytes| size < bytes)
+    }
+    fn fits_tags(&self, metadata: &Metadata) -> bool {
+        self.tags.iter().all(|(key, value)| metadata.tags().any(|tag| tag == (key, value)))
+    }
 }
 
 impl Rules {
@@ -107,8 +129,29 @@ impl Rules {
     }
     /// Whether an upload ends that nobody completed.
     pub fn is_upload_over(&self, key: &[u8], begun_ms: u64, now_ms: u64) -> bool {
-        let mut rules = self.0.iter().filter(|rule| key.starts_with(&rule.prefix));
-        rules.any(|rule| rule.upload_days.is_some_and(|days| is_over(begun_ms, days, now_ms)))
+        self.abort_of(key, begun_ms).is_some_and(|due| now_ms >= due.at_ms)
+    }
+    /// The earliest rule that aborts an incomplete multipart upload.
+    pub fn abort_of(&self, key: &[u8], begun_ms: u64) -> Option<Due<'_>> {
+        let rules = self.0.iter().filter(|rule| key.starts_with(&rule.prefix));
+        let times = rules.filter_map(|rule| {
+            let at_ms = end_of_days(begun_ms, rule.upload_days?);
+            Some(Due { at_ms, rule_id: &rule.id })
+        });
+        times.min()
+    }
+    /// The earliest rule that expires an object, if this is its current version.
+    pub fn expiration_of(&self, key: &[u8], info: &ObjectInfo) -> Option<Due<'_>> {
+        let fits = |rule: &&Rule| key.starts_with(&rule.prefix) && rule.fits_size(info.size) && rule.fits_tags(&info.metadata);
+        let times = self.0.iter().filter(fits).filter_map(|rule| {
+            let at_ms = match rule.expiration? {
+                Expiration::Days(days) => end_of_days(info.last_modified_ms, days),
+                Expiration::Date(date_ms) => date_ms,
+                Expiration::LoneMarkers => return None,
+            };
+            Some(Due { at_ms, rule_id: &rule.id })
+        });
+        times.min()
     }
     /// The rules about a version. Delete markers have neither tags nor a size.
     fn about<'rules>(&'rules self, key: &[u8], head: &Head) -> impl Iterator<Item = &'rules Rule> {
@@ -116,19 +159,10 @@ impl Rules {
             let has_size = head.kind == Kind::Data || (rule.above, rule.below) == (None, None);
             key.starts_with(&rule.prefix)
                 && has_size
-                && rule.above.is_none_or(|bytes| head.size > bytes)
-                && rule.below.is_none_or(|bytes| head.size < bytes)
-                && has_tags(head, &rule.tags)
+                && rule.fits_size(head.size)
+                && (rule.tags.is_empty() || rule.fits_tags(&Metadata::decode(&head.metadata)))
         })
     }
-}
-
-fn has_tags(head: &Head, wanted: &[(String, String)]) -> bool {
-    if wanted.is_empty() {
-        return true;
-    }
-    let metadata = Metadata::decode(&head.metadata);
-    wanted.iter().all(|(key, value)| metadata.tags().any(|tag| tag == (key, value)))
 }
 
 /// A rule that is enabled, and says nothing unknown.
@@ -137,7 +171,8 @@ fn rule_of(lines: &[(&str, &str)]) -> Option<Rule> {
     let mut is_enabled = false;
     for (word, value) in lines {
         match *word {
-            "id" | "and" => {}
+            "id" => rule.id = unescaped(value).unwrap_or_default(),
+            "and" => {}
             "status" => is_enabled = *value == "Enabled",
             "prefix" | "old-prefix" => rule.prefix = unescaped(value)?.into(),
             "tag" => {

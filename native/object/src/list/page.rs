@@ -29,6 +29,8 @@ pub struct ListRow {
     pub checksum: Option<ChecksumKind>,
     /// `None`: STANDARD.
     pub storage_class: Option<String>,
+    /// Of a multipart upload: the value of [`crate::INITIATOR`].
+    pub initiator: Option<String>,
 }
 
 impl ListRow {
@@ -41,6 +43,7 @@ impl ListRow {
             last_modified_ms: last_modified_ms(head),
             checksum: ChecksumKind::of(&head.metadata),
             storage_class: value_of(&head.metadata, STORAGE_CLASS).map(str::to_owned),
+            initiator: None,
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The records of ended uploads lie among them until they are swept. A page that would skip very many of them ends early.
 
 use crate::body::checksum_kind::ChecksumKind;
-use crate::body::metadata::{STORAGE_CLASS, value_of};
+use crate::body::metadata::{INITIATOR, STORAGE_CLASS, value_of};
 use crate::error::StoreError;
 use crate::list::page::{ListPage, ListRow, Listing, Walk, common_prefix, walk};
 use crate::list::set_cursor::after;
@@ -43,6 +43,7 @@ pub(crate) async fn list_uploads(coordinator: &Rc<Coordinator>, bucket: BucketVi
             last_modified_ms: begun_ms(upload, &head),
             checksum: ChecksumKind::of(&head.metadata),
             storage_class: value_of(&head.metadata, STORAGE_CLASS).map(str::to_owned),
+            initiator: value_of(&head.metadata, INITIATOR).map(str::to_owned),
         })
     };
     Ok(ListPage {

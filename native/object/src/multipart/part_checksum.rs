@@ -4,7 +4,7 @@
 //! combine into it. COMPOSITE is the checksum of the parts' checksums, written `VALUE-PARTS`.
 
 use crate::body::checksum_kind::{ALGORITHM, COMPOSITE, TYPE};
-use crate::body::metadata::Metadata;
+use crate::body::metadata::{INITIATOR, Metadata};
 use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher, base64, combine, combine_crc32, combine_crc32c};
 
@@ -41,7 +41,7 @@ pub fn finished(upload: &Metadata, parts: &[(u64, Option<PartChecksum>)]) -> Met
     let asked = named(upload).or(Some(Algorithm::Crc64Nvme));
     let composite = upload.get(TYPE) == Some(COMPOSITE);
     let mut pairs = upload.pairs.clone();
-    pairs.retain(|(name, _)| name != ALGORITHM && name != TYPE);
+    pairs.retain(|(name, _)| name != ALGORITHM && name != TYPE && name != INITIATOR);
     if let Some((algorithm, value)) = asked.and_then(|algorithm| Some((algorithm, over(algorithm, composite, parts)?))) {
         pairs.push((algorithm.header_name().to_owned(), value));
         let name = if composite { COMPOSITE } else { "FULL_OBJECT" };

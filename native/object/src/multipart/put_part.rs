@@ -1,6 +1,6 @@
 //! Stores a part. Each copy of a part that is sent again is a key of its own; the last one counts, and the others are removed.
 
-use crate::body::encryption::{CustomerKey, Opening, SEALED, TOLD_OF_ENCRYPTION, key_of_part, place_of};
+use crate::body::encryption::{Opening, SEALED, TOLD_OF_ENCRYPTION, key_of_part, place_of};
 use crate::body::metadata::with_pairs;
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::Body;
@@ -15,7 +15,7 @@ use bytes::BufMut;
 use futures_util::FutureExt;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Head, WriteId};
-use openlake_encryption::DataKey;
+use std::rc::Rc;
 
 const MOST_PARTS: u16 = 10_000;
 /// How often to try again if others change the upload's record meanwhile.
@@ -35,14 +35,21 @@ impl UploadId<'_> {
         let write_id = self.coordinator.new_write_id();
         let part = self.part(number, write_id)?;
         let mut sealed;
-        let body = match self.key_of_part(&upload, write_id, body.customer_key()).await? {
+        let opening = self.opening(&upload).await?;
+        let body = match key_of_part(opening.clone(), write_id, body.customer_key())? {
             Some(key) => {
                 sealed = SealedBody::new(body, key);
                 &mut sealed
             }
             None => body,
         };
-        let received = receive_body(&part, write_id, body).await?;
+        let mut received = receive_body(&part, write_id, body).await?;
+        // By the upload's key, so that a part that is sent twice has one ETag.
+        if upload.metadata.gets_opaque_etag(self.coordinator.cluster_version())
+            && let Some(key) = opening.and_then(|opening| opening.key(None))
+        {
+            received.label.etag = key.etag(received.label.etag, number);
+        }
         // If the part was sent before, this copy must be the newer one, whatever the clocks say.
         let older = match self.copies_of(number).await {
             Ok(older) => older,
@@ -72,13 +79,12 @@ impl UploadId<'_> {
         Ok((origin, label))
     }
 
-    /// What encrypts a part, if its upload asked for that.
-    async fn key_of_part(&self, upload: &Upload, part: WriteId, customer: Option<&CustomerKey>) -> Result<Option<DataKey>, StoreError> {
-        let opening = match upload.metadata.get(SEALED) {
-            Some(text) => Some(Opening::read(&self.coordinator.keys, place_of(self.bucket, self.object), text).await?),
-            None => None,
-        };
-        key_of_part(opening, part, customer)
+    /// The data key of an upload that is encrypted.
+    async fn opening(&self, upload: &Upload) -> Result<Option<Rc<Opening>>, StoreError> {
+        let Some(text) = upload.metadata.get(SEALED) else { return Ok(None) };
+        Opening::read(&self.coordinator.keys, place_of(self.bucket, self.object), text)
+            .await
+            .map(Some)
     }
 
     /// Removes copies of a part that was sent again since.

@@ -6,6 +6,7 @@ use crate::body::checksum_kind::ChecksumKind;
 use crate::body::metadata::{Metadata, STORAGE_CLASS};
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
+use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::multipart::part::{PartInfo, PartList, part_key, upload_name};
 use crate::multipart::part_checksum;
@@ -21,7 +22,7 @@ use crate::write::put::put_tombstone;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use futures_util::{FutureExt, StreamExt, stream};
-use openlake_drive::{Ballot, Head, Key, Space, WriteId};
+use openlake_drive::{Ballot, Head, Key, Kind, Space, WriteId};
 use std::collections::HashSet;
 use std::rc::Rc;
 
@@ -37,6 +38,14 @@ pub(crate) fn new_upload_id(coordinator: &Coordinator) -> [u8; 16] {
         *byte = of_time;
     }
     id
+}
+
+/// What an upload was created with.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UploadInfo {
+    pub begun_ms: u64,
+    /// Once the upload is complete, that of its object.
+    pub metadata: Metadata,
 }
 
 /// An upload, as a request names it.
@@ -72,7 +81,21 @@ impl UploadId<'_> {
         Upload::create(&self.record()?, metadata).await
     }
 
-    pub(crate) async fn open(&self) -> Result<Upload, StoreError> {
+    /// `NoSuchUpload` if it was aborted.
+    pub async fn info_of_upload(&self) -> Result<UploadInfo, StoreError> {
+        let head = locate(&self.record()?, Need::Head).await?.map(|located| located.head);
+        let head = head.filter(|head| head.kind == Kind::Data).ok_or(StoreError::NoSuchUpload)?;
+        let upload = Upload::of_head(&head)?;
+        if upload.state == UploadState::Aborted {
+            return Err(StoreError::NoSuchUpload);
+        }
+        Ok(UploadInfo {
+            begun_ms: begun_ms(self.upload, &head),
+            metadata: upload.metadata,
+        })
+    }
+
+    pub(super) async fn open(&self) -> Result<Upload, StoreError> {
         let upload = Upload::read(&self.record()?).await?;
         match upload.state {
             UploadState::Open => Ok(upload),

@@ -11,7 +11,7 @@ use crate::list::page::{ListPage, Listing};
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList};
 use crate::multipart::sweep::Sweep;
-use crate::multipart::upload::new_upload_id;
+use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
 use crate::store::{Pending, PutTarget, Store, check_key, info_of_label};
 use crate::write::condition::Condition;
@@ -46,9 +46,9 @@ impl Store {
             Ok(info_of_label(&label, size, (origin, VersionId::Null)))
         })
     }
-    /// The metadata that the object of an open upload will have.
-    pub fn upload_metadata<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, Metadata> {
-        Box::pin(async move { Ok(self.upload(bucket, key, upload).open().await?.metadata) })
+    /// An upload without its parts. It may have been completed.
+    pub fn head_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, UploadInfo> {
+        Box::pin(async move { self.upload(bucket, key, upload).info_of_upload().await })
     }
     /// Parts of an open upload, by number.
     pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, PartList> {

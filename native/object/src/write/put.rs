@@ -2,6 +2,7 @@
 
 use crate::body::lease::Client;
 use crate::body::memory::Hold;
+use crate::body::metadata::Metadata;
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::{Body, HeldBody, ResumedBody, check_length};
 use crate::body::stripe::{Geometry, INLINE_BYTES};
@@ -41,7 +42,7 @@ pub(crate) struct Label {
 pub(crate) struct ReceivedBody {
     write_id: WriteId,
     length: u64,
-    label: Label,
+    pub label: Label,
     bytes: ReceivedBytes,
     _memory: Option<Hold>,
 }
@@ -60,14 +61,19 @@ pub(crate) async fn put_body(
     condition: &Condition,
 ) -> Result<(Ballot, Label), StoreError> {
     let mut sealed;
-    let body = match body.data_key() {
+    let key = body.data_key();
+    let body = match key.clone() {
         Some(key) => {
             sealed = SealedBody::new(body, key);
             &mut sealed
         }
         None => body,
     };
-    let received = receive_body(operation, write_id, body).await?;
+    let mut received = receive_body(operation, write_id, body).await?;
+    if let Some(key) = key.filter(|_| Metadata::decode(&received.label.metadata).gets_opaque_etag(operation.coordinator.cluster_version()))
+    {
+        received.label.etag = key.etag(received.label.etag, 0);
+    }
     received.propose(operation, condition, Ballot::ZERO).await
 }
 

@@ -1,12 +1,13 @@
 //! Prepares a transfer: checks everything that can be checked before bytes move, and makes a queue pair for the client's.
 
-use crate::access::authorize::authorize;
+use crate::access::authorize::{authorize, hide_missing_key};
 use crate::errors::{Failure, code, no_effect};
 use crate::message::encoding::hex;
 use crate::message::reply::{Content, Reply};
 use crate::metrics::kind::RequestKind;
 use crate::objects::Objects;
 use crate::operations::queue_pairs::headers::{Preparation, token_of, unsupported};
+use crate::operations::windows::{NEEDS_TLS, OTHER_NETWORK, needs_tls};
 use crate::request::Request;
 use crate::request::route::{Operation, route};
 use crate::state::ServerState;
@@ -34,7 +35,17 @@ pub(crate) async fn prepare<O: Objects>(
         Ok(()) => check(state, settings, &object, &wanted).await,
         Err(failure) => Err(failure),
     };
-    let kind = allowed.map_err(|failure| object.describe(failure))?;
+    let kind = match allowed {
+        Ok(kind) => kind,
+        Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
+    };
+    // With RoCE v2 a GID is an IP address.
+    if wanted.peer.is_some_and(|peer| !settings.allows_rdma_to(Some(peer.gid.into()))) {
+        return Err(unsupported(OTHER_NETWORK));
+    }
+    if needs_tls(state, &object, client).await? {
+        return Err(unsupported(NEEDS_TLS));
+    }
     let direction = match kind {
         RequestKind::GetObject => Direction::ToPeer,
         _ => Direction::FromPeer,

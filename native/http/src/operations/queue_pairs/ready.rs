@@ -1,10 +1,11 @@
 //! Runs a transfer that was prepared: connects the queue pairs and moves the bytes. The reply comes when the client may use its memory anew.
 
-use crate::access::authorize::authorize;
+use crate::access::authorize::{authorize, hide_missing_key};
 use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
 use crate::message::fields::Fields;
 use crate::message::reply::{Content, Reply};
+use crate::message::uri::{Address, split_target};
 use crate::metrics::kind::RequestKind;
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::get::get_object;
@@ -19,6 +20,7 @@ use crate::state::ServerState;
 use crate::state::sessions::{Claim, Refusal, Session};
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
+use crate::transport::sender::NamedObject;
 use crate::transport::stream::Client;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
@@ -55,6 +57,12 @@ pub(crate) async fn ready<O: Objects>(
     };
     session.peer.number = client.number;
     let kind = session.kind;
+    let address = split_target(&session.target).and_then(|(path, _)| Address::parse(path));
+    input.sender.object = address.ok().map(|address| NamedObject {
+        bucket: address.bucket.unwrap_or_default(),
+        key: String::from_utf8_lossy(&address.key.unwrap_or_default()).into_owned(),
+        version: None,
+    });
     let transfer = Transfer {
         session,
         claim,
@@ -85,11 +93,13 @@ async fn send<O: Objects>(
     let pairs = kept.chain([("range", range.as_str())]);
     let fields = Fields::of_form(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
     let object = request.standing_for("GET", &transfer.session.target, fields)?;
-    authorize(state, &object, client)
+    authorize(state, &object, client.without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
-    let read = get_object(state, &object, None).await;
-    let mut content = read.map_err(|failure| object.describe(failure))?;
+    let mut content = match get_object(state, &object, None).await {
+        Ok(content) => content,
+        Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
+    };
     let mut pieces = Pieces::of(&mut content);
     if pieces.length != size {
         return Err(Failure::new(code::InvalidRange, "The object was replaced by a shorter one."));
@@ -97,6 +107,7 @@ async fn send<O: Objects>(
     let checksum = transfer.write(&mut pieces, memory).await?;
     let mut reply = Reply::new(200).with(Content::Bytes(Bytes::new()));
     reply.moved_bytes = size;
+    reply.object_bytes = content.object_bytes;
     for name in ["etag", VERSION_ID] {
         if let Some(value) = content.value(name) {
             reply.header(name, value);
@@ -116,7 +127,7 @@ async fn store<O: Objects>(
 ) -> Result<Reply<O::Reader>, Failure> {
     let (size, cookie) = (transfer.session.size, transfer.session.cookie);
     let mut object = request.standing_for("PUT", &transfer.session.target, request.fields.clone())?;
-    authorize(state, &object, input.client())
+    authorize(state, &object, input.client().without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
     let (bytes, claim) = transfer.receive(input).await?;

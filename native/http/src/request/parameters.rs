@@ -1,0 +1,157 @@
+//! Which query parameters a GET or HEAD request keeps.
+//!
+//! S3 ignores the parameters that a read does not know, and clients rely on that: cache busters, tracking parameters, Apache Libcloud's
+//! `Version`. They are removed before the request is routed and authorized, so they change neither the action nor a condition key. A
+//! sub-resource always stays: if it is not implemented, the control plane refuses it. Other methods keep all parameters, so an unknown
+//! sub-resource never overwrites or deletes anything.
+
+use crate::message::uri::{Address, Query};
+
+/// The sub-resources of S3's buckets and objects.
+const SUB_RESOURCES: [&str; 43] = [
+    "abac",
+    "accelerate",
+    "acl",
+    "analytics",
+    "annotation",
+    "attributes",
+    "cors",
+    "default-storage-class",
+    "delete",
+    "encryption",
+    "intelligent-tiering",
+    "inventory",
+    "legal-hold",
+    "lifecycle",
+    "location",
+    "logging",
+    "metadataAnnotationTable",
+    "metadataConfiguration",
+    "metadataInventoryTable",
+    "metadataJournalTable",
+    "metadataTable",
+    "metrics",
+    "notification",
+    "object-lock",
+    "ownershipControls",
+    "part",
+    "policy",
+    "policyStatus",
+    "publicAccessBlock",
+    "renameObject",
+    "replication",
+    "requestPayment",
+    "restore",
+    "retention",
+    "select",
+    "session",
+    "tagging",
+    "torrent",
+    "uploadId",
+    "uploads",
+    "versioning",
+    "versions",
+    "website",
+];
+/// OpenLake's own sub-resources of buckets.
+const EXTENSIONS: [&str; 2] = ["namespace", "quota"];
+
+/// Removes the parameters that a read ignores.
+pub(crate) fn remove_ignored(method: &str, address: &Address, query: &mut Query) {
+    if query.pairs.is_empty() || !matches!(method, "GET" | "HEAD") {
+        return;
+    }
+    let is_bucket = address.bucket.is_some() && address.key.is_none();
+    let is_sub_resource = |name: &str| SUB_RESOURCES.contains(&name) || is_bucket && EXTENSIONS.contains(&name);
+    let selected = query.pairs.iter().map(|(name, _)| name.as_str()).find(|name| is_sub_resource(name));
+    let known: &[&str] = match (&address.bucket, &address.key) {
+        (None, _) => &["bucket-region", "continuation-token", "max-buckets", "prefix"],
+        (Some(_), None) if method == "HEAD" => &["read-stats"],
+        (Some(_), None) => of_bucket(selected, query.get("list-type").is_some()),
+        (Some(_), Some(_)) => of_object(selected),
+    };
+    query
+        .pairs
+        .retain(|(name, _)| known.contains(&name.as_str()) || is_sub_resource(name));
+}
+
+fn of_bucket(sub_resource: Option<&str>, has_list_type: bool) -> &'static [&'static str] {
+    match sub_resource {
+        None if has_list_type => &[
+            "continuation-token",
+            "delimiter",
+            "encoding-type",
+            "fetch-owner",
+            "list-type",
+            "max-keys",
+            "prefix",
+            "start-after",
+        ],
+        None => &["delimiter", "encoding-type", "marker", "max-keys", "prefix"],
+        Some("versions") => &[
+            "delimiter",
+            "encoding-type",
+            "key-marker",
+            "max-keys",
+            "prefix",
+            "version-id-marker",
+        ],
+        Some("uploads") => &[
+            "delimiter",
+            "encoding-type",
+            "key-marker",
+            "max-uploads",
+            "prefix",
+            "upload-id-marker",
+        ],
+        Some("analytics" | "intelligent-tiering" | "inventory" | "metrics") => &["continuation-token", "id"],
+        Some(_) => &[],
+    }
+}
+
+fn of_object(sub_resource: Option<&str>) -> &'static [&'static str] {
+    match sub_resource {
+        None => &[
+            "partNumber",
+            "response-cache-control",
+            "response-content-disposition",
+            "response-content-encoding",
+            "response-content-language",
+            "response-content-type",
+            "response-expires",
+            "versionId",
+        ],
+        Some("uploadId") => &["max-parts", "part-number-marker"],
+        Some(_) => &["versionId"],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_read_keeps_sub_resources_and_its_own_parameters() {
+        for (method, path, sent, kept) in [
+            ("GET", "/", "Version=2006-03-01&prefix=a", "prefix"),
+            ("GET", "/b", "list-type=2&_=1&prefix=a&marker=m", "list-type prefix"),
+            ("GET", "/b", "versionId=1&start-after=a&marker=m", "marker"),
+            ("GET", "/b", "prefix=home/&policy", "policy"),
+            ("GET", "/b", "prefix=a&versions&location=x", "prefix versions location"),
+            ("GET", "/b", "quota&v=3", "quota"),
+            ("HEAD", "/b", "prefix=home/", ""),
+            ("GET", "/b/k", "bucket=b&key=k&etag=1&id=3&prefix=a&quota&ACL", ""),
+            ("HEAD", "/b/k", "v=3&versionId=null&partNumber=1", "versionId partNumber"),
+            ("GET", "/b/k", "utm_source=a&torrent", "torrent"),
+            ("GET", "/b/k", "uploadId=1&versionId=2&max-parts=3", "uploadId max-parts"),
+            ("PUT", "/b/k", "invented", "invented"),
+            ("POST", "/b", "invented", "invented"),
+            ("DELETE", "/b", "invented", "invented"),
+        ] {
+            let mut query = Query::parse(sent).unwrap();
+            remove_ignored(method, &Address::parse(path).unwrap(), &mut query);
+            let names: Vec<&str> = query.pairs.iter().map(|(name, _)| name.as_str()).collect();
+            assert_eq!(names.join(" "), kept, "{method} {path}?{sent}");
+        }
+    }
+}
