@@ -61,8 +61,8 @@ test('ACL and ownership of a bucket are the same on all nodes, and never contrad
   await allSay('CanonicalUser FULL_CONTROL', 'Group READ', 'Group WRITE', 'OwnershipControlsNotFoundError');
 
   for (let round = 0; round < ROUNDS; round += 1) {
-    await first.send(list('private'));
     await second.send(allow('BucketOwnerPreferred'));
+    await first.send(list('private'));
     const outcomes = await Promise.allSettled([first.send(list('public-read')), second.send(allow('BucketOwnerEnforced'))]);
     const [isPublic, isEnforced] = outcomes.map(({ status }) => status === 'fulfilled');
     assert.notEqual(isPublic, isEnforced, `round ${round}: ${JSON.stringify(outcomes)}`);
