@@ -3,6 +3,7 @@
 pub mod blob;
 pub mod flushes;
 pub mod shared;
+pub mod sharing;
 pub mod staged;
 
 use crate::device::io::DriveIo;

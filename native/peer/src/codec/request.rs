@@ -107,19 +107,6 @@ impl Wire for Request {
                 writer.bulk(bytes);
             }
             Request::StageCopy { key, write_id, .. } if writer.version() < COPIES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
-            Request::StageShare { key, write_id, .. } if writer.version() < SHARES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
-            Request::StageShare {
-                key,
-                write_id,
-                source,
-                source_write_id,
-            } => {
-                writer.u8(20);
-                key.encode(writer);
-                write_id.encode(writer);
-                source.encode(writer);
-                source_write_id.encode(writer);
-            }
             Request::StageCopy {
                 key,
                 write_id,
@@ -135,6 +122,19 @@ impl Wire for Request {
                 source_write_id.encode(writer);
                 writer.u32(*first);
                 writer.u32(*count);
+            }
+            Request::StageShare { key, write_id, .. } if writer.version() < SHARES_SINCE => nobodys_blocks(key, *write_id).encode(writer),
+            Request::StageShare {
+                key,
+                write_id,
+                source,
+                source_write_id,
+            } => {
+                writer.u8(20);
+                key.encode(writer);
+                write_id.encode(writer);
+                source.encode(writer);
+                source_write_id.encode(writer);
             }
             Request::Unstage { write_id } => {
                 writer.u8(4);

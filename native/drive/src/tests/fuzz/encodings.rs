@@ -363,6 +363,7 @@ pub fn special_key(chance: &mut Chance) -> Vec<u8> {
 
 pub fn row(chance: &mut Chance) -> Vec<u8> {
     let registry = Rc::new(ExtentRegistry::default());
+    let any_place = |chance: &mut Chance| Place::new(chance.below(1 << 20) as u32, chance.number() as u32);
     let key = key(chance);
     let mut entries: Vec<Rc<Entry>> = Vec::new();
     for number in 0..1 + chance.below(5) {
@@ -370,20 +371,15 @@ pub fn row(chance: &mut Chance) -> Vec<u8> {
         head.ballot.clock = number << 32 | head.ballot.clock >> 32;
         head.inline = chance.one_in(2);
         let extents = (!head.inline).then(|| ExtentSet::with_published(chance.extents(5), 1, &registry));
-        let place = Place::new(chance.below(1 << 20) as u32, chance.number() as u32);
+        let place = any_place(chance);
         let mut entry = Entry::restored(key.clone(), head, chance.number(), extents, place);
         (entry.total, entry.tail_offset, entry.payload) = (chance.number() as u32, chance.number() as u32, chance.number() as u32);
         entries.push(Rc::new(entry));
     }
     let committed = chance.one_in(2).then(|| entries[0].head.ballot);
-    let mark = chance
-        .one_in(2)
-        .then(|| Place::new(chance.below(1 << 20) as u32, chance.number() as u32));
-    let floor = if chance.one_in(2) {
-        chance.ballot()
-    } else {
-        entries[entries.len() - 1].head.ballot
-    };
+    let mark = chance.one_in(2).then(|| any_place(chance));
+    let last = entries[entries.len() - 1].head.ballot;
+    let floor = if chance.one_in(2) { chance.ballot() } else { last };
     encode_row(&Row::restored(entries, committed, floor, mark, (chance.number(), 0)))
 }
 
