@@ -1,8 +1,11 @@
 /** The `openlake` command: help of each command, exit codes, and messages. */
+
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
+import { temporaryFolder } from '../node/engine/node-process.ts';
 import { openlake } from './local/openlake.ts';
 
 const minimal = path.resolve(import.meta.dirname, '../../crds/examples/minimal.yaml');
@@ -56,6 +59,15 @@ for (const [args, message] of failing) {
     assert.match(errors, message);
   });
 }
+
+test('openlake plan shows the buckets and users of the file, and what up would skip', async () => {
+  using folder = temporaryFolder();
+  const file = path.join(folder.path, 'lake.yaml');
+  writeFileSync(file, [minimal, minimal.replace(/minimal.yaml$/, 'team.yaml')].map((one) => readFileSync(one, 'utf8')).join('---\n'));
+  const { output } = await openlake('plan', '--file', file, '--json');
+  assert.match(output, /"buckets": \[\s*\{\s*"name": "checkpoints".*"users": \[\s*\{\s*"name": "trainer"/s);
+  assert.match(output, /OpenLakeUser trainer \(line \d+\) is skipped/);
+});
 
 test('openlake plan prints members, layout and objects, and no secrets', async () => {
   const { code, output } = await openlake('plan', '--file', minimal, '--data', '/nonexistent');

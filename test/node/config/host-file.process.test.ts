@@ -102,6 +102,12 @@ test('what has no meaning here is named and ignored; what would break a promise 
     'rdma is ignored: nodes find their RDMA devices automatically',
     'memory_pool is ignored but for its size_bytes',
   ]);
+  const joined = parseNodeConfig(
+    hostText({ disks: [1, 1, 1, 1], top: { capacity_bytes: '"2TiB"', data_dirs: '"/data/disk0,/data/disk1"' } }),
+  );
+  assert.ok(joined.kind === 'ok');
+  assert.equal(joined.config.drives[0]?.capacity_bytes, 2 ** 41);
+  assert.match(joined.hostWarnings?.join() ?? '', /data_dirs has the single folder/);
   const refused = problemsOf(
     hostText({
       top: { mode: '"kv"', transport: '"rdma"' },

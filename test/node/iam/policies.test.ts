@@ -188,3 +188,11 @@ test('a policy that is malformed or too long changes nothing', async () => {
   await call('PutUserPolicy', { ...put, PolicyDocument: allowing('GetObject') + ' '.repeat(5000) });
   assert.equal(rights(key), statement('GetObject'));
 });
+
+test('a policy may begin with an empty line, as a here-document does', async () => {
+  const { call } = memoryIam();
+  const named = { ...ALICE, PolicyName: 'own' };
+  await call('CreateUser', ALICE);
+  await call('PutUserPolicy', { ...named, PolicyDocument: `\n  ${allowing('GetObject')}` });
+  assert.equal(decodeURIComponent(String((await call('GetUserPolicy', named))['PolicyDocument'])), allowing('GetObject'));
+});

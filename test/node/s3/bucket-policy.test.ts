@@ -24,6 +24,12 @@ function oneBucket(): Bucket {
 const blocked = (...options: readonly string[]): string =>
   `<PublicAccessBlockConfiguration>${options.map((option) => `<${option}>TRUE</${option}>`).join('')}</PublicAccessBlockConfiguration>`;
 
+test('a policy may begin with an empty line, as a here-document does', async () => {
+  const { send } = oneBucket();
+  await send('PUT', 'policy', `\r\n  ${policyWith({})}`);
+  assert.equal((await send('GET', 'policy')).body, policyWith({}));
+});
+
 test('a policy comes back byte for byte, whatever its form', async () => {
   const space = fc.string({ unit: fc.constantFrom(' ', '\n', '\r', '\t'), maxLength: 5 });
   await fc.assert(

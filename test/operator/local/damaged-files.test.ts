@@ -2,6 +2,7 @@
  * Lost, truncated and edited files of a data directory: they are rebuilt if possible, else the start is refused, and no message shows a
  * secret.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -10,6 +11,8 @@ import type { LocalState } from '../../../operator/local/directory/local-state.t
 import { dataPaths } from '../../../operator/local/directory/paths.ts';
 import { readSecrets } from '../../../operator/local/directory/secrets.ts';
 import { readState } from '../../../operator/local/directory/state-file.ts';
+import { localStatus } from '../../../operator/local/status.ts';
+import { temporaryFolder } from '../../node/engine/node-process.ts';
 import { latch, original, prepare, ranOnce } from './directory-that-ran.ts';
 
 const damages: Readonly<Record<string, (text: string) => string | undefined>> = {
@@ -91,4 +94,10 @@ test('a directory without a whole cluster begins anew', async (context) => {
   for (const index of [0, 1, 2, 3]) rmSync(paths.node(`p0-${index}`).root, { recursive: true });
   assert.equal(readState(dataPaths(paths.root)), undefined);
   assert.equal((await prepare(paths, { document: original })).length, 4);
+});
+
+test('a folder with nothing but a cut state.json is reported as damaged', async () => {
+  using folder = temporaryFolder();
+  writeFileSync(path.join(folder.path, 'state.json'), '{"format": 1, "clus');
+  await assert.rejects(localStatus(dataPaths(folder.path)), /its state.json is damaged/);
 });
