@@ -185,6 +185,9 @@ mod tests {
             modified_ns,
             changed_ns: 9,
             rights: 0o644,
+            is_set_group_id: false,
+            owner: 0,
+            group: 0,
             device: 1,
             inode: 1,
         }

@@ -1,6 +1,6 @@
 //! What the control plane calls. The names are those of [`openlake_object::Store`], which says what each promises.
 
-use crate::attributes::{Label, label_of, put_label};
+use crate::attributes::{Label, put_label};
 use crate::fault::{fault, missing_feature};
 use crate::folder::{Folder, Found, Shared, VIEW, must_be_null};
 use crate::list::page::Listing;
@@ -111,8 +111,8 @@ impl Folder {
         must_be_null(version)?;
         let key = key.clone();
         self.run(move |shared| {
-            let Found { entry, status, info } = shared.find(&key)?;
-            let label = label_of(&entry, &status).unwrap_or_default();
+            let Found { label, info, .. } = shared.find(&key)?;
+            let label = label.unwrap_or_default();
             let spans = if label.groups.is_empty() {
                 Vec::new()
             } else {
@@ -192,19 +192,20 @@ impl Shared {
     fn change_metadata(&self, key: &[u8], known: &ObjectInfo, metadata: &Metadata) -> Result<Option<ObjectInfo>, StoreError> {
         self.must_be_writable()?;
         let _lock = self.lock(key);
-        let Found { entry, status, info } = self.find(key)?;
+        let Found { entry, label, info, .. } = self.find(key)?;
         if info.version != known.version {
             return Ok(None);
         }
         let label = Label {
             etag: info.etag,
             etag_parts: info.etag_parts,
-            groups: label_of(&entry, &status).map(|label| label.groups).unwrap_or_default(),
+            groups: label.map(|label| label.groups).unwrap_or_default(),
             metadata: metadata.encode(),
         };
         if put_label(&entry, &label)? == AttributeSet::Unsupported {
             return Err(missing_feature("on this file system has no tags, as it has no extended attributes"));
         }
+        self.labels.seal(&entry);
         entry.sync().map_err(fault)?;
         Ok(Some(ObjectInfo {
             metadata: metadata.clone(),

@@ -1,10 +1,12 @@
 //! The served folder. It is opened anew for each request, so one that was removed and made again is served again.
 
-use crate::attributes::{describe, label_of};
+use crate::attributes::{Label, describe};
 use crate::content_type::content_type_of;
 use crate::fault::{fault, is_absent, refusal};
-use crate::list::resting::RestingWalks;
+use crate::list::cache::NameCache;
+use crate::list::in_progress::ListsInProgress;
 use crate::name::Place;
+use crate::verified_labels::VerifiedLabels;
 use crate::write::staged::remove_leftovers;
 use openlake_drive::Ballot;
 use openlake_io::{Entry, EntryStatus, Workers};
@@ -12,7 +14,7 @@ use openlake_object::{Access, BucketView, ObjectInfo, StoreError, VersionId, Ver
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Requests that wait for the disk at once. Flushes of many files cost a disk little more than that of one.
@@ -63,7 +65,9 @@ pub(crate) struct Shared {
     /// The same for what happens to an upload.
     upload_locks: Locks,
     pub next_name: AtomicU64,
-    pub walks: RestingWalks,
+    pub names: NameCache,
+    pub lists: ListsInProgress,
+    pub labels: VerifiedLabels,
     /// Locked as long as it is served.
     served: Entry,
 }
@@ -81,7 +85,9 @@ impl Folder {
         let status = served.status()?;
         let shared = Shared {
             served,
-            walks: RestingWalks::default(),
+            names: NameCache::default(),
+            lists: ListsInProgress::default(),
+            labels: VerifiedLabels::default(),
             options,
             device: status.device,
             began_ms: u64::try_from(status.modified_ns / 1_000_000).unwrap_or(0),
@@ -95,6 +101,10 @@ impl Folder {
             shared: Arc::new(shared),
             workers: Workers::new(THREADS),
         })
+    }
+    /// How often lists have read all names of a large folder.
+    pub fn large_folder_reads(&self) -> u64 {
+        self.shared.names.reads.load(Ordering::Relaxed)
     }
     /// Runs a call that waits for the disk.
     pub(crate) async fn run<T: Send + 'static>(
@@ -112,6 +122,7 @@ pub(crate) struct Found {
     pub entry: Entry,
     pub status: EntryStatus,
     pub info: ObjectInfo,
+    pub label: Option<Label>,
 }
 
 impl Shared {
@@ -148,16 +159,21 @@ impl Shared {
         };
         let entry = opened.map_err(absent_or_fault)?;
         let status = entry.status().map_err(fault)?;
-        let label = label_of(&entry, &status);
+        let label = self.labels.verified(&entry, &status)?;
         if place.is_folder && label.is_none() {
             return Err(StoreError::NoSuchKey);
         }
         let has_type = label.is_some() || place.is_folder;
-        let mut info = describe(&status, label);
+        let mut info = describe(&status, label.clone());
         if !has_type && let Some(content_type) = content_type_of(place.name) {
             info.metadata.pairs.push(("content-type".to_owned(), content_type.to_owned()));
         }
-        Ok(Found { entry, status, info })
+        Ok(Found {
+            entry,
+            status,
+            info,
+            label,
+        })
     }
     /// Keeps other writes of this key waiting.
     pub(crate) fn lock(&self, key: &[u8]) -> MutexGuard<'_, ()> {

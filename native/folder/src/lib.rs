@@ -8,11 +8,13 @@
 //!     write/        new files, deletions, folders that come and go with them
 //!     list/         pages of keys, by reading folders in order
 //!       folder        opens the folder and what is in it
+//!         verified_labels  whether the attributes still fit the content
 //!         attributes    what an object has besides its bytes; the ETags of files that nobody put by S3
 //!           name          the only place that turns a key into names of files
 //! ```
 //!
-//! Nothing is remembered of files: each request asks the file system. All such calls run on threads of their own.
+//! Each request asks the file system; what is cached counts only while the times of its file or folder allow it. All
+//! such calls run on threads of their own.
 
 #![forbid(unsafe_code)]
 
@@ -26,6 +28,7 @@ mod name;
 mod objects;
 mod read;
 mod uploads;
+mod verified_labels;
 mod write;
 
 pub use folder::{Folder, FolderOptions};

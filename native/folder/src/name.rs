@@ -7,7 +7,7 @@ pub(crate) const RESERVED: &[u8] = b".openlake";
 /// The limit of all common file systems.
 const NAME_BYTES: usize = 255;
 /// S3's own limit.
-const KEY_BYTES: usize = 1024;
+pub(crate) const KEY_BYTES: usize = 1024;
 
 /// Where the file of a key lies: folders from the top down, and its name in the last one.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! What the S3 port calls.
 
-use crate::attributes::{Label, label_of};
+use crate::attributes::Label;
 use crate::fault::fault;
 use crate::folder::{Folder, Found, Shared, VIEW, must_be_null};
 use crate::name::Place;
@@ -85,8 +85,8 @@ impl Objects for Folder {
         must_be_null(version)?;
         let key = key.clone();
         self.run(move |shared| {
-            let Found { entry, status, info } = shared.find(&key)?;
-            let spans = label_of(&entry, &status).unwrap_or_default().spans(info.size);
+            let Found { label, info, .. } = shared.find(&key)?;
+            let spans = label.unwrap_or_default().spans(info.size);
             let span = usize::from(number).checked_sub(1).and_then(|index| spans.get(index).copied());
             Ok((info, span))
         })

@@ -3,4 +3,5 @@
 pub(crate) mod commit;
 pub(crate) mod delete;
 pub(crate) mod parents;
+pub(crate) mod permissions;
 pub(crate) mod staged;

@@ -49,4 +49,5 @@ pub use sim::options::SimOptions;
 pub use sim::port::{PortCounts, SimPort};
 #[cfg(feature = "simulation")]
 pub use sim::world::SimWorld;
-pub use system::beneath::{AttributeSet, Entry, EntryKind, EntryStatus};
+pub use system::beneath::{Entry, EntryKind, EntryStatus, uptime};
+pub use system::extended_attributes::AttributeSet;

@@ -9,6 +9,7 @@ pub(crate) mod block_device;
 pub(crate) mod blocks;
 pub(crate) mod chance;
 pub(crate) mod clock;
+pub(crate) mod extended_attributes;
 pub(crate) mod files;
 #[cfg(target_os = "linux")]
 pub(crate) mod filesystem;

@@ -1,9 +1,11 @@
 //! A page of a list, with common prefixes.
 
+use crate::fault::fault;
 use crate::folder::Shared;
 use crate::list::walk::Walk;
 use bytes::Bytes;
 use openlake_drive::{behind_prefix, common_prefix_bytes};
+use openlake_io::uptime;
 use openlake_object::{ChecksumKind, ListPage, ListRow, ObjectInfo, STORAGE_CLASS, StoreError};
 
 /// What to list, as [`openlake_object::Store::list`] takes it.
@@ -42,17 +44,16 @@ impl Shared {
         let Some(start) = listing.start().filter(|_| listing.limit > 0) else {
             return Ok(page);
         };
-        let resting = self.walks.take(listing).map(|walk| walk.wake(self));
-        let mut walk = match resting.transpose()?.flatten() {
-            Some(walk) => walk,
-            None => Walk::begin(self, &listing.prefix, start)?,
-        };
+        let position = |after: &Bytes| (listing.prefix.clone(), listing.delimiter.clone(), after.clone());
+        let began = self.lists.take(&position(&listing.after)).unwrap_or_else(uptime);
+        let mut walk = Walk::begin(self, &listing.prefix, &start, began)?;
         let mut last = None;
-        while let Some(key) = walk.next()? {
+        while let Some(key) = walk.next(|key| listing.common_prefix(key).is_some()).map_err(fault)? {
             if page.rows.len() + page.prefixes.len() == listing.limit {
                 page.next = last;
-                walk.give_back(key);
-                self.walks.keep(listing, page.next.as_ref(), walk);
+                if let Some(next) = &page.next {
+                    self.lists.remember(position(next), began);
+                }
                 break;
             }
             if let Some(prefix) = listing.common_prefix(&key) {

@@ -6,51 +6,43 @@
 use crate::attributes::{describe, label_of};
 use crate::fault::{fault, is_absent};
 use crate::folder::Shared;
-use crate::list::names::Names;
-use crate::name::Place;
+use crate::list::cache::Cursor;
+use crate::list::names::listed_name;
+use crate::name::{KEY_BYTES, Place};
 use openlake_drive::behind_prefix;
-use openlake_io::Entry;
+use openlake_io::{Entry, EntryKind};
 use openlake_object::{ObjectInfo, StoreError};
 use std::io;
-
-/// To read fewer names again costs less than the rest of a page.
-const WORTH_KEEPING: usize = 2_000;
+use std::time::Duration;
 
 /// A place in the folder.
-pub(crate) struct Walk {
+pub(crate) struct Walk<'walk> {
+    shared: &'walk Shared,
+    prefix: &'walk [u8],
+    /// When the first page of the list was requested.
+    began: Duration,
     /// The folders above the next key, from the top down.
-    levels: Vec<(Entry, Names)>,
-    /// The folder on top was entered, and may be an object itself.
-    is_at_folder: bool,
-    rest: Rest,
-}
-
-/// What else a walk has to know.
-struct Rest {
-    prefix: Vec<u8>,
+    levels: Vec<Level>,
     /// Keys below this one are passed over.
     from: Vec<u8>,
-    /// A key that was given back.
-    returned: Option<Vec<u8>>,
 }
 
-/// A walk between two pages. It has no folder open, so that they can be unmounted.
-pub(crate) struct Resting {
-    levels: Vec<Names>,
-    rest: Rest,
+struct Level {
+    folder: Entry,
+    /// What all its keys begin with.
+    path: Vec<u8>,
+    names: Cursor,
 }
 
-impl Walk {
+impl<'walk> Walk<'walk> {
     /// Begins at the first key that is not below `from` and begins with `prefix`.
-    pub(crate) fn begin(shared: &Shared, prefix: &[u8], from: Vec<u8>) -> Result<Walk, StoreError> {
+    pub(crate) fn begin(shared: &'walk Shared, prefix: &'walk [u8], from: &[u8], began: Duration) -> Result<Walk<'walk>, StoreError> {
         let mut walk = Walk {
+            shared,
+            prefix,
+            began,
             levels: Vec::new(),
-            is_at_folder: false,
-            rest: Rest {
-                prefix: prefix.to_vec(),
-                from,
-                returned: None,
-            },
+            from: from.max(prefix).to_vec(),
         };
         // Only the folder that the prefix names is read, not those above.
         let end = prefix.iter().rposition(|byte| *byte == b'/');
@@ -62,72 +54,57 @@ impl Walk {
     }
     /// Passes over all keys below `from`.
     pub(crate) fn skip_to(&mut self, from: &[u8]) {
-        self.rest.from = from.to_vec();
-        self.is_at_folder = false;
+        self.from = from.to_vec();
     }
-    /// Gives back the key that came last.
-    pub(crate) fn give_back(&mut self, key: Vec<u8>) {
-        self.rest.returned = Some(key);
-    }
-    /// The next key.
-    pub(crate) fn next(&mut self) -> Result<Option<Vec<u8>>, StoreError> {
-        if let Some(key) = self.rest.returned.take() {
-            return Ok(Some(key));
-        }
-        let Rest { prefix, from, .. } = &mut self.rest;
-        while let Some((folder, names)) = self.levels.last_mut() {
-            let is_new = std::mem::take(&mut self.is_at_folder) && !names.path.is_empty();
-            if is_new && names.path >= *from && names.path.starts_with(prefix) {
-                let status = folder.status().map_err(fault)?;
-                if label_of(folder, &status).is_some() {
-                    return Ok(Some(names.path.clone()));
+    /// The next key. A subfolder for whose path `is_grouped` holds is not entered: its path represents all its keys.
+    pub(crate) fn next(&mut self, is_grouped: impl Fn(&[u8]) -> bool) -> io::Result<Option<Vec<u8>>> {
+        while let Some(Level { folder, path, names }) = self.levels.last_mut() {
+            if self.from == *path && !path.is_empty() {
+                self.from.push(0);
+                if path.len() <= KEY_BYTES && label_of(folder, &folder.status()?).is_some() {
+                    return Ok(Some(path.clone()));
                 }
             }
-            let Some(key) = names.keys.pop() else {
-                if names.is_cut {
-                    let path = std::mem::take(&mut names.path);
-                    *names = Names::read(folder, path, prefix, from).map_err(fault)?;
-                    continue;
-                }
-                if let Some(behind) = behind_prefix(&names.path).filter(|behind| *behind > *from) {
-                    *from = behind.into();
-                }
+            let first = name_in(path, &self.from).map(|from| self.shared.names.first_from(names, folder, from));
+            let key = first.transpose()?.flatten().map(|name| [&path[..], &name].concat());
+            let Some(key) = key.filter(|key| key.starts_with(self.prefix)) else {
+                self.from = behind_prefix(path)
+                    .map_or_else(Vec::new, Vec::from)
+                    .max(std::mem::take(&mut self.from));
                 self.levels.pop();
                 continue;
             };
-            if !key.ends_with(b"/") {
-                if key < *from {
-                    continue;
+            let Some(name) = key[path.len()..].strip_suffix(b"/") else {
+                self.from = [&key[..], b"\0"].concat();
+                // No request could name a longer key. `describe` finds out whether a file exists, but a common prefix is not described.
+                if key.len() <= KEY_BYTES && (!is_grouped(&key) || is_file(folder, &key[path.len()..])) {
+                    return Ok(Some(key));
                 }
-                from.clone_from(&key);
-                from.push(0);
-                return Ok(Some(key));
-            }
-            if key < *from && !from.starts_with(&key) {
                 continue;
-            }
-            let name = &key[names.path.len()..key.len() - 1];
-            let below = match folder.folder(name) {
-                // It went away meanwhile, or has nothing to show to this process.
-                Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => continue,
-                below => below.map_err(fault)?,
             };
-            match Names::read(&below, key, prefix, from) {
-                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
-                names => {
-                    self.levels.push((below, names.map_err(fault)?));
-                    self.is_at_folder = true;
+            let behind = [&key[..key.len() - 1], b"0"].concat();
+            match subfolder(folder, name, key.len())? {
+                Some(below) if key >= self.from && is_grouped(&key) => {
+                    self.from = behind;
+                    if has_object(&below, key.len())? {
+                        return Ok(Some(key));
+                    }
                 }
+                Some(below) => match self.enter(below, key) {
+                    Err(error) if error.kind() == io::ErrorKind::PermissionDenied => self.from = behind,
+                    entered => entered?,
+                },
+                None => self.from = behind,
             }
         }
         Ok(None)
     }
     /// The object of the key that came last; `None` if it went away meanwhile.
     pub(crate) fn describe(&self, key: &[u8]) -> Result<Option<ObjectInfo>, StoreError> {
-        let Some((folder, names)) = self.levels.last() else {
+        let Some(Level { folder, path, .. }) = self.levels.last() else {
             return Ok(None);
         };
-        let name = &key[names.path.len()..];
+        let name = &key[path.len()..];
         if name.is_empty() {
             let status = folder.status().map_err(fault)?;
             return Ok(Some(describe(&status, label_of(folder, &status))));
@@ -135,7 +112,7 @@ impl Walk {
         match folder.file(name) {
             Ok(file) => {
                 let status = file.status().map_err(fault)?;
-                Ok(Some(describe(&status, label_of(&file, &status))))
+                Ok(Some(describe(&status, self.shared.labels.unverified(&file, &status))))
             }
             // It is there all the same.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
@@ -145,35 +122,55 @@ impl Walk {
             Err(error) => Err(fault(error)),
         }
     }
-    /// Closes all folders. `None` if there is little to remember.
-    pub(crate) fn rest(self) -> Option<Resting> {
-        let levels: Vec<Names> = self.levels.into_iter().map(|(_, names)| names).collect();
-        let held: usize = levels.iter().map(|names| names.keys.len()).sum();
-        (held >= WORTH_KEEPING).then_some(Resting { levels, rest: self.rest })
-    }
     fn enter(&mut self, folder: Entry, path: Vec<u8>) -> io::Result<()> {
-        let names = Names::read(&folder, path, &self.rest.prefix, &self.rest.from)?;
-        self.levels.push((folder, names));
-        self.is_at_folder = true;
+        if self.from < path {
+            self.from.clone_from(&path);
+        }
+        if let Some(from) = name_in(&path, &self.from) {
+            let names = self.shared.names.open(&folder, from, self.began)?;
+            self.levels.push(Level { folder, path, names });
+        }
         Ok(())
     }
 }
 
-impl Resting {
-    /// Goes on, unless a folder has other names by now, or is another one.
-    pub(crate) fn wake(self, shared: &Shared) -> Result<Option<Walk>, StoreError> {
-        let mut levels = Vec::new();
-        for names in self.levels {
-            match open(shared, &names.path)? {
-                Some(folder) if names.are_those_of(&folder).map_err(fault)? => levels.push((folder, names)),
-                _ => return Ok(None),
-            }
+/// The name in the folder `path` to which a key belongs; `None` if the key lies elsewhere.
+fn name_in<'key>(path: &[u8], key: &'key [u8]) -> Option<&'key [u8]> {
+    let rest = key.strip_prefix(path)?;
+    Some(rest.iter().position(|byte| *byte == b'/').map_or(rest, |slash| &rest[..=slash]))
+}
+
+fn is_file(folder: &Entry, name: &[u8]) -> bool {
+    folder.status_of(name).is_ok_and(|status| status.kind == EntryKind::File)
+}
+
+/// `None`: it went away meanwhile, has nothing to show to this process, or its path is too long for a key.
+fn subfolder(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<Option<Entry>> {
+    match folder.folder(name) {
+        Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
+        below => Ok(Some(below?).filter(|_| path_bytes <= KEY_BYTES)),
+    }
+}
+
+/// Whether a folder is an object or has one at any depth. Stops at the first.
+fn has_object(folder: &Entry, path_bytes: usize) -> io::Result<bool> {
+    if label_of(folder, &folder.status()?).is_some() {
+        return Ok(true);
+    }
+    let mut found = Ok(false);
+    let read = folder.any_name(|name, kind| {
+        if let Some(listed) = listed_name(folder, name, kind) {
+            let key_bytes = path_bytes + listed.len();
+            found = match listed.ends_with(b"/") {
+                true => subfolder(folder, name, key_bytes).and_then(|below| below.map_or(Ok(false), |below| has_object(&below, key_bytes))),
+                false => Ok(key_bytes <= KEY_BYTES),
+            };
         }
-        Ok(Some(Walk {
-            levels,
-            is_at_folder: false,
-            rest: self.rest,
-        }))
+        !matches!(found, Ok(false))
+    });
+    match read {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(false),
+        read => read.and(found),
     }
 }
 

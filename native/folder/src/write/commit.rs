@@ -3,8 +3,10 @@
 use crate::attributes::{Label, describe, label_of, put_label};
 use crate::fault::{fault, refusal};
 use crate::folder::Shared;
+use crate::list::cache::Change;
 use crate::name::Place;
-use crate::write::parents::{make_folder, not_followed, remove_if_made};
+use crate::write::parents::not_followed;
+use crate::write::permissions::Permissions;
 use crate::write::staged::Staged;
 use openlake_io::{Entry, EntryKind};
 use openlake_object::{Condition, ObjectInfo, StoreError};
@@ -33,7 +35,8 @@ impl Shared {
                 self.remove_empty_parents(&place);
                 return Err(error);
             }
-            match staged.folder.rename(staged.name.as_bytes(), &parent, place.name) {
+            let rename = || staged.folder.rename(staged.name.as_bytes(), &parent, place.name);
+            match self.names.change(&parent, Change::Add(place.name), rename) {
                 Ok(()) => {}
                 // A deletion took the folder for an empty one.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
@@ -45,6 +48,7 @@ impl Shared {
                 Err(error) => return Err(fault(error)),
             }
             staged.is_kept = true;
+            self.labels.seal(&staged.file);
             drop(lock);
             parent.sync().map_err(fault)?;
             let status = staged.file.status().map_err(fault)?;
@@ -55,12 +59,12 @@ impl Shared {
 
     /// Judges what has the name so far, and clears the way.
     fn prepare(&self, parent: &Entry, place: &Place<'_>, condition: &Condition, staged: &Staged) -> Result<(), StoreError> {
-        let rights = match parent.status_of(place.name) {
+        let replaced = match parent.status_of(place.name) {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(fault(error)),
-            Ok(status) if status.kind == EntryKind::File => Some(status.rights),
+            Ok(status) if status.kind == EntryKind::File => Some(status),
             Ok(status) if status.kind == EntryKind::Folder => {
-                if !remove_if_made(parent, place.name) {
+                if !self.remove_if_made(parent, place.name) {
                     let name = String::from_utf8_lossy(place.name);
                     return Err(StoreError::Invalid(format!(
                         "A folder is served here, and '{name}' is a folder in it: no object can have its name."
@@ -73,8 +77,16 @@ impl Shared {
         if *condition != Condition::None {
             self.must_hold(parent, place, condition)?;
         }
-        // Who could read the old file can read the new one.
-        rights.map_or(Ok(()), |rights| staged.file.set_rights(rights)).map_err(fault)
+        let permissions = match replaced {
+            Some(status) => Permissions::of_existing(parent, place.name, status).map(Some),
+            None => self.permissions_in(parent, staged),
+        };
+        match permissions {
+            Ok(Some(permissions)) => permissions.apply_to(&staged.file),
+            // If a deletion removed the folder, the rename fails too, and is repeated.
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(fault(error)),
+            _ => Ok(()),
+        }
     }
 
     /// Fails unless a condition holds for what the key has.
@@ -111,7 +123,7 @@ impl Shared {
         let parent = self.make_parent(&place)?;
         let _lock = self.lock(key);
         self.must_hold(&parent, &place, condition)?;
-        let folder = make_folder(&parent, place.name)?;
+        let folder = self.make_folder(&parent, place.name)?;
         if put_label(&folder, label)? == openlake_io::AttributeSet::Unsupported {
             let text =
                 "A served folder on this file system cannot hold an object whose key ends with a slash: it has no extended attributes.";

@@ -3,8 +3,8 @@
 use crate::attributes::remove_label;
 use crate::fault::{fault, is_absent};
 use crate::folder::Shared;
+use crate::list::cache::Change;
 use crate::name::Place;
-use crate::write::parents::remove_if_made;
 use openlake_io::{Entry, EntryKind};
 use openlake_object::{Condition, StoreError};
 
@@ -30,7 +30,7 @@ impl Shared {
         }
         match place.is_folder {
             true => self.remove_from_folder(&parent, &place)?,
-            false => remove_file(&parent, place.name)?,
+            false => self.remove_file(&parent, place.name)?,
         }
         drop(lock);
         self.remove_empty_parents(&place);
@@ -45,20 +45,20 @@ impl Shared {
         };
         remove_label(&found.entry).map_err(fault)?;
         found.entry.sync().map_err(fault)?;
-        remove_if_made(parent, place.name);
+        self.remove_if_made(parent, place.name);
         Ok(())
     }
-}
 
-/// Links and devices are no objects: they stay.
-fn remove_file(parent: &Entry, name: &[u8]) -> Result<(), StoreError> {
-    match parent.status_of(name) {
-        Ok(status) if status.kind == EntryKind::File => {}
-        Err(error) if !is_absent(&error) => return Err(fault(error)),
-        _ => return Ok(()),
-    }
-    match parent.remove_file(name) {
-        Err(error) if !is_absent(&error) => Err(fault(error)),
-        _ => parent.sync().map_err(fault),
+    /// Links and devices are no objects: they stay.
+    fn remove_file(&self, parent: &Entry, name: &[u8]) -> Result<(), StoreError> {
+        match parent.status_of(name) {
+            Ok(status) if status.kind == EntryKind::File => {}
+            Err(error) if !is_absent(&error) => return Err(fault(error)),
+            _ => return Ok(()),
+        }
+        match self.names.change(parent, Change::Remove(name), || parent.remove_file(name)) {
+            Err(error) if !is_absent(&error) => Err(fault(error)),
+            _ => parent.sync().map_err(fault),
+        }
     }
 }

@@ -3,6 +3,7 @@
 use crate::attributes::{mark_as_made, may_go};
 use crate::fault::fault;
 use crate::folder::Shared;
+use crate::list::cache::Change;
 use crate::name::Place;
 use openlake_io::{Entry, EntryKind};
 use openlake_object::StoreError;
@@ -14,7 +15,7 @@ impl Shared {
         place
             .folders
             .iter()
-            .try_fold(self.root()?, |folder, name| make_folder(&folder, name))
+            .try_fold(self.root()?, |folder, name| self.make_folder(&folder, name))
     }
     /// Removes folders above a removed file that were made for objects, as far as they are empty.
     pub(crate) fn remove_empty_parents(&self, place: &Place<'_>) {
@@ -26,34 +27,40 @@ impl Shared {
                 is_folder: true,
             };
             let Ok(parent) = self.parent(&parent) else { return };
-            if !remove_if_made(&parent, name) {
+            if !self.remove_if_made(&parent, name) {
                 return;
             }
             folders = above;
         }
     }
-}
-
-/// Opens a folder, or makes it.
-pub(crate) fn make_folder(parent: &Entry, name: &[u8]) -> Result<Entry, StoreError> {
-    match parent.folder(name) {
-        Err(error) if error.kind() == ErrorKind::NotFound => {}
-        Err(error) => return Err(obstacle(parent, name).unwrap_or_else(|| fault(error))),
-        Ok(folder) => return Ok(folder),
+    /// Opens a folder, or makes it.
+    pub(crate) fn make_folder(&self, parent: &Entry, name: &[u8]) -> Result<Entry, StoreError> {
+        match parent.folder(name) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(obstacle(parent, name).unwrap_or_else(|| fault(error))),
+            Ok(folder) => return Ok(folder),
+        }
+        match self
+            .names
+            .change(parent, Change::Add(&[name, b"/"].concat()), || parent.create_folder(name))
+        {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => return parent.folder(name).map_err(fault),
+            created => created.map_err(fault)?,
+        }
+        let folder = parent.folder(name).map_err(fault)?;
+        mark_as_made(&folder).map_err(fault)?;
+        parent.sync().map_err(fault)?;
+        Ok(folder)
     }
-    match parent.create_folder(name) {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => return parent.folder(name).map_err(fault),
-        created => created.map_err(fault)?,
-    }
-    let folder = parent.folder(name).map_err(fault)?;
-    mark_as_made(&folder).map_err(fault)?;
-    parent.sync().map_err(fault)?;
-    Ok(folder)
-}
 
-/// Removes a folder if it was made for objects and is empty.
-pub(crate) fn remove_if_made(parent: &Entry, name: &[u8]) -> bool {
-    parent.folder(name).is_ok_and(|folder| may_go(&folder)) && parent.remove_folder(name).is_ok()
+    /// Removes a folder if it was made for objects and is empty.
+    pub(crate) fn remove_if_made(&self, parent: &Entry, name: &[u8]) -> bool {
+        let remove = || {
+            self.names
+                .change(parent, Change::Remove(&[name, b"/"].concat()), || parent.remove_folder(name))
+        };
+        parent.folder(name).is_ok_and(|folder| may_go(&folder)) && remove().is_ok()
+    }
 }
 
 /// Why there can be no folder of this name.

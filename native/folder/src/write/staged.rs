@@ -50,19 +50,22 @@ impl Shared {
     }
     /// An empty file in the staging folder, or in another one for which that is too far away.
     pub(crate) fn stage_in(&self, folder: Arc<Entry>) -> Result<Staged, StoreError> {
+        let (name, file) = self.create_hidden(&folder).map_err(fault)?;
+        Ok(Staged {
+            folder,
+            name,
+            file,
+            is_kept: false,
+        })
+    }
+    /// An empty file under a name that no client sees.
+    pub(crate) fn create_hidden(&self, folder: &Entry) -> io::Result<(String, Entry)> {
         loop {
             // Names of an earlier run, or of another process that serves the folder, are passed over.
             let name = format!(".openlake-{}", self.next_name.fetch_add(1, Ordering::Relaxed));
             match folder.create_file(name.as_bytes()) {
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                created => {
-                    return Ok(Staged {
-                        file: created.map_err(fault)?,
-                        folder,
-                        name,
-                        is_kept: false,
-                    });
-                }
+                created => return Ok((name, created?)),
             }
         }
     }

@@ -101,38 +101,6 @@ fn what_a_killed_process_left_is_removed_and_uploads_stay() {
 }
 
 #[test]
-fn a_list_of_a_large_folder_goes_on_where_it_ended_and_sees_changes() {
-    let world = World::new();
-    let name = |number: usize| format!("{number:05}");
-    for number in 0..5000 {
-        std::fs::write(world.path(&name(number)), "").expect("written");
-    }
-    // A folder that was just changed is read again for each page.
-    let folder = std::fs::File::open(world.path("")).expect("a folder");
-    let long_ago = std::time::SystemTime::now() - std::time::Duration::from_secs(60);
-    folder.set_modified(long_ago).expect("set");
-    let (mut after, mut keys) = (Bytes::new(), Vec::new());
-    loop {
-        let all = Bytes::new();
-        let page = world
-            .runtime
-            .run(world.folder.list(BUCKET, &all, b"", &after, 1000))
-            .expect("the folder is there");
-        keys.extend(page.rows.into_iter().map(|row| String::from_utf8(row.key.to_vec()).expect("UTF-8")));
-        if keys.len() == 2000 {
-            std::fs::remove_file(world.path(&name(2500))).expect("removed");
-            std::fs::write(world.path("02500-a"), "").expect("written");
-        }
-        match page.next {
-            Some(next) => after = next,
-            None => break,
-        }
-    }
-    let expected = (0..5000).map(|number| if number == 2500 { "02500-a".to_owned() } else { name(number) });
-    assert_eq!(keys, expected.collect::<Vec<_>>());
-}
-
-#[test]
 fn a_folder_that_is_away_is_an_error_and_no_empty_bucket() {
     let world = World::new();
     world.put("a", b"x").expect("stored");

@@ -25,8 +25,6 @@ use libc::__error as errno_place;
 const PASS: libc::c_int = libc::O_PATH;
 #[cfg(not(target_os = "linux"))]
 const PASS: libc::c_int = libc::O_RDONLY;
-/// The longest value of an attribute.
-const ATTRIBUTE_BYTES: usize = 64 << 10;
 
 /// What has a name in a folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,31 +45,38 @@ pub struct EntryStatus {
     pub changed_ns: i64,
     /// Read, write and execute for owner, group and others.
     pub rights: u32,
+    /// Of a folder: new files in it get its group.
+    pub is_set_group_id: bool,
+    pub owner: u32,
+    pub group: u32,
     /// `st_dev`: a mount has another number than the folder that it hides.
     pub device: u64,
     /// `st_ino`. It tells a folder from another one of the same name.
     pub inode: u64,
 }
 
-/// File systems note times of changes in steps of up to 2 s.
+const SET_GROUP_ID: u32 = 0o2000;
+
+/// Some file systems record times in steps of up to 2 s, the others in ticks of the kernel's clock.
 const STEP: Duration = Duration::from_secs(2);
+const TICKS: Duration = Duration::from_millis(50);
 
 impl EntryStatus {
     /// Whether the next change will have another time than the last one.
     pub fn is_settled(&self) -> bool {
-        let changed = UNIX_EPOCH + Duration::from_nanos(u64::try_from(self.modified_ns).unwrap_or(0));
-        changed.elapsed().is_ok_and(|age| age > STEP)
+        let changed = UNIX_EPOCH + Duration::from_nanos(u64::try_from(self.changed_ns).unwrap_or(0));
+        let step = if self.has_exact_times() { TICKS } else { STEP };
+        changed.elapsed().is_ok_and(|age| age > step)
+    }
+    /// Whether the file system records times more finely than in milliseconds.
+    pub fn has_exact_times(&self) -> bool {
+        self.changed_ns % 1_000_000 != 0
     }
 }
 
-/// What became of an attribute that was to be set.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttributeSet {
-    Done,
-    /// The file system has no room for one of this length.
-    TooLong,
-    /// The file system has no attributes.
-    Unsupported,
+/// The monotonic clock, for threads without a runtime.
+pub fn uptime() -> Duration {
+    Duration::from_nanos(super::clock::now().0)
 }
 
 /// An open file or folder.
@@ -164,6 +169,9 @@ impl Entry {
             modified_ns: nanoseconds(facts.st_mtime as i64, facts.st_mtime_nsec as i64),
             changed_ns: nanoseconds(facts.st_ctime as i64, facts.st_ctime_nsec as i64),
             rights: facts.st_mode as u32 & 0o777,
+            is_set_group_id: facts.st_mode as u32 & SET_GROUP_ID != 0,
+            owner: facts.st_uid,
+            group: facts.st_gid,
             device: facts.st_dev as u64,
             inode: facts.st_ino as u64,
         })
@@ -178,6 +186,9 @@ impl Entry {
             modified_ns: nanoseconds(facts.mtime(), facts.mtime_nsec()),
             changed_ns: nanoseconds(facts.ctime(), facts.ctime_nsec()),
             rights: facts.mode() & 0o777,
+            is_set_group_id: facts.mode() & SET_GROUP_ID != 0,
+            owner: facts.uid(),
+            group: facts.gid(),
             device: facts.dev(),
             inode: facts.ino(),
         })
@@ -185,6 +196,15 @@ impl Entry {
 
     /// Calls `visit` with every name in this folder, in no order, and its kind if the file system says it with the name.
     pub fn each_name(&self, mut visit: impl FnMut(&[u8], Option<EntryKind>)) -> io::Result<()> {
+        self.any_name(|name, kind| {
+            visit(name, kind);
+            false
+        })
+        .map(drop)
+    }
+
+    /// The same until `visit` returns true. Returns whether it did.
+    pub fn any_name(&self, mut visit: impl FnMut(&[u8], Option<EntryKind>) -> bool) -> io::Result<bool> {
         // A descriptor of its own, as the stream has a position and closes it.
         // SAFETY: the name ends with a zero byte.
         let raw = retry(|| unsafe { libc::openat(self.raw(), c".".as_ptr(), libc::O_RDONLY | libc::O_DIRECTORY | libc::O_CLOEXEC) })?;
@@ -204,7 +224,7 @@ impl Entry {
             let entry = unsafe { libc::readdir(stream.0) };
             if entry.is_null() {
                 let error = io::Error::last_os_error();
-                return if error.raw_os_error() == Some(0) { Ok(()) } else { Err(error) };
+                return if error.raw_os_error() == Some(0) { Ok(false) } else { Err(error) };
             }
             // SAFETY: the entry is valid until the next call, and its name ends with a zero byte.
             let (name, kind) = unsafe { (CStr::from_ptr((*entry).d_name.as_ptr()), (*entry).d_type) };
@@ -214,8 +234,8 @@ impl Entry {
                 libc::DT_UNKNOWN => None,
                 _ => Some(EntryKind::Other),
             };
-            if !matches!(name.to_bytes(), b"." | b"..") {
-                visit(name.to_bytes(), kind);
+            if !matches!(name.to_bytes(), b"." | b"..") && visit(name.to_bytes(), kind) {
+                return Ok(true);
             }
         }
     }
@@ -256,6 +276,11 @@ impl Entry {
         self.0.set_permissions(std::fs::Permissions::from_mode(rights))
     }
 
+    /// Changes its owner, its group, or both.
+    pub fn set_owner(&self, owner: Option<u32>, group: Option<u32>) -> io::Result<()> {
+        std::os::unix::fs::fchown(&self.0, owner, group)
+    }
+
     /// Takes a lock that one process alone can have, unless another one has any. It ends with this handle.
     pub fn lock_alone(&self) -> bool {
         self.0.try_lock().is_ok()
@@ -271,38 +296,7 @@ impl Entry {
         self.0.sync_all()
     }
 
-    /// The extended attribute `user.NAME`; `None` if there is none, also where the file system has no attributes.
-    pub fn attribute(&self, name: &CStr) -> io::Result<Option<Vec<u8>>> {
-        let mut value = vec![0; 1024];
-        loop {
-            match get_attribute(self.raw(), name, &mut value) {
-                Ok(length) => {
-                    value.truncate(length);
-                    return Ok(Some(value));
-                }
-                Err(error) => match error.raw_os_error() {
-                    Some(libc::ERANGE) if value.len() < ATTRIBUTE_BYTES => value.resize(ATTRIBUTE_BYTES, 0),
-                    Some(code) if code == NO_ATTRIBUTE || code == libc::ENOTSUP => return Ok(None),
-                    _ => return Err(error),
-                },
-            }
-        }
-    }
-
-    /// Sets an extended attribute, or removes it.
-    pub fn set_attribute(&self, name: &CStr, value: Option<&[u8]>) -> io::Result<AttributeSet> {
-        match put_attribute(self.raw(), name, value) {
-            Ok(()) => Ok(AttributeSet::Done),
-            Err(error) => match error.raw_os_error() {
-                Some(libc::ENOTSUP) => Ok(AttributeSet::Unsupported),
-                Some(libc::E2BIG | libc::ERANGE | libc::ENOSPC) => Ok(AttributeSet::TooLong),
-                Some(code) if code == NO_ATTRIBUTE && value.is_none() => Ok(AttributeSet::Done),
-                _ => Err(error),
-            },
-        }
-    }
-
-    fn raw(&self) -> RawFd {
+    pub(super) fn raw(&self) -> RawFd {
         self.0.as_raw_fd()
     }
 }
@@ -335,39 +329,4 @@ fn kind_of(mode: libc::mode_t) -> EntryKind {
 
 fn nanoseconds(seconds: i64, rest: i64) -> i64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(rest)
-}
-
-#[cfg(target_os = "linux")]
-const NO_ATTRIBUTE: i32 = libc::ENODATA;
-#[cfg(not(target_os = "linux"))]
-const NO_ATTRIBUTE: i32 = libc::ENOATTR;
-
-fn get_attribute(raw: RawFd, name: &CStr, value: &mut [u8]) -> io::Result<usize> {
-    let (name, place, length) = (name.as_ptr(), value.as_mut_ptr().cast(), value.len());
-    #[cfg(target_os = "linux")]
-    // SAFETY: `name` ends with a zero byte, and pointer and length describe `value`, which is borrowed during the call.
-    let length = check(unsafe { libc::fgetxattr(raw, name, place, length) })?;
-    #[cfg(not(target_os = "linux"))]
-    // SAFETY: as on Linux.
-    let length = check(unsafe { libc::fgetxattr(raw, name, place, length, 0, 0) })?;
-    Ok(length as usize)
-}
-
-fn put_attribute(raw: RawFd, name: &CStr, value: Option<&[u8]>) -> io::Result<()> {
-    let name = name.as_ptr();
-    #[cfg(target_os = "linux")]
-    let result = match value {
-        // SAFETY: as above; the kernel only reads `value`.
-        Some(value) => unsafe { libc::fsetxattr(raw, name, value.as_ptr().cast(), value.len(), 0) },
-        // SAFETY: `name` ends with a zero byte.
-        None => unsafe { libc::fremovexattr(raw, name) },
-    };
-    #[cfg(not(target_os = "linux"))]
-    let result = match value {
-        // SAFETY: as on Linux.
-        Some(value) => unsafe { libc::fsetxattr(raw, name, value.as_ptr().cast(), value.len(), 0, 0) },
-        // SAFETY: as on Linux.
-        None => unsafe { libc::fremovexattr(raw, name, 0) },
-    };
-    check(result).map(drop)
 }
