@@ -99,18 +99,20 @@ test('a key that is rotated works for its grace period, and then no node takes i
   );
 });
 
+/** Begins with an empty line. */
+const prefixPolicy = (prefix: string): string =>
+  `\n${JSON.stringify({ Version: '2012-10-17', Statement: [{ ...LIST, Condition: { StringLike: { 's3:prefix': prefix } } }] })}`;
+
 test('files and options are read as people write them, and none is skipped silently', async () => {
   const write = (name: string, content: string | Buffer): string => {
     writeFileSync(join(cluster.folder, name), content);
     return join(cluster.folder, name);
   };
-  const policy = (prefix: string): string =>
-    `\n${JSON.stringify({ Version: '2012-10-17', Statement: [{ ...LIST, Condition: { StringLike: { 's3:prefix': prefix } } }] })}`;
-  const fay = exportedKeys(await run('user', 'fay', '--create', '--policy', write('read models.json', policy('日本/*'))));
+  const fay = exportedKeys(await run('user', 'fay', '--create', '--policy', write('read models.json', prefixPolicy('日本/*'))));
   const list = new ListObjectsV2Command({ Bucket: 'models', Prefix: '日本/' });
   assert.equal(await answersOf([cluster.config], fay, (client) => client.send(list)), 'done');
   const answers = await Promise.all([
-    run('policy', 'p', '--file', write('ansi.json', Buffer.from(policy('büro/*'), 'latin1'))),
+    run('policy', 'p', '--file', write('ansi.json', Buffer.from(prefixPolicy('büro/*'), 'latin1'))),
     run('policy', 'p', '--file', write('empty.json', '\n')),
     run('key', 'fay', '--disable', 'A', '--disable', 'B'),
     run('key', 'fay', '--create', '--expires', '1 year'),
