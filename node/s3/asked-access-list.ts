@@ -6,6 +6,7 @@
  */
 import type { ControlRequest } from '../engine/requests.ts';
 import { type AccessList, CANNED_LISTS, GROUP_PREFIX, GROUPS, type Grant, PERMISSIONS, type Permission } from './access-control.ts';
+import { firstDenial, s3Arn } from './authorization.ts';
 import { S3Error } from './errors.ts';
 import { invalidArgument } from './invalid-argument.ts';
 import { parseDocument } from './xml-documents.ts';
@@ -57,6 +58,26 @@ export function readListHeaders(headers: Headers, ownerId: string): AccessList |
   const list = CANNED_LISTS.get(name);
   if (list === undefined) throw new S3Error('NotImplemented', `The ACL ${name} is not implemented here: it is for services of AWS.`);
   return list;
+}
+
+/**
+ * A grant to a group can be spelt as a canned ACL, as a grant header or in the body. Throws AccessDenied unless the request would also be allowed
+ * with the condition keys of the spellings that it does not use.
+ */
+export function authorizeGrants({ terms, headers, bucket = '' }: ControlRequest, list: AccessList): void {
+  const publicPart = (grants: AccessList = []): readonly string[] =>
+    grants.flatMap(({ grantee, permission }) => (grantee === 'owner' ? [] : [`${grantee} ${permission}`])).toSorted();
+  if (terms === undefined || publicPart(list).length === 0) return;
+  const [canned = ''] = [...CANNED_LISTS].find(([, grants]) => publicPart(grants).join() === publicPart(list).join()) ?? [];
+  const granted = [...GRANT_HEADERS].map(([header, permission]) => {
+    const groups = GROUPS.filter((group) => list.some((grant) => grant.grantee === group && grant.permission === permission));
+    return [header, groups.map((group) => `uri=${GROUP_PREFIX}${group}`).join()] as const;
+  });
+  const others = [[CANNED_HEADER, canned] as const, ...granted].filter(([header, value]) => value !== '' && !headers.has(header));
+  const facts = others.flatMap(([header, value]) => [`s3:${header}`, value]);
+  const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket), facts }));
+  const denial = firstDenial(terms, permissions);
+  if (denial !== undefined) throw denial;
 }
 
 /** `id="OWNER", uri="http://..."`, with or without quotes. */

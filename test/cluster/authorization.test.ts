@@ -64,7 +64,7 @@ test('every spelling of a copy source gets the verdict of its plain form', async
   await fc.assert(property, { numRuns: 40 });
 });
 
-test('what an operation ignores satisfies no condition, and repeated headers count', async () => {
+test('what an operation ignores satisfies no condition, and what it reads does in any spelling', async () => {
   await makeBucket('ignored');
   await store('/ignored/k');
   for (const [key, value] of [
@@ -98,6 +98,25 @@ test('what an operation ignores satisfies no condition, and repeated headers cou
   const twice = { 'x-amz-grant-read': grantees.join() };
   const tamper = (headers: Record<string, unknown>): unknown => Object.assign(headers, { 'x-amz-grant-read': grantees });
   await expectAll(bench.user, [[403, 'PUT', '/ignored?acl', { headers: twice, tamper }]]);
+  const grantee = '<Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="Group">';
+  const inBody = xml(
+    `<AccessControlPolicy><Owner><ID>${bench.config.cluster.id}</ID></Owner><AccessControlList><Grant>${grantee}` +
+      `<URI>${grantees[1]?.slice(4)}</URI></Grantee><Permission>READ</Permission></Grant></AccessControlList></AccessControlPolicy>`,
+  );
+  for (const statement of [grant, { ...grant, Condition: { StringEquals: { 's3:x-amz-acl': 'public-read' } } }]) {
+    await bench.setBucketPolicy('ignored', statement);
+    await expectAll(bench.user, [
+      [403, 'PUT', '/ignored?acl', { headers: { 'x-amz-acl': 'public-read' } }],
+      [403, 'PUT', '/ignored?acl', { headers: twice }],
+      [403, 'PUT', '/ignored?acl', inBody],
+      [200, 'PUT', '/ignored?acl', { headers: { 'x-amz-acl': 'authenticated-read' } }],
+    ]);
+  }
+  await bench.setBucketPolicy('ignored', deny('s3:PutObject', { Null: { 's3:if-none-match': 'true' } }));
+  await expectAll(bench.user, [
+    [412, 'PUT', '/ignored/k', { headers: { 'if-none-match': '"*"' } }],
+    [403, 'PUT', '/ignored/k', { headers: { 'if-none-match': '"*' } }],
+  ]);
 });
 
 test('each key of a batch delete gets the verdict of its single delete', async () => {

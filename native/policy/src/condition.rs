@@ -5,7 +5,6 @@ use crate::network::Network;
 use crate::pattern::{Pattern, fold_key};
 use crate::request::ConditionContext;
 use openlake_io::utc_date;
-use std::borrow::Cow;
 use std::cmp::Ordering;
 
 /// How one value of the request is compared with one of the policy.
@@ -186,7 +185,13 @@ impl Condition {
                 .iter()
                 .any(|value| value.text.eq_ignore_ascii_case("true") == found.is_empty());
         }
-        let is_like_one = |text: &String| self.values.iter().any(|value| self.is_alike(value, text, context));
+        let is_like_one = |text: &String| {
+            let canonical = self.kind.of_request(text);
+            // A pattern like `arn:aws:kms:REGION:*` has no key name, and is compared with the request's ARN.
+            let wants_arn = |value: &Value| self.kind == ValueKind::KmsKey && value.text.starts_with("arn:");
+            let form_for = |value: &Value| if wants_arn(value) { text.as_str() } else { canonical.as_ref() };
+            self.values.iter().any(|value| self.is_alike(value, form_for(value), context))
+        };
         let holds_for = |text: &String| is_like_one(text) != self.is_negated;
         match self.scope {
             Scope::All => found.iter().all(holds_for),
@@ -199,12 +204,6 @@ impl Condition {
     }
 
     fn is_alike(&self, value: &Value, text: &str, context: &dyn ConditionContext) -> bool {
-        // A pattern like `arn:aws:kms:REGION:*` has no key name, and is compared with the request's ARN.
-        let text = match self.kind {
-            ValueKind::KmsKey if value.text.starts_with("arn:") => Cow::Borrowed(text),
-            kind => kind.of_request(text),
-        };
-        let text = text.as_ref();
         match self.comparison {
             Comparison::Text | Comparison::TextWithWildcards => value.pattern.matches(text, context),
             Comparison::Arn if value.arn.len() > 1 => {

@@ -19,6 +19,18 @@ enum Piece {
     },
 }
 
+impl Piece {
+    fn character(&self) -> Option<char> {
+        match self {
+            Piece::Character(character) => Some(*character),
+            _ => None,
+        }
+    }
+}
+
+/// The values of a pattern's variables together. Twice the longest key; it keeps a long header from multiplying the size of a policy.
+const MOST_SUBSTITUTED_CHARACTERS: usize = 2048;
+
 /// A text to compare with. Most patterns end with their first wildcard, and most texts differ before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
@@ -57,12 +69,8 @@ impl Pattern {
         let has_variables = pieces.iter().any(|piece| matches!(piece, Piece::Variable { .. }));
         let is_special = |piece: &Piece| !matches!(piece, Piece::Character(_));
         let rest = pieces.split_off(pieces.iter().position(is_special).unwrap_or(pieces.len()));
-        let character = |piece: Piece| match piece {
-            Piece::Character(character) => Some(character),
-            _ => None,
-        };
         Pattern {
-            beginning: pieces.into_iter().filter_map(character).collect(),
+            beginning: pieces.iter().filter_map(Piece::character).collect(),
             compiled: (!has_variables).then(|| compile(rest.iter().cloned())),
             rest,
         }
@@ -86,22 +94,18 @@ impl Pattern {
                 .is_some_and(|rest| compile(rest).matches(text)),
         }
     }
-    /// The same without regard to the case of letters.
+    /// The same without regard to the case of letters, for a pattern without wildcards.
     pub fn matches_ignoring_case(&self, text: &str, context: &dyn ConditionContext) -> bool {
-        let lower = |piece: Piece| match piece {
-            Piece::Character(character) => character.to_lowercase().map(Piece::Character).collect(),
-            other => vec![other],
-        };
-        let text: String = text.chars().flat_map(char::to_lowercase).collect();
-        let beginning = self.beginning.chars().map(Piece::Character);
-        let rest = self.with_values(context, text.len());
-        rest.is_some_and(|rest| compile(beginning.chain(rest).flat_map(lower)).matches(&text))
+        self.with_values(context, text.len()).is_some_and(|rest| {
+            let wanted = self.beginning.chars().chain(rest.iter().filter_map(Piece::character));
+            wanted.flat_map(char::to_lowercase).eq(text.chars().flat_map(char::to_lowercase))
+        })
     }
 
-    /// `rest` with the values of its variables. `None`: it cannot match, as a variable has no value or the values are longer than the text.
+    /// `rest` with the values of its variables. `None`: it cannot match, as a variable has no value or the values are too long.
     fn with_values(&self, context: &dyn ConditionContext, text_bytes: usize) -> Option<Vec<Piece>> {
         let mut pieces = Vec::with_capacity(self.rest.len());
-        let mut room = text_bytes;
+        let mut room = text_bytes.min(MOST_SUBSTITUTED_CHARACTERS);
         for piece in &self.rest {
             let Piece::Variable { key, default } = piece else {
                 pieces.push(piece.clone());

@@ -1,6 +1,6 @@
 /** Access control lists. Those of buckets can grant something to everybody where the bucket's ownership allows it; an object is its owner's. */
 import { accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access-control.ts';
-import { LIST_HEADERS, readAskedList } from '../asked-access-list.ts';
+import { authorizeGrants, LIST_HEADERS, readAskedList } from '../asked-access-list.ts';
 import { changeBucketAccess, readBucketAccess, refuseBlockedList } from '../bucket-access.ts';
 import { S3Error } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
@@ -36,6 +36,7 @@ export const accessControlLists = [
     handler: async (request, { primitives, owner }) => {
       const { bucket } = request;
       const list = readAskedList(request, owner.id);
+      authorizeGrants(request, list);
       await changeBucketAccess(bucket, primitives, async (current) => {
         if (current.ownership === 'BucketOwnerEnforced') throw aclsDisabled();
         await refuseBlockedList(bucket, primitives, list);

@@ -8,6 +8,7 @@ use crate::control::terms::{EXISTING_TAG, REMAINING_DAYS, RETAIN_UNTIL_DATE, rem
 use crate::date::iso_date;
 use crate::request::authorization::Authorization;
 use crate::request::caller::Caller;
+use crate::request::conditions::is_star;
 use crate::request::copy_source::CopySource;
 use crate::request::route::Operation;
 use crate::request::{Request, tags, version_id};
@@ -162,7 +163,7 @@ impl<'q, 'r> RequestContext<'q, 'r> {
             "s3:versionid" if request.address.key.is_some() => parameter(version_id::PARAMETER).map(str::to_owned),
             "s3:if-match" if is_upload || action.starts_with("s3:DeleteObject") => self.header("if-match"),
             // Policies ask for it to prevent overwrites, which no other value does.
-            "s3:if-none-match" if is_upload => self.header("if-none-match").filter(|value| value.trim_matches('"') == "*"),
+            "s3:if-none-match" if is_upload => self.header("if-none-match").filter(|value| is_star(value)),
             "s3:objectcreationoperation" if is_upload => Some((parameter("partNumber").is_none() && !self.starts_upload()).to_string()),
             _ if sets_acl && (is_acl(key) || key == "s3:x-amz-storage-class") => key.strip_prefix("s3:").and_then(|name| self.header(name)),
             _ => None,

@@ -3,6 +3,7 @@
 use crate::auth::credential::asks_by_url;
 use crate::message::fields::Fields;
 use crate::message::short_text::ShortText;
+use crate::request::conditions::is_star;
 use crate::request::copy_source::CopySource;
 use crate::request::route::Operation;
 use crate::request::{Request, described_object, version_id};
@@ -237,7 +238,7 @@ pub(crate) fn needs_of<'q>(request: &'q Request<'_>) -> Needs<'q> {
 /// Whether a write has a condition whose outcome tells more of the stored object than that it exists.
 fn tests_content(fields: &Fields<'_>) -> bool {
     fields.iter().any(|(name, value)| match name {
-        "if-match" | "if-none-match" => value.trim().trim_matches('"') != "*",
+        "if-match" | "if-none-match" => !is_star(value),
         _ => described_object::CONDITIONS.contains(&name),
     })
 }

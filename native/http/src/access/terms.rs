@@ -26,7 +26,7 @@ pub(crate) async fn terms_of<O: Objects>(
         Caller::Owner => changes_bucket && request.query.get("logging").is_some(),
         _ => changes_bucket,
     } || is_iam_query(request);
-    if !is_needed && !is_provisional && !is_batch_delete(request) {
+    if !is_needed && !is_provisional && !is_batch_delete(request) && !changes_bucket {
         return Ok(None);
     }
     let policies = match &request.address.bucket {

@@ -73,7 +73,7 @@ fn names(list: &str, etag: &str, weakly: bool) -> bool {
 }
 
 /// Some clients put quotes around the star.
-fn is_star(tag: &str) -> bool {
+pub(crate) fn is_star(tag: &str) -> bool {
     unquoted(tag.trim()) == "*"
 }
 
