@@ -8,6 +8,7 @@ import type { ObjectHead, ObjectPlace, Primitives, Tag } from '../engine/primiti
 import { hasExistingTags } from '../policy/condition-keys.ts';
 import { S3Error, toS3Error } from './errors.ts';
 import type { ObjectRequest, Operation } from './operation.ts';
+import type { S3Service } from './service.ts';
 import { versionOf } from './version-id.ts';
 
 /** Each attempt fails only because another change was made. */
@@ -53,12 +54,13 @@ export async function storedTags(primitives: Primitives, { bucket, key, version 
 }
 
 /**
- * Completes a provisional authorization, or throws AccessDenied. Returns the primitives for the operation's handler: they evaluate the policies
+ * Completes a provisional authorization, or throws AccessDenied. Returns the service for the operation's handler: its primitives evaluate the policies
  * again for each version that they read or change, which may have replaced the one that was authorized.
  */
-export async function completeAuthorization(operation: Operation, request: ObjectRequest, primitives: Primitives): Promise<Primitives> {
+export async function completeAuthorization(operation: Operation, request: ObjectRequest, service: S3Service): Promise<S3Service> {
   const { terms, bucket, key } = request;
-  if (terms?.isProvisional !== true) return primitives;
+  if (terms?.isProvisional !== true) return service;
+  const { primitives } = service;
   const facts = operation.bodyFacts?.(request);
   const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket, key), facts }));
   const check = (tags: readonly Tag[]): void => {
@@ -71,7 +73,7 @@ export async function completeAuthorization(operation: Operation, request: Objec
   const tagged = permissions.filter(({ action }) => hasExistingTags(action));
   const readsTags = evaluate(terms, tagged).some(({ readsObjectTags }) => readsObjectTags);
   check(readsTags ? await storedTags(primitives, { bucket, key, version: versionOf(request) }) : []);
-  return readsTags ? checking(primitives, check) : primitives;
+  return readsTags ? { ...service, primitives: checking(primitives, check) } : service;
 }
 
 function checking(primitives: Primitives, check: (tags: readonly Tag[]) => void): Primitives {

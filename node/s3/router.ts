@@ -67,8 +67,8 @@ async function run(
     checkBody(request, operation);
     // The route saw to it that bucket and key are there where the operation needs them.
     const routed = request as ObjectRequest;
-    const primitives = protectSettings(request, await completeAuthorization(operation, routed, service.primitives));
-    return await operation.handler(routed, { ...service, primitives });
+    const authorized = await completeAuthorization(operation, routed, service);
+    return await operation.handler(routed, { ...authorized, primitives: protectSettings(request, authorized.primitives) });
   } catch (error) {
     if (error instanceof S3Error && name !== 'CreateBucket') await requireBucket(request, service);
     throw error;

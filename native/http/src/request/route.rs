@@ -5,7 +5,8 @@ use crate::errors::{Failure, code};
 use crate::message::fields::Fields;
 use crate::message::uri::{Address, Query, is_ignored};
 use crate::request::copy_source::COPY_SOURCE;
-use crate::request::{described_object, version_id};
+use crate::request::described_object;
+use crate::request::version_id;
 
 /// Query parameters of GetObject and HeadObject that replace headers of the reply.
 pub(crate) const RESPONSE_OVERRIDES: [(&str, &str); 6] = [
