@@ -25,21 +25,23 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
   if (names.caller.kind === 'root') return;
   const resources = resourcesOf(subject, form, names);
   const facts = factsOf(name, subject, form, names);
-  const refusal = (action: string, reason: string): IamError =>
+  const refusal = (action: string, reason: string, cause = ''): IamError =>
     new IamError(
       'AccessDenied',
       `User: ${callerArn(names)} is not authorized to perform: ${action} ${reason}`,
-      `It is about ${resources.join(' and ')}.`,
+      `It is about ${resources.join(' and ')}.${cause}`,
     );
   const action = `iam:${name}`;
-  if (terms === undefined) throw refusal(action, `because no identity-based policy allows the ${action} action`);
+  const notAllowed = `because no identity-based policy allows the ${action} action`;
+  if (terms === undefined) throw refusal(action, notAllowed);
   const decide = (one: string): readonly Decision[] =>
     evaluate(
       terms,
       resources.map((resource) => ({ action: one, resource, facts })),
     );
   const denied = decide(action).find(({ outcome }) => outcome !== 'allow');
-  if (denied !== undefined) throw refusal(action, denied.reason);
+  // Clients compare the message, which is the same for every kind of denial. The detail names the policy.
+  if (denied !== undefined) throw refusal(action, notAllowed, denied.reason === notAllowed ? '' : ` It is denied ${denied.reason}.`);
   // Policies may grant permissions by tags, so a Deny of tagging also applies to the tags of a new entity.
   const tagging = action.replace(':Create', ':Tag');
   if (tagging === action || tags(form, 'Tags').length === 0) return;

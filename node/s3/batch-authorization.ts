@@ -66,7 +66,7 @@ function permissionsOf({ bucket, headers }: BucketRequest, { key, version, etag 
   const testsContent = etag !== undefined && etag.replaceAll('"', '') !== '*';
   return [
     { action: version === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion', resource, facts },
-    ...(bypassesGovernance(headers) ? [{ action: 's3:BypassGovernanceRetention', resource, facts }] : []),
+    ...(version !== undefined && bypassesGovernance(headers) ? [{ action: 's3:BypassGovernanceRetention', resource, facts }] : []),
     ...(testsContent ? [{ action: 's3:GetObject', resource }] : []),
   ];
 }

@@ -134,7 +134,7 @@ test('every operation on a tagged entity has its tags as condition keys', async 
   for (const conditionKey of ['aws:ResourceTag/team', 'iam:ResourceTag/Team']) {
     const denied = sender('bob', allow('*', '*') + ifVision(conditionKey).replace('allow', 'deny'));
     for (const { name } of tagged) {
-      assert.match(await refusal(name, wordsOf(name, { AccessKeyId: String(key['AccessKeyId']) }), denied), /with an explicit deny/, name);
+      assert.match(await refusal(name, wordsOf(name, { AccessKeyId: String(key['AccessKeyId']) }), denied), /^403 AccessDenied/, name);
     }
   }
 });

@@ -223,7 +223,7 @@ pub(crate) fn needs_of<'q>(request: &'q Request<'_>) -> Needs<'q> {
             let of_headers = OF_NEW_OBJECT.iter().filter(|(header, _)| is_sent(header) && is_read(header));
             needs.extend(of_headers.map(|(_, action)| need(action)));
         }
-        "s3:DeleteObject" | "s3:DeleteObjectVersion" | "s3:PutObjectRetention" if bypasses_governance(fields) => {
+        "s3:DeleteObjectVersion" | "s3:PutObjectRetention" if bypasses_governance(fields) => {
             needs.push(need("s3:BypassGovernanceRetention"));
         }
         _ => {}
