@@ -172,6 +172,10 @@ export type Primitives = {
 const UPLOAD_BYTES = 16;
 const NO_UPLOAD = '0'.repeat(2 * UPLOAD_BYTES);
 
+function flatTags(tags: readonly Tag[]): string[] {
+  return tags.flatMap(({ key, value }) => [key, value]);
+}
+
 function rawCondition(condition: Condition): RawCondition {
   if (condition.kind === 'matches') return { absent: false, matches: condition.etag };
   if (condition.kind === 'differs') return { absent: false, differs: condition.etag };
@@ -207,8 +211,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       return { head: readHead(present(end.head, 'head')), parts: readParts(end.parts) };
     },
     async replaceTags({ bucket, key, version }, tags, expected) {
-      const flat = (list: readonly Tag[]): string[] => list.flatMap((tag) => [tag.key, tag.value]);
-      const change = { tags: flat(tags), expected: expected && flat(expected) };
+      const change = { tags: flatTags(tags), expected: expected && flatTags(expected) };
       const end = await calls.run((id) => native.replaceTags(id, bucket, key, version, change));
       return readHead(present(end.head, 'head'));
     },

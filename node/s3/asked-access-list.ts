@@ -60,13 +60,14 @@ export function readListHeaders(headers: Headers, ownerId: string): AccessList |
   return list;
 }
 
+const publicPart = (grants: AccessList = []): readonly string[] =>
+  grants.flatMap(({ grantee, permission }) => (grantee === 'owner' ? [] : [`${grantee} ${permission}`])).toSorted();
+
 /**
  * A grant to a group can be spelt as a canned ACL, as a grant header or in the body. Throws AccessDenied unless the request would also be allowed
  * with the condition keys of the spellings that it does not use.
  */
 export function authorizeGrants({ terms, headers, bucket = '' }: ControlRequest, list: AccessList): void {
-  const publicPart = (grants: AccessList = []): readonly string[] =>
-    grants.flatMap(({ grantee, permission }) => (grantee === 'owner' ? [] : [`${grantee} ${permission}`])).toSorted();
   if (terms === undefined || publicPart(list).length === 0) return;
   const [canned = ''] = [...CANNED_LISTS].find(([, grants]) => publicPart(grants).join() === publicPart(list).join()) ?? [];
   const granted = [...GRANT_HEADERS].map(([header, permission]) => {

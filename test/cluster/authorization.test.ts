@@ -287,12 +287,13 @@ test('lock and tag headers are returned only with their permissions', async () =
   }
 });
 
+const under = (key: string): Record<string, string> => ({
+  'x-amz-server-side-encryption': 'aws:kms',
+  ...(key === '' ? {} : { 'x-amz-server-side-encryption-aws-kms-key-id': key }),
+});
+
 test('a Deny of a KMS key holds for every way to use it, and anonymous requests use none', { skip: noVault ?? false }, async () => {
   await makeBucket('sealed');
-  const under = (key: string): Record<string, string> => ({
-    'x-amz-server-side-encryption': 'aws:kms',
-    ...(key === '' ? {} : { 'x-amz-server-side-encryption-aws-kms-key-id': key }),
-  });
   for (const key of ['team-a', 'team-b']) await store(`/sealed/${key}`, under(key));
   await store('/sealed/plain');
   const upload = `uploadId=${textIn(await bench.root('POST', '/sealed/parts?uploads', { headers: under('team-b') }), 'UploadId')}`;
@@ -326,11 +327,12 @@ test('a Deny of a KMS key holds for every way to use it, and anonymous requests 
   ]);
 });
 
+const logging = (name: string): Parts =>
+  xml(`<BucketLoggingStatus><LoggingEnabled><TargetBucket>${name}</TargetBucket></LoggingEnabled></BucketLoggingStatus>`);
+
 test('no request shows whether a reserved bucket exists', async () => {
   const [existing, missing] = [`.openlake.key.${bench.accessKey}`, '.openlake.key.NONE'];
   await makeBucket('reserved');
-  const logging = (name: string): Parts =>
-    xml(`<BucketLoggingStatus><LoggingEnabled><TargetBucket>${name}</TargetBucket></LoggingEnabled></BucketLoggingStatus>`);
   const origin = { origin: 'https://page.example', 'access-control-request-method': 'GET' };
   await bench.setUserPolicy(allow('s3:*'));
   const codesFor = async (name: string): Promise<readonly string[]> => {

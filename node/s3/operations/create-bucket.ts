@@ -35,6 +35,7 @@ export const createBucket = {
     }
     const isLocked = asksForLock(request.headers);
     const access = readAccess(request.headers, owner.id);
+    authorizeGrants(request, access.list);
     const isNew = await create(name, primitives, request.principal);
     // A bucket that is there already may be the work of a first attempt, which came no further. But to a user it may as well be another team's.
     const mayChange = isNew || request.principal === 'root';

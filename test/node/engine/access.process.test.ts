@@ -24,8 +24,9 @@ test('each permission gets its own decision, which names the policy that denies 
   assert.deepEqual(reasons({ principal: 'root' }, 'other'), ['']);
 });
 
+const isAllowed = (resource: AccessTerms['resource']): boolean => reasons({ principal: 'anonymous', resource }, 'k')[0] === '';
+
 test('the public access block applies as in the data plane', () => {
-  const isAllowed = (resource: AccessTerms['resource']): boolean => reasons({ principal: 'anonymous', resource }, 'k')[0] === '';
   assert.ok(isAllowed({ policy: `public\n${ALLOW}` }) && isAllowed({ acl: ALLOW }));
   assert.ok(!isAllowed({ policy: `public\n${ALLOW}`, publicAccess: 'restrict\n' }));
   assert.ok(!isAllowed({ acl: ALLOW, publicAccess: 'ignore-acls\n' }));
