@@ -57,6 +57,8 @@ A change that a drive begins to use at some point is a feature in the superblock
 |---|---|---|
 | 1, [shared shards](../concepts/protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
 
+Users, roles and policies are settings of hidden buckets: see [how identities are stored](../concepts/identities.md#root-pages-and-records).
+
 This page is generated from the comments above the codecs, most of them in \`native/drive/src/format/\` and \`index/\` (\`npm run generate\`).
 `;
 

@@ -37,7 +37,7 @@ test('many identities', async (context) => {
   let employees: readonly Keys[] = [];
   const statusOf = async (keys: Keys | undefined): Promise<number> => {
     using client = iamCaller(first, keys);
-    return await client.statusOf('GET', '/data?location');
+    return await client.statusOf('GET', '/data');
   };
 
   await context.test('concurrent changes through all nodes succeed without retries, and `openlake user` shows them', async () => {
@@ -82,6 +82,7 @@ test('many identities', async (context) => {
 
   await context.test('a change of a group holds for all members when it returns, and is completed if its node is killed', async () => {
     const statuses = async (): Promise<string> => [...new Set(await Promise.all(employees.map(statusOf)))].join();
+    assert.equal(await statuses(), '200');
     await admins[1]?.call('PutGroupPolicy', staffPolicy('Deny'));
     assert.equal(await statuses(), '403');
 
