@@ -133,6 +133,7 @@ export type RawCompletion = {
   readonly encryption?: readonly string[] | null;
   readonly settings?: { readonly text: string; readonly etag: string } | null;
   readonly buckets?: readonly { readonly name: string; readonly createdMs: number }[] | null;
+  readonly partsCount?: number | null;
   readonly parts?: readonly RawPart[] | null;
   /** Algorithm and type of the checksum that an upload was created with. */
   readonly checksumKind?: readonly string[] | null;
@@ -278,7 +279,7 @@ export type NativeEngine = {
   status(call: number): void;
   listObjects(call: number, query: RawQuery): void;
   headObject(call: number, bucket: string, key: string, version: string | undefined): void;
-  objectParts(call: number, bucket: string, key: string, version: string | undefined): void;
+  objectParts(call: number, bucket: string, key: string, version: string | undefined, after: number, limit: number): void;
   /** `tags`: key, value, key, value, ... */
   replaceTags(call: number, bucket: string, key: string, version: string | undefined, change: RawTagChange): void;
   deleteObject(call: number, bucket: string, key: string, condition: RawCondition): void;
@@ -292,15 +293,15 @@ export type NativeEngine = {
   headBucket(call: number, bucket: string): void;
   createBucket(call: number, bucket: string): void;
   deleteBucket(call: number, bucket: string): void;
-  listBuckets(call: number): void;
+  listBuckets(call: number, prefix: string, after: string, limit: number, isHidden: boolean): void;
   clusterVersion(call: number): void;
   usage(call: number, bucket: string | undefined): void;
-  readBucketSettings(call: number, bucket: string, name: string): void;
+  readBucketSettings(call: number, bucket: string, name: string, inForce: boolean): void;
   writeBucketSettings(call: number, bucket: string, name: string, text: string | undefined, condition: RawCondition): void;
   /** `headers` and `checksum`: name, value, name, value, ... */
   createUpload(call: number, bucket: string, key: string, headers: readonly string[], checksum: readonly string[]): void;
   listUploads(call: number, query: RawQuery): void;
-  listParts(call: number, bucket: string, key: string, upload: string): void;
+  listParts(call: number, bucket: string, key: string, upload: string, after: number, limit: number): void;
   completeUpload(call: number, bucket: string, key: string, upload: string, parts: readonly RawPart[], condition: RawCondition): void;
   abortUpload(call: number, bucket: string, key: string, upload: string): void;
 };

@@ -23,8 +23,15 @@ export type ObjectHead = {
   readonly version?: string | undefined;
 };
 export type Tag = { readonly key: string; readonly value: string };
-/** An object, and the parts that it was uploaded in; none for an object that was stored at once. */
-export type ObjectParts = { readonly head: ObjectHead; readonly parts: readonly PartRow[] };
+/** An object, a page of the parts that it was uploaded in, and their number; none for an object that was stored at once. */
+export type ObjectParts = { readonly head: ObjectHead; readonly parts: readonly PartRow[]; readonly partsCount: number };
+/** The first `limit` parts with a number above `after`. */
+export type PartRange = { readonly after: number; readonly limit: number };
+export const ALL_PARTS: PartRange = { after: 0, limit: 10_000 };
+/** `after` is exclusive. `hidden`: the control plane's own buckets instead of those of clients; no request may choose that. */
+export type BucketQuery = { readonly prefix: string; readonly after: string; readonly limit: number; readonly hidden?: boolean };
+/** `next`: the `after` of the next page, if there is one. */
+export type BucketPage = { readonly buckets: readonly BucketRow[]; readonly next: string | undefined };
 
 /** `version`: its id; undefined for the newest one. */
 export type ObjectPlace = { readonly bucket: string; readonly key: string; readonly version?: string | undefined };
@@ -111,7 +118,7 @@ export type Primitives = {
   listObjects(query: ListQuery): Promise<ListPage>;
   /** Without a version, the newest one. */
   headObject(bucket: string, key: string, version?: string): Promise<ObjectHead>;
-  objectParts(bucket: string, key: string, version?: string): Promise<ObjectParts>;
+  objectParts(place: ObjectPlace, range: PartRange): Promise<ObjectParts>;
   /** Replaces all tags of an object; nothing else of it changes. Rejects with PreconditionFailed if it has other tags than `expected`. */
   replaceTags(place: ObjectPlace, tags: readonly Tag[], expected?: readonly Tag[]): Promise<ObjectHead>;
   /** Without a condition this also succeeds where there was none. Where versions are kept, it makes a delete marker. */
@@ -137,11 +144,11 @@ export type Primitives = {
   createBucket(bucket: string): Promise<void>;
   /** False: not empty. */
   deleteBucket(bucket: string): Promise<boolean>;
-  listBuckets(): Promise<readonly BucketRow[]>;
+  listBuckets(query: BucketQuery): Promise<BucketPage>;
   /** What a bucket uses, or without a name each of them, at most half a minute ago. */
   usage(bucket?: string): Promise<Usage>;
-  /** What the bucket has under a name of its settings, like `tagging`; undefined for nothing. */
-  readBucketSettings(bucket: string, name: string): Promise<BucketSettings | undefined>;
+  /** What the bucket has under a name of its settings, like `tagging`; undefined for nothing. `inForce`: rejects unless every node applies it. */
+  readBucketSettings(bucket: string, name: string, options?: { readonly inForce: boolean }): Promise<BucketSettings | undefined>;
   /** Replaces it, or removes it if there is no text. In force on every node when this returns. */
   writeBucketSettings(bucket: string, name: string, text: string | undefined, condition?: Condition): Promise<void>;
   /**
@@ -154,7 +161,7 @@ export type Primitives = {
   ): Promise<{ readonly upload: string; readonly encryption: Readonly<Record<string, string>> }>;
   /** Uploads under way, in order of key and id. */
   listUploads(query: UploadQuery): Promise<UploadPage>;
-  listParts(place: UploadPlace): Promise<PartList>;
+  listParts(place: UploadPlace, range: PartRange): Promise<PartList>;
   completeUpload(
     place: UploadPlace,
     options: {
@@ -206,9 +213,9 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       const end = await calls.run((id) => native.headObject(id, bucket, key, version));
       return readHead(present(end.head, 'head'));
     },
-    async objectParts(bucket, key, version) {
-      const end = await calls.run((id) => native.objectParts(id, bucket, key, version));
-      return { head: readHead(present(end.head, 'head')), parts: readParts(end.parts) };
+    async objectParts({ bucket, key, version }, { after, limit }) {
+      const end = await calls.run((id) => native.objectParts(id, bucket, key, version, after, limit));
+      return { head: readHead(present(end.head, 'head')), parts: readParts(end.parts), partsCount: end.partsCount ?? 0 };
     },
     async replaceTags({ bucket, key, version }, tags, expected) {
       const change = { tags: flatTags(tags), expected: expected && flatTags(expected) };
@@ -260,16 +267,17 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       const end = await calls.run((id) => native.deleteBucket(id, bucket));
       return present(end.flag, 'flag');
     },
-    async listBuckets() {
-      const end = await calls.run((id) => native.listBuckets(id));
-      return present(end.buckets, 'buckets');
+    async listBuckets({ prefix, after, limit, hidden = false }) {
+      const end = await calls.run((id) => native.listBuckets(id, prefix, after, limit + 1, hidden));
+      const rows = present(end.buckets, 'buckets');
+      return { buckets: rows.slice(0, limit), next: rows.length > limit ? rows[limit - 1]?.name : undefined };
     },
     async usage(bucket) {
       const end = await calls.run((id) => native.usage(id, bucket));
       return present(end.usage, 'usage');
     },
-    async readBucketSettings(bucket, name) {
-      const end = await calls.run((id) => native.readBucketSettings(id, bucket, name));
+    async readBucketSettings(bucket, name, options) {
+      const end = await calls.run((id) => native.readBucketSettings(id, bucket, name, options?.inForce ?? false));
       return end.settings ?? undefined;
     },
     async writeBucketSettings(bucket, name, text, condition = { kind: 'none' }) {
@@ -291,8 +299,8 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
         next: next === undefined ? undefined : readMarker(next),
       };
     },
-    async listParts({ bucket, key, upload }) {
-      const end = await page((id) => native.listParts(id, bucket, key, upload));
+    async listParts({ bucket, key, upload }, { after, limit }) {
+      const end = await page((id) => native.listParts(id, bucket, key, upload, after, limit));
       const checksum = readChecksumKind(end.checksumKind ?? []);
       return { parts: readParts(end.parts), checksum, storageClass: end.storageClass ?? undefined };
     },

@@ -30,6 +30,9 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Reference counts in a run', '../space/shares'],
   ["The drive's own records", '../acceptor/own_records'],
   ['Metadata of an object', '../../../object/src/body/metadata'],
+  ['Wrapped data key', '../../../encryption/src/envelope'],
+  ['Key of a copy of a record', '../../../object/src/bucket/copies/place'],
+  ['Copy of a record', '../../../object/src/bucket/copies/copy'],
 ];
 
 /** Formats whose drives every later version opens, unchanged or through a tested migration; test/cluster/old-drives.test.ts holds it to that. */

@@ -10,7 +10,7 @@ use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
 use openlake_checksum::{Algorithm, base64};
 use openlake_http::ControlReply;
-use openlake_object::{Condition, PartInfo};
+use openlake_object::{BucketQuery, Condition, PartInfo, PartRange};
 
 /// All events since the last `take`.
 #[napi(object)]
@@ -63,6 +63,7 @@ pub struct CompletionObject {
     pub buckets: Option<Vec<BucketObject>>,
     /// Names and values of the headers that tell how an upload's object will be encrypted.
     pub encryption: Option<Vec<String>>,
+    pub parts_count: Option<u32>,
     pub parts: Option<Vec<PartObject>>,
     /// Algorithm and type of the checksum that an upload was created with, as S3 names them.
     pub checksum_kind: Option<Vec<String>>,
@@ -268,7 +269,8 @@ fn completion_object(completed: Completed) -> CompletionObject {
             }),
             ..empty
         },
-        Ok(Payload::ObjectParts(found, parts)) => CompletionObject {
+        Ok(Payload::ObjectParts(found, parts, count)) => CompletionObject {
+            parts_count: Some(count as u32),
             head: Some(head_object(found)),
             parts: Some(parts.into_iter().map(part_object).collect()),
             ..empty
@@ -360,4 +362,22 @@ fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
 pub fn pairs(texts: Vec<String>) -> Vec<(String, String)> {
     let mut texts = texts.into_iter();
     std::iter::from_fn(|| Some((texts.next()?, texts.next()?))).collect()
+}
+
+/// Which buckets to list.
+pub fn bucket_query(prefix: String, after: String, limit: u32, is_hidden: bool) -> BucketQuery {
+    BucketQuery {
+        prefix,
+        after,
+        limit: limit as usize,
+        is_hidden,
+    }
+}
+
+/// Which parts to list.
+pub fn part_range(after: u16, limit: u16) -> PartRange {
+    PartRange {
+        after,
+        limit: limit.into(),
+    }
 }

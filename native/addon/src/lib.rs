@@ -9,12 +9,12 @@
 mod access;
 mod admin_request;
 mod certificates;
-mod cluster_version;
 mod config;
 mod convert;
 mod hex;
 mod list_page;
 mod master_keys;
+mod places;
 mod primitives;
 mod queue;
 mod status;
@@ -37,8 +37,9 @@ use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_http::Tables;
 use openlake_node::{Node, NodePlan, Serving};
-use openlake_object::{CompletePart, VersionId};
-use primitives::{CompleteTerms, ObjectPlace, Outcome, UploadPlace};
+use openlake_object::CompletePart;
+use places::{object_place, read_version, upload_place};
+use primitives::{CompleteTerms, Outcome};
 use queue::{Completion, Payload, Queue};
 use std::future::Future;
 use std::sync::Arc;
@@ -207,9 +208,10 @@ impl Engine {
     }
     /// An object's head, and the parts that it was uploaded in.
     #[napi]
-    pub fn object_parts(&self, call: u32, bucket: String, key: String, version: Option<String>) -> Result<()> {
+    pub fn object_parts(&self, call: u32, bucket: String, key: String, version: Option<String>, after: u16, limit: u16) -> Result<()> {
         let place = object_place(bucket, key, version)?;
-        self.run(call, move |serving| primitives::object_parts(serving, place))
+        let range = convert::part_range(after, limit);
+        self.run(call, move |serving| primitives::object_parts(serving, place, range))
     }
     /// Replaces the tags of an object.
     #[napi]
@@ -259,6 +261,11 @@ impl Engine {
         let place = object_place(bucket, key, version)?;
         self.run(call, move |serving| versions::change_lock(serving, place, change))
     }
+    /// The newest protocol version that every node understands.
+    #[napi]
+    pub fn cluster_version(&self, call: u32) -> Result<()> {
+        self.run(call, async |serving| Ok(Payload::ClusterVersion(serving.storage.cluster_version())))
+    }
     /// Whether a bucket exists.
     #[napi]
     pub fn head_bucket(&self, call: u32, bucket: String) -> Result<()> {
@@ -274,10 +281,11 @@ impl Engine {
     pub fn delete_bucket(&self, call: u32, bucket: String) -> Result<()> {
         self.run(call, move |serving| primitives::delete_bucket(serving, bucket))
     }
-    /// All buckets.
+    /// A page of buckets.
     #[napi]
-    pub fn list_buckets(&self, call: u32) -> Result<()> {
-        self.run(call, primitives::list_buckets)
+    pub fn list_buckets(&self, call: u32, prefix: String, after: String, limit: u32, is_hidden: bool) -> Result<()> {
+        let query = convert::bucket_query(prefix, after, limit, is_hidden);
+        self.run(call, move |serving| primitives::list_buckets(serving, query))
     }
     /// What a bucket uses; without a name, all of them.
     #[napi]
@@ -286,8 +294,10 @@ impl Engine {
     }
     /// A setting of a bucket by its name.
     #[napi]
-    pub fn read_bucket_settings(&self, call: u32, bucket: String, name: String) -> Result<()> {
-        self.run(call, move |serving| primitives::read_bucket_settings(serving, bucket, name))
+    pub fn read_bucket_settings(&self, call: u32, bucket: String, name: String, in_force: bool) -> Result<()> {
+        self.run(call, move |serving| {
+            primitives::read_bucket_settings(serving, bucket, name, in_force)
+        })
     }
     /// Replaces a setting of a bucket, or removes it if there is no text.
     #[napi]
@@ -314,9 +324,10 @@ impl Engine {
     }
     /// Parts of an upload.
     #[napi]
-    pub fn list_parts(&self, call: u32, bucket: String, key: String, upload: String) -> Result<()> {
+    pub fn list_parts(&self, call: u32, bucket: String, key: String, upload: String, after: u16, limit: u16) -> Result<()> {
         let place = upload_place(bucket, key, &upload)?;
-        self.run(call, move |serving| primitives::list_parts(serving, place))
+        let range = convert::part_range(after, limit);
+        self.run(call, move |serving| primitives::list_parts(serving, place, range))
     }
     /// Turns an upload into an object.
     #[napi]
@@ -376,27 +387,4 @@ impl Engine {
         });
         Ok(())
     }
-}
-
-/// The control plane has checked the id.
-fn read_version(text: &str) -> Result<VersionId> {
-    openlake_http::read_version(text).map_err(|(_, message)| Error::from_reason(format!("version {text:?}: {message}")))
-}
-
-fn object_place(bucket: String, key: String, version: Option<String>) -> Result<ObjectPlace> {
-    let version = version.as_deref().map(read_version).transpose()?;
-    Ok(ObjectPlace {
-        bucket,
-        key: key.into(),
-        version,
-    })
-}
-
-fn upload_place(bucket: String, key: String, upload: &str) -> Result<UploadPlace> {
-    let upload = hex16("upload", upload).map_err(Error::from_reason)?;
-    Ok(UploadPlace {
-        bucket,
-        key: key.into(),
-        upload,
-    })
 }

@@ -5,8 +5,8 @@ use crate::queue::{Deleted, Failure, Found, Payload};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
-    AskedLock, BucketView, CompletePart, Condition, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata, ObjectInfo, PutTarget, StoreError,
-    TOLD_OF_ENCRYPTION, VersionId, Versioning,
+    AskedLock, BucketQuery, BucketView, CompletePart, Condition, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata, ObjectInfo, PartRange,
+    PutTarget, StoreError, TOLD_OF_ENCRYPTION, VersionId, Versioning,
 };
 
 /// How a call ends.
@@ -102,9 +102,9 @@ pub async fn delete_bucket(serving: Serving, bucket: String) -> Outcome {
     serving.storage.delete_bucket(&bucket).await.map(Payload::Flag).map_err(failure)
 }
 
-/// All buckets.
-pub async fn list_buckets(serving: Serving) -> Outcome {
-    let buckets = serving.storage.list_buckets().await.map_err(failure)?;
+/// A page of buckets.
+pub async fn list_buckets(serving: Serving, query: BucketQuery) -> Outcome {
+    let buckets = serving.storage.list_buckets(&query).await.map_err(failure)?;
     Ok(Payload::Buckets(
         buckets.into_iter().map(|(name, _view, created_ms)| (name, created_ms)).collect(),
     ))
@@ -117,8 +117,12 @@ pub async fn usage(serving: Serving, bucket: Option<String>) -> Outcome {
 }
 
 /// A setting of a bucket, or nothing where it has none of this name.
-pub async fn read_bucket_settings(serving: Serving, bucket: String, name: String) -> Outcome {
-    let settings = serving.storage.read_bucket_settings(&bucket, &name).await.map_err(failure)?;
+pub async fn read_bucket_settings(serving: Serving, bucket: String, name: String, in_force: bool) -> Outcome {
+    let settings = serving
+        .storage
+        .read_bucket_settings(&bucket, &name, in_force)
+        .await
+        .map_err(failure)?;
     Ok(settings.map_or(Payload::Nothing, Payload::Settings))
 }
 
@@ -154,11 +158,11 @@ pub async fn replace_tags(serving: Serving, place: ObjectPlace, TagChange { tags
 }
 
 /// An object without its bytes, and the parts that it was uploaded in.
-pub async fn object_parts(serving: Serving, place: ObjectPlace) -> Outcome {
+pub async fn object_parts(serving: Serving, place: ObjectPlace, range: PartRange) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
-    let found = serving.storage.object_parts(bucket, &place.key, place.version).await;
+    let found = serving.storage.object_parts(bucket, &place.key, place.version, range).await;
     found
-        .map(|(info, parts)| Payload::ObjectParts(found_in(bucket, info), parts))
+        .map(|(info, parts, count)| Payload::ObjectParts(found_in(bucket, info), parts, count))
         .map_err(failure)
 }
 
@@ -211,11 +215,11 @@ pub async fn list_uploads(serving: Serving, query: ListQuery) -> Outcome {
 }
 
 /// Parts of an open upload.
-pub async fn list_parts(serving: Serving, place: UploadPlace) -> Outcome {
+pub async fn list_parts(serving: Serving, place: UploadPlace, range: PartRange) -> Outcome {
     let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
     serving
         .storage
-        .list_parts(bucket, &place.key, place.upload)
+        .list_parts(bucket, &place.key, place.upload, range)
         .await
         .map(Payload::Parts)
         .map_err(failure)

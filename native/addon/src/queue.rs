@@ -37,7 +37,8 @@ pub enum Payload {
     /// A new upload, and the headers that tell how its object will be encrypted.
     Upload([u8; 16], Vec<(String, String)>),
     Parts(PartList),
-    ObjectParts(Found, Vec<PartInfo>),
+    /// A page of an object's parts, and how many it has.
+    ObjectParts(Found, Vec<PartInfo>, usize),
     Status(Box<StatusObject>),
     /// What buckets use, and how many erasure sets could not tell.
     Usage(Vec<BucketReport>, usize),

@@ -2,19 +2,27 @@
 //! between its words:
 //!
 //! ```text
-//! 1 master ID WRAPPED            by the master key ID of the cluster
-//! 1 customer WRAPPED             by the key that comes with each request
-//! 1 service NAME SEALED WRAPPED  by a key that only the key NAME of a key management service can open
+//! 2 master ID WRAPPED            by the master key ID of the cluster
+//! 2 customer WRAPPED             by the key that comes with each request
+//! 2 service NAME SEALED WRAPPED  by a key that only the key NAME of a key management service can open
 //! ```
 //!
-//! `WRAPPED` is base64: nonce 12, data key 32, tag 16. The tag also covers the object's place, so that nobody who can write to drives gives an
-//! object the content of another one.
+//! `WRAPPED` is base64: salt 20, nonce 12, data key 32, tag 16. The key that wraps is derived from the named key and the random salt
+//! (HKDF-Expand with SHA-256, RFC 5869), so it wraps this one data key. The tag also covers the object's place, so that nobody who can write
+//! to drives gives an object the content of another one.
+//!
+//! Form `1` has no salt, and the named key wraps. AES-GCM allows 2^32 such uses of a key with random nonces (NIST SP 800-38D, 8.3).
 
 use crate::data_key::{DataKey, NotOpened, cipher, seal};
 use openlake_checksum::base64;
-use ring::aead::{Aad, NONCE_LEN, Nonce};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce};
+use ring::hkdf::{HKDF_SHA256, Prk};
 
-const FORM: &str = "1";
+pub const SALT_BYTES: usize = 20;
+/// Sets derived wrapping keys apart from any other use of the named key.
+const PURPOSE: &[u8] = b"openlake wrapping key";
+const DIRECT: &str = "1";
+const DERIVED: &str = "2";
 const MASTER: &str = "master";
 const CUSTOMER: &str = "customer";
 const SERVICE: &str = "service";
@@ -34,16 +42,31 @@ pub enum Wrapping {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
     pub wrapping: Wrapping,
+    /// `None`: form 1.
+    salt: Option<[u8; SALT_BYTES]>,
     wrapped: Vec<u8>,
 }
 
+fn wrapping_key(key: &[u8; 32], salt: Option<&[u8; SALT_BYTES]>) -> LessSafeKey {
+    let Some(salt) = salt else { return cipher(key) };
+    let (key, info) = (Prk::new_less_safe(HKDF_SHA256, key), [PURPOSE, salt.as_slice()]);
+    let derived = key.expand(&info, &AES_256_GCM).expect("one block is within the limit of HKDF");
+    LessSafeKey::new(derived.into())
+}
+
 impl Envelope {
-    /// `nonce`: random. `place`: names the object, and has to be the same for [`Envelope::open`].
-    pub fn seal(wrapping: Wrapping, (key, nonce): (&[u8; 32], [u8; NONCE_LEN]), place: &[u8], data_key: &DataKey) -> Envelope {
+    /// `salt` and `nonce`: random; no salt gives form 1. `place`: names the object, and has to be the same for [`Envelope::open`].
+    pub fn seal(
+        wrapping: Wrapping,
+        (key, salt, nonce): (&[u8; 32], Option<[u8; SALT_BYTES]>, [u8; NONCE_LEN]),
+        place: &[u8],
+        data_key: &DataKey,
+    ) -> Envelope {
         let mut sealed = data_key.bytes().to_vec();
-        seal(&cipher(key), nonce, place, &mut sealed);
+        seal(&wrapping_key(key, salt.as_ref()), nonce, place, &mut sealed);
         Envelope {
             wrapping,
+            salt,
             wrapped: [nonce.as_slice(), &sealed].concat(),
         }
     }
@@ -52,16 +75,19 @@ impl Envelope {
         let (nonce, sealed) = self.wrapped.split_first_chunk::<NONCE_LEN>().ok_or(NotOpened)?;
         let mut sealed = sealed.to_vec();
         let nonce = Nonce::assume_unique_for_key(*nonce);
-        let opened = cipher(key).open_in_place(nonce, Aad::from(place), &mut sealed);
+        let opened = wrapping_key(key, self.salt.as_ref()).open_in_place(nonce, Aad::from(place), &mut sealed);
         let bytes: [u8; 32] = opened.map_err(|_| NotOpened)?.as_ref().try_into().map_err(|_| NotOpened)?;
         Ok(DataKey::new(bytes))
     }
     pub fn to_text(&self) -> String {
-        let wrapped = base64::encode(&self.wrapped);
+        let (form, wrapped) = match &self.salt {
+            Some(salt) => (DERIVED, base64::encode(&[salt.as_slice(), &self.wrapped].concat())),
+            None => (DIRECT, base64::encode(&self.wrapped)),
+        };
         match &self.wrapping {
-            Wrapping::Master(id) => format!("{FORM} {MASTER} {id} {wrapped}"),
-            Wrapping::Customer => format!("{FORM} {CUSTOMER} {wrapped}"),
-            Wrapping::Service { name, sealed } => format!("{FORM} {SERVICE} {name} {sealed} {wrapped}"),
+            Wrapping::Master(id) => format!("{form} {MASTER} {id} {wrapped}"),
+            Wrapping::Customer => format!("{form} {CUSTOMER} {wrapped}"),
+            Wrapping::Service { name, sealed } => format!("{form} {SERVICE} {name} {sealed} {wrapped}"),
         }
     }
     /// Whether a text is an envelope that only the customer's key opens. Most are not, as their second word says.
@@ -72,24 +98,44 @@ impl Envelope {
     pub fn parse(text: &str) -> Option<Envelope> {
         let words: Vec<&str> = text.split(' ').collect();
         let (wrapping, wrapped) = match words[..] {
-            [FORM, MASTER, id, wrapped] => (Wrapping::Master(id.to_owned()), wrapped),
-            [FORM, CUSTOMER, wrapped] => (Wrapping::Customer, wrapped),
-            [FORM, SERVICE, name, sealed, wrapped] => {
+            [_, MASTER, id, wrapped] => (Wrapping::Master(id.to_owned()), wrapped),
+            [_, CUSTOMER, wrapped] => (Wrapping::Customer, wrapped),
+            [_, SERVICE, name, sealed, wrapped] => {
                 let (name, sealed) = (name.to_owned(), sealed.to_owned());
                 (Wrapping::Service { name, sealed }, wrapped)
             }
             _ => return None,
         };
-        Some(Envelope {
-            wrapping,
-            wrapped: base64::decode(wrapped)?,
-        })
+        let mut wrapped = base64::decode(wrapped)?;
+        let salt = match *words.first()? {
+            DIRECT => None,
+            DERIVED => {
+                let salt = *wrapped.first_chunk::<SALT_BYTES>()?;
+                wrapped.drain(..SALT_BYTES);
+                Some(salt)
+            }
+            _ => return None,
+        };
+        Some(Envelope { wrapping, salt, wrapped })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The texts were computed with OpenSSL.
+    #[test]
+    fn both_forms_are_stored_as_documented() {
+        let direct = "1 customer AgICAgICAgICAgICDt/AQENeyPTaxbXBVa7Lu6u82ObiuIR41I7p8nHyfXYhMEDh5HzEDCBXamLrSBJj";
+        let derived =
+            "2 customer BAQEBAQEBAQEBAQEBAQEBAQEBAQCAgICAgICAgICAgLPeFAJX2DwUa8kWPA84B4WaRhPVHkpZmnvf9/XqFuoAwGilcYPKfAbrgXDWvl9IgY=";
+        for (salt, text) in [(None, direct), (Some([4; SALT_BYTES]), derived)] {
+            let envelope = Envelope::seal(Wrapping::Customer, (&[1; 32], salt, [2; 12]), b"models/a", &DataKey::new([9; 32]));
+            assert_eq!(envelope.to_text(), text);
+            assert_eq!(Envelope::parse(text), Some(envelope));
+        }
+    }
 
     #[test]
     fn a_data_key_comes_back_by_the_right_key_for_the_right_object() {
@@ -98,8 +144,12 @@ mod tests {
             name: "models".to_owned(),
             sealed: "vault:v1:AAAA".to_owned(),
         };
-        for wrapping in [Wrapping::Master("2026-12".to_owned()), Wrapping::Customer, service] {
-            let text = Envelope::seal(wrapping.clone(), (&[1; 32], [2; 12]), b"models/a", &data_key).to_text();
+        let wrappings = [Wrapping::Master("2026-12".to_owned()), Wrapping::Customer, service];
+        for (wrapping, salt) in wrappings
+            .into_iter()
+            .flat_map(|one| [(one.clone(), None), (one, Some([4; SALT_BYTES]))])
+        {
+            let text = Envelope::seal(wrapping.clone(), (&[1; 32], salt, [2; 12]), b"models/a", &data_key).to_text();
             let envelope = Envelope::parse(&text).unwrap();
             assert_eq!(envelope.wrapping, wrapping);
             assert_eq!(Envelope::needs_customer(&text), wrapping == Wrapping::Customer);
@@ -108,7 +158,15 @@ mod tests {
             assert!(envelope.open(&[1; 32], b"models/b").is_err(), "another object");
             assert!(!text.contains(&base64::encode(data_key.bytes())));
         }
-        for text in ["", "1", "2 customer AAAA", "1 master AAAA", "1 customer ?", "1 customer  AAAA"] {
+        for text in [
+            "",
+            "1",
+            "2 customer AAAA",
+            "3 customer AAAA",
+            "1 master AAAA",
+            "1 customer ?",
+            "1 customer  AAAA",
+        ] {
             assert_eq!(Envelope::parse(text), None, "{text}");
             assert!(!Envelope::needs_customer(text), "{text}");
         }

@@ -16,5 +16,5 @@ mod key_ring;
 
 pub use chunks::{CHUNK_BYTES, SealedSpan, TAG_BYTES, sealed_length};
 pub use data_key::{DataKey, NotOpened};
-pub use envelope::{Envelope, Wrapping};
+pub use envelope::{Envelope, SALT_BYTES, Wrapping};
 pub use key_ring::{KeyRing, MasterKey};

@@ -8,8 +8,8 @@ use crate::uploads::complete::Completion;
 use bytes::Bytes;
 use openlake_io::AttributeSet;
 use openlake_object::{
-    BucketSettings, BucketView, ChecksumKind, CompletePart, Condition, ListPage, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList,
-    PutTarget, STORAGE_CLASS, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
+    BucketQuery, BucketSettings, BucketView, ChecksumKind, CompletePart, Condition, ListPage, Metadata, MetadataChange, ObjectInfo,
+    PartInfo, PartList, PartRange, PutTarget, STORAGE_CLASS, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
 };
 
 impl Folder {
@@ -26,8 +26,9 @@ impl Folder {
         self.run(move |shared| shared.list(&listing)).await
     }
     /// The only bucket, and when the folder was changed before it was served.
-    pub async fn list_buckets(&self) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
-        Ok(vec![(self.shared.options.bucket.clone(), VIEW, self.shared.began_ms)])
+    pub async fn list_buckets(&self, query: &BucketQuery) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
+        let name = Some(&self.shared.options.bucket).filter(|name| query.limit > 0 && query.matches(name));
+        Ok(name.map(|name| (name.clone(), VIEW, self.shared.began_ms)).into_iter().collect())
     }
     /// `PreconditionFailed` for the one that there is; others cannot be.
     pub async fn create_bucket(&self, name: &str) -> Result<BucketView, StoreError> {
@@ -107,7 +108,8 @@ impl Folder {
         _bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-    ) -> Result<(ObjectInfo, Vec<PartInfo>), StoreError> {
+        range: PartRange,
+    ) -> Result<(ObjectInfo, Vec<PartInfo>, usize), StoreError> {
         must_be_null(version)?;
         let key = key.clone();
         self.run(move |shared| {
@@ -125,8 +127,9 @@ impl Folder {
                 origin: info.version,
                 checksum: None,
             };
-            let parts = (1..).zip(spans).map(part).collect();
-            Ok((info, parts))
+            let count = spans.len();
+            let parts = range.select((1..).zip(spans).map(part), |part| part.number);
+            Ok((info, parts, count))
         })
         .await
     }
@@ -148,12 +151,12 @@ impl Folder {
         self.run(move |shared| shared.list_uploads(&listing)).await
     }
     /// Parts of an upload.
-    pub async fn list_parts(&self, _bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<PartList, StoreError> {
+    pub async fn list_parts(&self, _bucket: BucketView, key: &Bytes, upload: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
         let key = key.clone();
         self.run(move |shared| {
             let upload = shared.find_upload(&key, upload)?;
             Ok(PartList {
-                parts: upload.parts()?.into_iter().map(|part| part.info).collect(),
+                parts: upload.parts_in(range)?.into_iter().map(|part| part.info).collect(),
                 checksum: ChecksumKind::of(&upload.metadata.encode()),
                 storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
             })

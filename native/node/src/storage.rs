@@ -4,9 +4,9 @@ use bytes::Bytes;
 use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
-    AskedEncryption, AskedLock, BucketReport, BucketSettings, BucketView, CompletePart, Condition, ListPage, LockChange, Metadata,
-    MetadataChange, ObjectInfo, PartInfo, PartList, PutTarget, Removed, Sealing, Store, StoreError, VersionId, VersionMarker, VersionPage,
-    Versioning, cannot_lock,
+    AskedEncryption, AskedLock, BucketQuery, BucketReport, BucketSettings, BucketView, CompletePart, Condition, ListPage, LockChange,
+    Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, Removed, Sealing, Store, StoreError, VersionId,
+    VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] says what each operation promises.
@@ -92,8 +92,8 @@ impl Storage {
     pub async fn delete_bucket(&self, name: &str) -> Result<bool, StoreError> {
         either!(self, delete_bucket(name))
     }
-    pub async fn list_buckets(&self) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
-        either!(self, list_buckets())
+    pub async fn list_buckets(&self, query: &BucketQuery) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
+        either!(self, list_buckets(query))
     }
     /// What buckets use, all or one; and how many erasure sets could not tell. A folder does not count, as if it were such a set.
     pub async fn report(&self, bucket: Option<&str>) -> Result<(Vec<BucketReport>, usize), StoreError> {
@@ -104,8 +104,12 @@ impl Storage {
             (Storage::Folder(_), None) => Ok((Vec::new(), 1)),
         }
     }
-    pub async fn read_bucket_settings(&self, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
-        either!(self, read_bucket_settings(bucket, name))
+    /// `in_force`: fails while a change of the setting is half done.
+    pub async fn read_bucket_settings(&self, bucket: &str, name: &str, in_force: bool) -> Result<Option<BucketSettings>, StoreError> {
+        match self {
+            Storage::Drives(store) if in_force => store.read_bucket_settings_in_force(bucket, name).await,
+            _ => either!(self, read_bucket_settings(bucket, name)),
+        }
     }
     pub async fn write_bucket_settings(
         &self,
@@ -130,8 +134,9 @@ impl Storage {
         bucket: BucketView,
         key: &Bytes,
         version: Option<VersionId>,
-    ) -> Result<(ObjectInfo, Vec<PartInfo>), StoreError> {
-        either!(self, object_parts(bucket, key, version))
+        range: PartRange,
+    ) -> Result<(ObjectInfo, Vec<PartInfo>, usize), StoreError> {
+        either!(self, object_parts(bucket, key, version, range))
     }
     pub async fn create_upload(&self, bucket: BucketView, key: &Bytes, metadata: Metadata) -> Result<[u8; 16], StoreError> {
         either!(self, create_upload(bucket, key, metadata))
@@ -146,8 +151,8 @@ impl Storage {
     ) -> Result<ListPage, StoreError> {
         either!(self, list_uploads(bucket, prefix, delimiter, after, limit))
     }
-    pub async fn list_parts(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<PartList, StoreError> {
-        either!(self, list_parts(bucket, key, upload))
+    pub async fn list_parts(&self, bucket: BucketView, key: &Bytes, upload: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
+        either!(self, list_parts(bucket, key, upload, range))
     }
     pub async fn complete_upload_expecting(
         &self,

@@ -2,10 +2,13 @@
 
 pub(crate) mod access;
 pub(crate) mod buckets;
+pub(crate) mod copies;
 pub(crate) mod delete;
 pub(crate) mod deleted;
+pub(crate) mod listing;
 pub(crate) mod lookup;
 pub(crate) mod object_lock;
+pub(crate) mod preflight;
 pub(crate) mod quota;
 pub(crate) mod quotas;
 pub(crate) mod reads;

@@ -76,6 +76,10 @@ impl BodyError {
 }
 
 impl StoreError {
+    /// Whether too few drives answered.
+    pub(crate) fn is_outage(&self) -> bool {
+        matches!(self, StoreError::Unavailable(_) | StoreError::Unknown(_))
+    }
     /// The error of an operation that only finished what others had begun before it failed: it had no effect of its own.
     pub(crate) fn before_any_write(self) -> StoreError {
         match self {

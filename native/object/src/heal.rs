@@ -11,6 +11,7 @@ mod backfill;
 mod barrier;
 mod collect;
 mod compare;
+pub(crate) mod copy_loop;
 mod deliver_hints;
 mod error;
 mod healer;

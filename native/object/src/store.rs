@@ -21,13 +21,14 @@ use crate::body::stream::Body;
 use crate::body::version_id::VersionId;
 use crate::bucket::buckets::{self, Buckets};
 use crate::bucket::delete;
+use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::quotas::Quotas;
-use crate::bucket::record::{BucketRecord, BucketState, HIDDEN};
 use crate::bucket::remembered::RememberedSettings;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
 use crate::cluster::version_record::follow_upgrade;
 use crate::error::StoreError;
+use crate::heal::copy_loop::copy_loop;
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
 use crate::heal::resolve_loop::resolve_loop;
@@ -317,12 +318,10 @@ impl Store {
     pub fn create_bucket<'a>(&'a self, name: &'a str) -> Pending<'a, BucketView> {
         Box::pin(async move { buckets::create(&self.buckets, name).await })
     }
-    /// All live buckets: name, view, time of creation in ms.
-    pub fn list_buckets(&self) -> Pending<'_, Vec<(String, BucketView, u64)>> {
+    /// Live buckets in order: name, view, time of creation in ms.
+    pub fn list_buckets<'a>(&'a self, query: &'a BucketQuery) -> Pending<'a, Vec<(String, BucketView, u64)>> {
         Box::pin(async move {
-            let records = buckets::list_records(&self.buckets).await?;
-            let is_shown = |(name, record): &(String, BucketRecord)| record.state == BucketState::Live && !name.starts_with(HIDDEN);
-            let live = records.into_iter().filter(is_shown);
+            let live = list_live(&self.buckets, query).await?.into_iter();
             Ok(live.map(|(name, record)| (name, record.view, record.created_ms)).collect())
         })
     }
@@ -340,9 +339,10 @@ impl Store {
         Box::pin(async move {
             // Side by side: keys must be resolved while a sweep takes its time.
             let sweeping = sweep_loop(&self.healing, &self.buckets, &self.replaced_uploads);
-            future::join3(
+            future::join4(
                 resolve_loop(&self.healing),
                 sweeping,
+                copy_loop(&self.healing, &self.state),
                 follow_upgrade(&self.coordinator, &self.state),
             )
             .await;

@@ -3,7 +3,7 @@
 mod support;
 
 use bytes::Bytes;
-use openlake_object::{BucketView, Condition, PutTarget, Signer, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, Signer, Store, StoreError};
 use support::body::TestBody;
 use support::run;
 use support::world::World;
@@ -59,7 +59,7 @@ fn nothing_happens_for_a_signer_whose_record_changed() {
             one.create_bucket(name).await.expect("create");
         }
         assert_eq!(
-            one.list_buckets().await.expect("list").len(),
+            one.list_buckets(&BucketQuery::ALL).await.expect("list").len(),
             1,
             "records of signers are no buckets to clients"
         );

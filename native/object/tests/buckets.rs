@@ -4,7 +4,7 @@ mod support;
 
 use bytes::Bytes;
 use futures_util::future::join;
-use openlake_object::{BucketView, Condition, PutTarget, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, Condition, PutTarget, Store, StoreError};
 use std::time::Duration;
 use support::body::TestBody;
 use support::run;
@@ -32,7 +32,7 @@ fn a_created_bucket_is_known_to_all_nodes_at_once() {
         assert_eq!(two.create_bucket("photos").await, Err(StoreError::PreconditionFailed));
         one.create_bucket("music").await.expect("create");
         let names: Vec<String> = two
-            .list_buckets()
+            .list_buckets(&BucketQuery::ALL)
             .await
             .expect("list")
             .into_iter()

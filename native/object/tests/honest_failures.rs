@@ -7,7 +7,7 @@ mod support;
 
 use bytes::Bytes;
 use openlake_io::Runtime;
-use openlake_object::{BucketView, CompletePart, Condition, PutTarget, Store, StoreError};
+use openlake_object::{BucketQuery, BucketView, CompletePart, Condition, PartRange, PutTarget, Store, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
 use support::body::{TestBody, collect};
@@ -160,9 +160,9 @@ impl Scene {
             Read::Get => store.get(bucket, &KEY, None, None).await.map(drop),
             Read::List => store.list(bucket, &nothing, b"", &nothing, 9).await.map(drop),
             Read::Setting => store.read_bucket_settings("bucket", "tagging").await.map(drop),
-            Read::Buckets => store.list_buckets().await.map(drop),
+            Read::Buckets => store.list_buckets(&BucketQuery::ALL).await.map(drop),
             Read::Uploads => store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(drop),
-            Read::Parts => store.list_parts(bucket, &KEY, self.upload).await.map(drop),
+            Read::Parts => store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await.map(drop),
         }
     }
     /// All that a client of another node can see.
@@ -175,11 +175,11 @@ impl Scene {
             Err(error) => Err(error),
         };
         let buckets = store
-            .list_buckets()
+            .list_buckets(&BucketQuery::ALL)
             .await
             .map(|buckets| buckets.into_iter().map(|row| row.0).collect::<Vec<_>>());
         let uploads = store.list_uploads(bucket, &nothing, b"", &nothing, 9).await.map(|page| page.rows);
-        let parts = store.list_parts(bucket, &KEY, self.upload).await;
+        let parts = store.list_parts(bucket, &KEY, self.upload, PartRange::ALL).await;
         let setting = store.read_bucket_settings("bucket", "tagging").await;
         format!(
             "{object:?}\n{buckets:?}\n{uploads:?}\n{parts:?}\n{setting:?}\n{:?}",

@@ -7,7 +7,8 @@ mod support;
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_object::{
-    BucketView, Condition, Expired, LEGAL_HOLD, Metadata, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow, Versioning,
+    BucketView, Condition, Expired, LEGAL_HOLD, Metadata, PartRange, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow,
+    Versioning,
 };
 use std::rc::Rc;
 use std::time::Duration;
@@ -266,7 +267,7 @@ fn uploads_that_nobody_completes_end() {
             }
         );
         for ((key, id), is_open) in [(old, false), (other, true), (young, true)] {
-            let parts = shop.store.list_parts(shop.bucket, &key, id).await;
+            let parts = shop.store.list_parts(shop.bucket, &key, id, PartRange::ALL).await;
             assert_eq!(parts.is_ok(), is_open, "{key:?}");
         }
     });

@@ -6,7 +6,7 @@ mod support;
 
 use bytes::Bytes;
 use futures_util::future::{join, join_all};
-use openlake_object::{BucketView, Condition, Metadata, ObjectInfo, PutTarget, Store, StoreError};
+use openlake_object::{BucketView, Condition, Metadata, ObjectInfo, PartRange, PutTarget, Store, StoreError};
 use std::time::Duration;
 use support::body::{TestBody, collect, pattern};
 use support::run;
@@ -144,7 +144,7 @@ fn an_object_in_parts_keeps_them() {
             assert_eq!(store.sweep_uploads(bucket, AGE).await, Ok(0));
             assert!(read(&store, bucket).await == bytes.concat());
         }
-        let (info, listed) = store.object_parts(bucket, &KEY, None).await.expect("parts");
+        let (info, listed, _) = store.object_parts(bucket, &KEY, None, PartRange::ALL).await.expect("parts");
         let sizes: Vec<(u16, u64)> = listed.iter().map(|part| (part.number, part.size)).collect();
         assert_eq!((info.metadata.tags().count(), sizes), (2, vec![(1, 5 << 20), (2, 1000)]));
         // Completing it once more answers the same, and aborting it comes too late.
@@ -154,7 +154,13 @@ fn an_object_in_parts_keeps_them() {
         put(&store, bucket, b"newer", 4).await;
         runtime.sleep(AGE * 2).await;
         assert_eq!(store.sweep_uploads(bucket, AGE).await, Ok(1), "nobody needs the parts any more");
-        assert_eq!(store.object_parts(bucket, &KEY, None).await.map(|(_, parts)| parts), Ok(Vec::new()));
+        assert_eq!(
+            store
+                .object_parts(bucket, &KEY, None, PartRange::ALL)
+                .await
+                .map(|(_, parts, _)| parts),
+            Ok(Vec::new())
+        );
     });
 }
 

@@ -5,7 +5,7 @@ mod support;
 use bytes::Bytes;
 use futures_util::future::join;
 use openlake_drive::{Key, Space};
-use openlake_object::{CompletePart, Condition, PutTarget, Range, StoreError};
+use openlake_object::{CompletePart, Condition, PartRange, PutTarget, Range, StoreError};
 use std::time::Duration;
 use support::body::{SlowBody, TestBody, collect, pattern};
 use support::run;
@@ -27,7 +27,7 @@ fn parts_become_one_object_that_is_read_whole_and_in_ranges() {
             parts.push(part(&store, bucket, upload, [1, 4, 10_000][n], &bytes[n]).await.expect("part"));
         }
         parts.sort_by_key(|part| part.number);
-        let listed = store.list_parts(bucket, &KEY, upload).await.expect("list").parts;
+        let listed = store.list_parts(bucket, &KEY, upload, PartRange::ALL).await.expect("list").parts;
         assert_eq!(listed.iter().map(|part| part.number).collect::<Vec<_>>(), [1, 2, 4, 10_000]);
         assert!(
             matches!(store.get(bucket, &KEY, None, None).await, Err(StoreError::NoSuchKey)),
@@ -153,7 +153,10 @@ fn parts_of_replaced_and_deleted_objects_are_swept_and_those_of_live_ones_stay()
         runtime.sleep(age * 2).await;
         assert_eq!(store.sweep_uploads(bucket, age).await, Ok(1));
         assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0));
-        assert_eq!(store.list_parts(bucket, &KEY, upload).await, Err(StoreError::NoSuchUpload));
+        assert_eq!(
+            store.list_parts(bucket, &KEY, upload, PartRange::ALL).await,
+            Err(StoreError::NoSuchUpload)
+        );
     });
 }
 
@@ -220,7 +223,7 @@ fn a_complete_names_a_part_of_each_number_once() {
         let (store, bucket, upload) = start(&world).await;
         let old = part(&store, bucket, upload, 1, b"old").await.expect("part");
         let new = part(&store, bucket, upload, 1, b"new").await.expect("part");
-        let listed = store.list_parts(bucket, &KEY, upload).await.expect("list").parts;
+        let listed = store.list_parts(bucket, &KEY, upload, PartRange::ALL).await.expect("list").parts;
         assert_eq!(
             listed.iter().map(|part| (part.number, part.etag)).collect::<Vec<_>>(),
             [(1, new.etag)]
@@ -268,7 +271,13 @@ fn parts_without_an_upload_are_swept() {
         runtime.sleep(age * 2).await;
         assert_eq!(store.sweep_uploads(bucket, age).await, Ok(1));
         assert_eq!(store.sweep_uploads(bucket, age).await, Ok(0));
-        assert_eq!(store.list_parts(bucket, &KEY, other).await.map(|list| list.parts.len()), Ok(1));
+        assert_eq!(
+            store
+                .list_parts(bucket, &KEY, other, PartRange::ALL)
+                .await
+                .map(|list| list.parts.len()),
+            Ok(1)
+        );
     });
 }
 

@@ -4,7 +4,7 @@ mod support;
 
 use futures_util::future::{join, join_all};
 use openlake_drive::Space;
-use openlake_object::{Condition, StoreError};
+use openlake_object::{Condition, PartRange, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
 use support::body::collect;
@@ -38,7 +38,7 @@ fn of_several_copies_of_a_part_the_last_one_stays_and_counts() {
             let complete = store.complete_upload(bucket, &KEY, upload, &[old], Condition::None).await;
             assert!(matches!(complete, Err(StoreError::InvalidPart(_))), "{complete:?}");
         }
-        let listed = store.list_parts(bucket, &KEY, upload).await.expect("list").parts;
+        let listed = store.list_parts(bucket, &KEY, upload, PartRange::ALL).await.expect("list").parts;
         assert_eq!(listed.iter().map(|part| part.etag).collect::<Vec<_>>(), [last.etag, other.etag]);
         store
             .complete_upload(bucket, &KEY, upload, &[last], Condition::None)

@@ -4,7 +4,7 @@ mod support;
 
 use bytes::Bytes;
 use futures_util::future::join;
-use openlake_object::{Condition, StoreError};
+use openlake_object::{Condition, PartRange, StoreError};
 use std::time::Duration;
 use support::body::collect;
 use support::run;
@@ -30,7 +30,10 @@ fn abort_removes_parts_and_races_with_complete() {
             let found = store.get(bucket, &KEY, None, None).await;
             assert_eq!(found.is_ok(), completed.is_ok(), "round {round}");
             if aborted.is_ok() {
-                assert_eq!(store.list_parts(bucket, &KEY, upload).await, Err(StoreError::NoSuchUpload));
+                assert_eq!(
+                    store.list_parts(bucket, &KEY, upload, PartRange::ALL).await,
+                    Err(StoreError::NoSuchUpload)
+                );
             }
         }
     });
@@ -65,7 +68,7 @@ fn a_list_of_parts_is_whole_or_says_that_the_upload_is_gone() {
             runtime.sleep(Duration::from_millis(1)).await;
             world.store(2).abort_upload(bucket, &KEY, upload).await
         };
-        let (listed, aborted) = join(store.list_parts(bucket, &KEY, upload), abort).await;
+        let (listed, aborted) = join(store.list_parts(bucket, &KEY, upload, PartRange::ALL), abort).await;
         let listed = listed.map(|list| list.parts.len());
         assert!(matches!(listed, Ok(1) | Err(StoreError::NoSuchUpload)), "{listed:?}");
         assert_eq!(aborted, Ok(()));
@@ -102,7 +105,10 @@ fn a_complete_of_unknown_outcome_is_aborted_unless_it_took_effect() {
             assert!(!takes_effect || found.is_some());
             let again = store.complete_upload(bucket, &KEY, upload, &parts, Condition::None).await;
             assert_eq!(again.is_ok(), found.is_some(), "{again:?}");
-            assert_eq!(store.list_parts(bucket, &KEY, upload).await, Err(StoreError::NoSuchUpload));
+            assert_eq!(
+                store.list_parts(bucket, &KEY, upload, PartRange::ALL).await,
+                Err(StoreError::NoSuchUpload)
+            );
             let listed = store
                 .list_uploads(bucket, &Bytes::new(), b"", &Bytes::new(), 9)
                 .await

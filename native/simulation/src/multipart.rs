@@ -7,7 +7,7 @@ use crate::random::mix;
 use crate::value::{ValueBody, content, metadata};
 use futures_util::future::join;
 use md5::{Digest, Md5};
-use openlake_object::{BucketView, CompletePart, StoreError};
+use openlake_object::{BucketView, CompletePart, PartRange, StoreError};
 use std::time::Duration;
 
 /// The last part may have any size; one part keeps bodies small, and its number may be any.
@@ -104,7 +104,7 @@ impl Client {
         let name = self.key(key);
         let aborted = self.store.abort_upload(bucket, &name, id).await;
         if self.expect(aborted, "aborting an upload").is_some() {
-            match self.store.list_parts(bucket, &name, id).await {
+            match self.store.list_parts(bucket, &name, id, PartRange::ALL).await {
                 Err(StoreError::NoSuchUpload | StoreError::Unavailable(_) | StoreError::Unknown(_)) => {}
                 Err(StoreError::NoSuchBucket) if self.values.is_bucket_deleted() => {}
                 other => self.problem(format!("the parts of an aborted upload: {other:?}")),

@@ -8,6 +8,7 @@ const HIDDEN = '.openlake.';
 export const MAX_SETTING_BYTES = 1 << 20;
 /** Each failed attempt means that another writer succeeded. */
 const MAX_ATTEMPTS = 20;
+const PAGE_BUCKETS = 1000;
 
 export type StorePrimitives = Pick<
   Primitives,
@@ -29,8 +30,8 @@ export class HiddenSettings {
     return (await this.#primitives.clusterVersion()) >= 3;
   }
 
-  async read({ bucket, setting }: Place): Promise<BucketSettings | undefined> {
-    return await unless(['NoSuchBucket'], this.#primitives.readBucketSettings(HIDDEN + bucket, setting));
+  async read({ bucket, setting }: Place, { inForce = false } = {}): Promise<BucketSettings | undefined> {
+    return await unless(['NoSuchBucket'], this.#primitives.readBucketSettings(HIDDEN + bucket, setting, { inForce }));
   }
 
   /** Also succeeds if the bucket exists. */
@@ -45,11 +46,8 @@ export class HiddenSettings {
 
   /** One page of the names that start with `prefix`, in order; empty at the end. */
   async listBuckets(prefix: string, after: string): Promise<readonly string[]> {
-    const names = (await this.#primitives.listBuckets()).map(({ name }) => name).filter((name) => name.startsWith(HIDDEN + prefix));
-    return names
-      .map((name) => name.slice(HIDDEN.length))
-      .filter((name) => name > after)
-      .toSorted();
+    const query = { prefix: HIDDEN + prefix, after: HIDDEN + after, limit: PAGE_BUCKETS, hidden: true };
+    return (await this.#primitives.listBuckets(query)).buckets.map(({ name }) => name.slice(HIDDEN.length));
   }
 
   /** Writes `text` if the setting still has this ETag, or without one is absent. False: it has changed. Rejects with NoSuchBucket. */
@@ -65,7 +63,8 @@ export class HiddenSettings {
    */
   async update(place: Place, next: (text: string | undefined) => string | undefined, { create = false } = {}): Promise<void> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-      const found = await this.read(place);
+      // A caller that writes nothing relies on every node enforcing what it found.
+      const found = await this.read(place, { inForce: true });
       const text = next(found?.text);
       if (text === undefined) return;
       if (create && found === undefined) await this.createBucket(place.bucket);

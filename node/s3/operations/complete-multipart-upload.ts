@@ -1,7 +1,7 @@
 /** CompleteMultipartUpload: the named parts, in order, become the object. */
 import { EngineError } from '../../engine/errors.ts';
 import type { ChecksumKind, ChecksumType } from '../../engine/list-page.ts';
-import type { Checksum, Condition, ObjectHead, PartList, UploadPlace } from '../../engine/primitives.ts';
+import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
 import { checksumElements, readCompletionChecksum, readPartChecksum } from '../checksum.ts';
 import { encryptionHeaders } from '../encryption-setting.ts';
 import { S3Error } from '../errors.ts';
@@ -174,7 +174,7 @@ function requireChecksums(parts: readonly Part[], kind: ChecksumKind | undefined
 /** Undefined where it is done. */
 async function findUpload(place: UploadPlace, { primitives }: S3Service): Promise<PartList | undefined> {
   try {
-    return await primitives.listParts(place);
+    return await primitives.listParts(place, ALL_PARTS);
   } catch (error) {
     if (error instanceof EngineError && error.code === 'NoSuchUpload') return undefined;
     throw error;

@@ -29,14 +29,14 @@ export const getObjectAttributes = {
     const version = versionOf(request);
     const asked = readNames(headers.get('x-amz-object-attributes') ?? '');
     const page = readPartPage(headers);
-    const { head, parts } = asked.has('ObjectParts')
-      ? await primitives.objectParts(bucket, key, version)
-      : { head: await primitives.headObject(bucket, key, version), parts: [] };
+    const { head, parts, partsCount } = asked.has('ObjectParts')
+      ? await primitives.objectParts({ bucket, key, version }, { after: page.marker, limit: page.limit + 1 })
+      : { head: await primitives.headObject(bucket, key, version), parts: [], partsCount: 0 };
     requireCustomerKey(request, head);
     const all: Readonly<Record<Attribute, XmlValue>> = {
       ETag: head.etag,
       Checksum: checksumOf(head),
-      ObjectParts: parts.length === 0 ? undefined : partsElement(parts, page),
+      ObjectParts: partsCount === 0 ? undefined : partsElement({ parts, partsCount }, page),
       StorageClass: head.metadata.get('x-amz-storage-class') ?? DEFAULT_STORAGE_CLASS,
       ObjectSize: head.size,
     };
@@ -51,15 +51,14 @@ function checksumOf({ metadata }: ObjectHead): XmlValue {
   return Object.keys(elements).length === 0 ? undefined : elements;
 }
 
-function partsElement(parts: ObjectParts['parts'], { limit, marker }: PartPage): XmlValue {
-  const behind = parts.filter((part) => part.number > marker);
-  const shown = behind.slice(0, limit);
+function partsElement({ parts, partsCount }: Omit<ObjectParts, 'head'>, { limit, marker }: PartPage): XmlValue {
+  const shown = parts.slice(0, limit);
   return {
-    PartsCount: parts.length,
+    PartsCount: partsCount,
     PartNumberMarker: marker,
     NextPartNumberMarker: shown.at(-1)?.number ?? marker,
     MaxParts: limit,
-    IsTruncated: limit > 0 && behind.length > limit,
+    IsTruncated: limit > 0 && parts.length > limit,
     Part: shown.map(({ number, size, checksum }) => ({ PartNumber: number, Size: size, ...checksumElement(checksum) })),
   };
 }

@@ -21,23 +21,18 @@ export const listBuckets = {
     const token = request.query.get('continuation-token');
     const after = token === undefined ? '' : decodeToken(token).toString();
     const region = request.query.get('bucket-region');
-    const known = region === undefined || region === service.region ? await service.primitives.listBuckets() : [];
-    // Bucket names are ASCII, so the order of strings is that of bytes.
-    const buckets = known
-      .filter((bucket) => bucket.name.startsWith(prefix) && bucket.name > after)
-      .toSorted((left, right) => (left.name < right.name ? -1 : 1));
-    const page = buckets.slice(0, limit);
-    const last = page.at(-1);
+    const isHere = region === undefined || region === service.region;
+    const { buckets, next } = isHere ? await service.primitives.listBuckets({ prefix, after, limit }) : { buckets: [], next: undefined };
     return xmlReply('ListAllMyBucketsResult', {
       Owner: { ID: service.owner.id, DisplayName: service.owner.displayName },
       Buckets: {
-        Bucket: page.map((bucket) => ({
+        Bucket: buckets.map((bucket) => ({
           Name: bucket.name,
           CreationDate: isoTime(bucket.createdMs),
           BucketRegion: service.region,
         })),
       },
-      ContinuationToken: buckets.length > limit && last !== undefined ? encodeToken(Buffer.from(last.name)) : undefined,
+      ContinuationToken: next === undefined ? undefined : encodeToken(Buffer.from(next)),
       Prefix: prefix === '' ? undefined : prefix,
     });
   },

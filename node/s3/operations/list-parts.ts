@@ -22,9 +22,8 @@ export const listParts = {
     const upload = uploadOf(request);
     const limit = readCount(request, { name: 'max-parts', limit: PAGE_LIMIT });
     const marker = request.query.get('part-number-marker') ? readCount(request, { name: 'part-number-marker', limit: HIGHEST_NUMBER }) : 0;
-    const list = await service.primitives.listParts({ bucket, key, upload });
-    const parts = list.parts.filter((part) => part.number > marker);
-    const page = parts.slice(0, limit);
+    const list = await service.primitives.listParts({ bucket, key, upload }, { after: marker, limit: limit + 1 });
+    const page = list.parts.slice(0, limit);
     const owner = { ID: service.owner.id, DisplayName: service.owner.displayName };
     return xmlReply('ListPartsResult', {
       Bucket: bucket,
@@ -36,7 +35,7 @@ export const listParts = {
       PartNumberMarker: marker,
       NextPartNumberMarker: page.at(-1)?.number ?? marker,
       MaxParts: limit,
-      IsTruncated: limit > 0 && parts.length > limit,
+      IsTruncated: limit > 0 && list.parts.length > limit,
       ...checksumKindElements(list.checksum),
       Part: page.map((part) => ({
         PartNumber: part.number,

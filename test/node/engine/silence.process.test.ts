@@ -66,6 +66,6 @@ test('a silent control plane stops control requests only', async () => {
   await engine.drain();
   await engine.stop();
   await assert.rejects(engine.status(), /has stopped/);
-  await assert.rejects(engine.primitives.listBuckets());
+  await assert.rejects(engine.primitives.listBuckets({ prefix: '', after: '', limit: 1 }));
   await engine.stop();
 });

@@ -119,9 +119,10 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async headObject(bucket, key) {
       return headOf(findObject(bucket, key));
     },
-    async objectParts(bucket, key) {
+    async objectParts({ bucket, key }, { after, limit }) {
       const object = findObject(bucket, key);
-      return { head: headOf(object), parts: object.parts ?? [] };
+      const all = object.parts ?? [];
+      return { head: headOf(object), parts: all.filter((part) => part.number > after).slice(0, limit), partsCount: all.length };
     },
     async replaceTags({ bucket, key }, tags) {
       const object = { ...findObject(bucket, key), tags };
@@ -176,8 +177,11 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
       if (find(bucket).objects.size > 0) return false;
       return buckets.delete(bucket);
     },
-    async listBuckets() {
-      return [...buckets].map(([name, { createdMs }]) => ({ name, createdMs }));
+    async listBuckets({ prefix, after, limit, hidden = false }) {
+      const isWanted = (name: string): boolean => name.startsWith('.openlake') === hidden && name.startsWith(prefix) && name > after;
+      const names = [...buckets.keys()].filter(isWanted).toSorted();
+      const rows = names.slice(0, limit).map((name) => ({ name, createdMs: find(name).createdMs }));
+      return { buckets: rows, next: names.length > limit ? names[limit - 1] : undefined };
     },
     async usage(bucket) {
       const wanted = bucket === undefined ? [...buckets] : [[bucket, find(bucket)] as const];
@@ -237,10 +241,10 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
         next: entries.size > limit && last !== undefined ? { key: last.text, upload: last.id } : undefined,
       };
     },
-    async listParts(place) {
+    async listParts(place, { after, limit }) {
       const { parts, headers, checksum } = findUpload(place);
       const sorted = [...parts].map(([number, part]) => ({ number, ...part })).toSorted((left, right) => left.number - right.number);
-      return { parts: sorted, checksum, storageClass: classOf(headers) };
+      return { parts: sorted.filter((part) => part.number > after).slice(0, limit), checksum, storageClass: classOf(headers) };
     },
     async completeUpload(place, { parts, condition }) {
       const upload = findUpload(place);

@@ -7,7 +7,9 @@ use crate::write::staged::Staged;
 use bytes::Bytes;
 use openlake_checksum::Algorithm;
 use openlake_drive::Ballot;
-use openlake_object::{Body, Metadata, ObjectInfo, PartChecksum, PartInfo, StoreError, VersionId, checksum_of_part, checksum_of_upload};
+use openlake_object::{
+    Body, Metadata, ObjectInfo, PartChecksum, PartInfo, PartRange, StoreError, VersionId, checksum_of_part, checksum_of_upload,
+};
 
 /// A part, and the name of its file.
 pub(crate) struct StoredPart {
@@ -83,9 +85,18 @@ impl Shared {
 impl Upload {
     /// All parts by number.
     pub(crate) fn parts(&self) -> Result<Vec<StoredPart>, StoreError> {
+        self.parts_in(PartRange::ALL)
+    }
+    /// Some of them. Only their files are examined.
+    pub(crate) fn parts_in(&self, range: PartRange) -> Result<Vec<StoredPart>, StoreError> {
         let mut names = Vec::new();
-        self.folder.each_name(|name, _| names.push(name.to_vec())).map_err(fault)?;
-        let parts = names.into_iter().map(|name| self.part(name));
+        let numbered = |name: &[u8]| read_name(name).map(|(number, ..)| (number, name.to_vec()));
+        self.folder.each_name(|name, _| names.extend(numbered(name))).map_err(fault)?;
+        names.sort_unstable();
+        let parts = range
+            .select(names, |(number, _)| *number)
+            .into_iter()
+            .map(|(_, name)| self.part(name));
         let mut parts: Vec<StoredPart> = parts.filter_map(Result::transpose).collect::<Result<_, _>>()?;
         parts.sort_by_key(|part| (part.info.number, part.info.origin));
         Ok(parts)

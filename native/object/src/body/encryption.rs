@@ -7,11 +7,14 @@ use crate::body::metadata::{Metadata, value_of};
 use crate::body::wrapping_keys::{WantedKey, WrappingKeys};
 use crate::error::{BodyError, StoreError};
 use openlake_drive::{Key, WriteId};
-use openlake_encryption::{DataKey, Envelope, Wrapping};
+use openlake_encryption::{DataKey, Envelope, SALT_BYTES, Wrapping};
 use openlake_io::Runtime;
 use std::cell::OnceCell;
 use std::fmt;
 use std::rc::Rc;
+
+/// Older releases open only data keys that the named key wraps directly.
+const DERIVED_SINCE: u8 = 3;
 
 /// The wrapped data key.
 pub(crate) const SEALED: &str = "openlake-sealed";
@@ -76,12 +79,21 @@ pub(crate) fn place_of(bucket: u64, object: &[u8]) -> Vec<u8> {
 }
 
 /// A new data key, and the text that opens it: wrapped by a key, for this place.
-pub(crate) fn seal_new(runtime: &Runtime, (wrapping, secret): (Wrapping, &[u8; 32]), place: &[u8]) -> (DataKey, String) {
-    let (mut bytes, mut nonce) = ([0; 32], [0; 12]);
-    runtime.fill_random(&mut bytes);
-    runtime.fill_random(&mut nonce);
+pub(crate) fn seal_new(
+    runtime: &Runtime,
+    cluster_version: u8,
+    (wrapping, secret): (Wrapping, &[u8; 32]),
+    place: &[u8],
+) -> (DataKey, String) {
+    let mut random = [0; 32 + SALT_BYTES + 12];
+    runtime.fill_random(&mut random);
+    let (mut bytes, mut salt, mut nonce) = ([0; 32], [0; SALT_BYTES], [0; 12]);
+    bytes.copy_from_slice(&random[..32]);
+    salt.copy_from_slice(&random[32..32 + SALT_BYTES]);
+    nonce.copy_from_slice(&random[32 + SALT_BYTES..]);
+    let salt = (cluster_version >= DERIVED_SINCE).then_some(salt);
     let data_key = DataKey::new(bytes);
-    let envelope = Envelope::seal(wrapping, (secret, nonce), place, &data_key);
+    let envelope = Envelope::seal(wrapping, (secret, salt, nonce), place, &data_key);
     (data_key, envelope.to_text())
 }
 

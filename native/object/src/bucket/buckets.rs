@@ -1,11 +1,12 @@
 //! Reads and writes the records of buckets (protocol.md, "Buckets"). They lie in the reserved bucket and are changed only by conditional
 //! writes.
 
+use crate::bucket::copies::read::read_head;
+use crate::bucket::copies::write::update_copies;
+use crate::bucket::preflight::check_records;
 use crate::bucket::record::{BucketRecord, BucketState, describe, parse};
-use crate::bucket::reserved::list_records_of;
 use crate::bucket::table::BucketTable;
 use crate::error::StoreError;
-use crate::read::locate::head;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -30,6 +31,8 @@ pub(crate) struct Buckets {
     pub queued_reads: RefCell<VecDeque<String>>,
     pub table: Arc<BucketTable>,
     pub reads: Reads,
+    /// The records of settings that a task of this core keeps trying to bring into force.
+    pub unfinished: RefCell<HashSet<String>>,
     fences: Arc<Fences>,
 }
 
@@ -40,11 +43,12 @@ impl Buckets {
             queued_reads: RefCell::default(),
             table,
             reads: Reads::default(),
+            unfinished: RefCell::default(),
             fences,
         })
     }
     /// Updates the node's table and fences by a record that was read or written.
-    fn learn(&self, name: &str, record: &BucketRecord) {
+    pub fn learn(&self, name: &str, record: &BucketRecord) {
         self.fences.learn(record.view.id, record.view.revision);
         self.table.learn(name, record.view);
         if record.state == BucketState::Deleting {
@@ -61,10 +65,14 @@ const IDENTITIES: &str = ".openlake.identities";
 /// How often a change of a bucket's record begins again because another one was first.
 pub(crate) const MOST_RACES: u32 = 16;
 
+/// The name of a bucket's record in the reserved bucket.
+pub(crate) fn record_name(bucket: &str) -> String {
+    format!("{PREFIX}{bucket}")
+}
+
 /// Reads a bucket's record by quorum.
 pub(crate) async fn read_record(buckets: &Rc<Buckets>, name: &str) -> Result<BucketRecord, StoreError> {
-    let operation = Operation::new(&buckets.coordinator, reserved_key(format!("{PREFIX}{name}")), None)?;
-    match head(&operation).await {
+    match read_head(&buckets.coordinator, &record_name(name)).await {
         Ok(head) => {
             let record = parse(name, &head)?;
             buckets.learn(name, &record);
@@ -86,7 +94,7 @@ async fn write_record(
     (state, created_ms): (BucketState, u64),
     condition: &Condition,
 ) -> Result<BucketRecord, StoreError> {
-    let operation = Operation::new(&buckets.coordinator, reserved_key(format!("{PREFIX}{name}")), None)?;
+    let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
     let etag = buckets.coordinator.new_write_id().0;
     let mut metadata = describe(&view, state, created_ms);
     if *condition == Condition::Absent && !name.starts_with(IDENTITIES) {
@@ -98,6 +106,9 @@ async fn write_record(
         ..Label::default()
     };
     let revision = put_payload(&operation, buckets.coordinator.new_write_id(), &Bytes::new(), &label, condition).await?;
+    // Before any node learns the revision: it refuses older ones, also while only the copies can be read.
+    let copied = update_copies(&buckets.coordinator, &record_name(name)).await;
+    copied.map_err(StoreError::after_a_write)?;
     let record = BucketRecord {
         view: BucketView { revision, ..view },
         state,
@@ -110,28 +121,23 @@ async fn write_record(
 
 /// Creates a bucket; `PreconditionFailed` if it exists.
 pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str) -> Result<BucketView, StoreError> {
-    let id = buckets.coordinator.runtime.random_u64().max(1);
-    let view = BucketView::without_settings(id, Ballot::ZERO);
-    let created = (BucketState::Live, buckets.coordinator.wall_ms());
-    let record = write_record(buckets, name, view, created, &Condition::Absent).await?;
-    Ok(record.view)
-}
-
-/// The records of all buckets. Fills the table.
-pub(crate) async fn list_records(buckets: &Rc<Buckets>) -> Result<Vec<(String, BucketRecord)>, StoreError> {
-    let mut records = Vec::new();
-    for (name, head) in list_records_of(&buckets.coordinator, PREFIX).await? {
-        let record = parse(&name, &head)?;
-        buckets.learn(&name, &record);
-        records.push((name, record));
+    let coordinator = &buckets.coordinator;
+    if let Err(error) = check_records(coordinator, &[&record_name(name)]).await {
+        return Err(read_record(buckets, name).await.map_or(error, |_| StoreError::PreconditionFailed));
     }
-    Ok(records)
-}
-
-/// The ids of all buckets.
-pub(crate) async fn list_ids(buckets: &Rc<Buckets>) -> Result<HashSet<u64>, StoreError> {
-    let records = list_records(buckets).await?;
-    Ok(records.iter().map(|(_, record)| record.view.id).collect())
+    let id = coordinator.runtime.random_u64().max(1);
+    let view = BucketView::without_settings(id, Ballot::ZERO);
+    let created = (BucketState::Live, coordinator.wall_ms());
+    match write_record(buckets, name, view, created, &Condition::Absent).await {
+        Err(StoreError::PreconditionFailed) => {
+            // An earlier try may have ended before it wrote the copies.
+            let copied = update_copies(coordinator, &record_name(name)).await;
+            copied
+                .map_err(StoreError::before_any_write)
+                .and(Err(StoreError::PreconditionFailed))
+        }
+        written => written.map(|record| record.view),
+    }
 }
 
 /// Writes the record in the place of `old`. `ConditionalConflict`: another change was first.

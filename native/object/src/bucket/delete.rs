@@ -1,8 +1,10 @@
 //! Deletes a bucket if it is empty, so that no write slips in meanwhile (protocol.md, "Buckets").
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, PREFIX, raced, read_record, replace};
+use crate::bucket::buckets::{Buckets, MOST_RACES, raced, read_record, record_name, replace};
+use crate::bucket::copies::write::update_copies;
 use crate::bucket::deleted;
-use crate::bucket::record::{BucketRecord, BucketState};
+use crate::bucket::preflight::check_change;
+use crate::bucket::record::{BucketRecord, BucketState, HIDDEN};
 use crate::bucket::revision::bring_into_force;
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};
@@ -22,9 +24,10 @@ pub(crate) async fn delete(buckets: &Rc<Buckets>, name: &str) -> Result<bool, St
     let mut record = read_record(buckets, name).await?;
     let mut races = 0;
     while record.state == BucketState::Live {
-        if !is_empty(buckets, record.view).await? {
+        if !is_empty(buckets, name, record.view).await? {
             return Ok(false);
         }
+        check_change(&buckets.coordinator, &[&record_name(name), &deleted::note_name(record.view.id)]).await?;
         record = match replace(buckets, name, &record, BucketState::Deleting).await {
             Ok(record) => record,
             Err(error @ (StoreError::ConditionalConflict | StoreError::Unknown(_))) => match read_record(buckets, name).await {
@@ -60,17 +63,21 @@ pub(crate) async fn delete(buckets: &Rc<Buckets>, name: &str) -> Result<bool, St
 
 /// Deletes a bucket whose record says `deleting`.
 async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord) -> Result<bool, StoreError> {
+    // Another node may have marked it, and died before it wrote the copies.
+    update_copies(&buckets.coordinator, &record_name(name)).await?;
     bring_into_force(buckets, name, record.view).await?;
-    let is_empty = is_empty(buckets, record.view).await?;
+    let is_empty = is_empty(buckets, name, record.view).await?;
     if is_empty {
-        deleted::note(&buckets.coordinator, record.view.id).await?;
-        let operation = Operation::new(&buckets.coordinator, reserved_key(format!("{PREFIX}{name}")), None)?;
+        deleted::note(&buckets.coordinator, name, record.view.id).await?;
+        let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
         let condition = Condition::Matches {
             etag: record.etag,
             parts: 0,
         };
         put_tombstone(&operation, &condition).await.map_err(raced)?;
         buckets.table.doubt(name);
+        // If this fails, the copies say `deleting` until they are repaired, and no request is served by them.
+        let _ = update_copies(&buckets.coordinator, &record_name(name)).await;
     } else {
         let record = replace(buckets, name, record, BucketState::Live).await?;
         // No need to wait: requests under the old revision read the record again.
@@ -79,8 +86,16 @@ async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord)
     Ok(is_empty)
 }
 
+async fn is_empty(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> Result<bool, StoreError> {
+    match lists_nothing(buckets, view).await {
+        // Clients cannot store objects in a hidden bucket, and an unavailable set must not keep an access key from being deleted.
+        Err(error) if error.is_outage() && name.starts_with(HIDDEN) => Ok(true),
+        listed => listed,
+    }
+}
+
 /// Whether a list shows no object, and where versions are kept, none of them and no delete marker.
-async fn is_empty(buckets: &Rc<Buckets>, view: BucketView) -> Result<bool, StoreError> {
+async fn lists_nothing(buckets: &Rc<Buckets>, view: BucketView) -> Result<bool, StoreError> {
     let mut after = Bytes::new();
     loop {
         let listing = Listing {

@@ -1,10 +1,15 @@
 //! Ids of deleted buckets, kept for a while in the reserved bucket. A bucket counts as empty while uploads to it are open; their records
 //! and parts outlive it, and are found by its id.
 //!
-//! Record: key `departed/ID` (16 hex digits), no payload. It is as old as the deletion.
+//! Record: key `departed/ID` (16 hex digits), no payload; for a hidden bucket the metadata pair `hidden`. It is as old as the deletion.
 
-use crate::bucket::buckets::{Buckets, list_ids};
-use crate::bucket::reserved::list_records_of;
+use crate::body::metadata::{value_of, with_pairs};
+use crate::bucket::buckets::Buckets;
+use crate::bucket::copies::read::read_all;
+use crate::bucket::copies::write::update_copies;
+use crate::bucket::listing::list_ids;
+use crate::bucket::record::HIDDEN;
+use crate::bucket::reserved::list_all;
 use crate::error::StoreError;
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
@@ -16,38 +21,67 @@ use std::rc::Rc;
 use std::time::Duration;
 
 const PREFIX: &str = "departed/";
+const IS_HIDDEN: &str = "hidden";
+
+/// A bucket that is gone.
+pub(crate) struct DeletedBucket {
+    pub id: u64,
+    pub age: Duration,
+    /// Hidden buckets have none.
+    pub may_have_uploads: bool,
+}
+
+/// The name of a bucket's note in the reserved bucket.
+pub(crate) fn note_name(id: u64) -> String {
+    format!("{PREFIX}{id:016x}")
+}
+
+fn id_in(note: &str) -> Option<u64> {
+    u64::from_str_radix(note.strip_prefix(PREFIX)?, 16).ok()
+}
 
 fn record(coordinator: &Rc<Coordinator>, id: u64) -> Result<Rc<Operation>, StoreError> {
-    Operation::new(coordinator, reserved_key(format!("{PREFIX}{id:016x}")), None)
+    Operation::new(coordinator, reserved_key(note_name(id)), None)
 }
 
 /// Notes a bucket that is about to be deleted.
-pub(crate) async fn note(coordinator: &Rc<Coordinator>, id: u64) -> Result<(), StoreError> {
-    let write = put_payload(
+pub(crate) async fn note(coordinator: &Rc<Coordinator>, bucket: &str, id: u64) -> Result<(), StoreError> {
+    let label = Label {
+        metadata: with_pairs(&Bytes::new(), bucket.starts_with(HIDDEN).then_some((IS_HIDDEN, "true"))),
+        ..Label::default()
+    };
+    put_payload(
         &record(coordinator, id)?,
         coordinator.new_write_id(),
         &Bytes::new(),
-        &Label::default(),
+        &label,
         &Condition::None,
     )
-    .await;
-    write.map(drop)
+    .await?;
+    update_copies(coordinator, &note_name(id)).await
 }
 
-/// The ids of buckets that are gone, and how long ago each was deleted. A bucket whose deletion was taken back is noted too, but lives.
-pub(crate) async fn list(buckets: &Rc<Buckets>) -> Result<Vec<(u64, Duration)>, StoreError> {
+/// All noted ids. A bucket whose deletion was taken back is noted too, but lives.
+pub(crate) async fn noted_ids(coordinator: &Rc<Coordinator>) -> Result<Vec<u64>, StoreError> {
+    let notes = read_all(coordinator, PREFIX).await?;
+    Ok(notes.iter().filter_map(|(note, _)| id_in(note)).collect())
+}
+
+/// The noted buckets that are gone.
+pub(crate) async fn list(buckets: &Rc<Buckets>) -> Result<Vec<DeletedBucket>, StoreError> {
     let coordinator = &buckets.coordinator;
     let mut deleted = Vec::new();
-    for (id, head) in list_records_of(coordinator, PREFIX).await? {
-        if let Ok(id) = u64::from_str_radix(&id, 16) {
-            let age_ms = coordinator.wall_ms().saturating_sub(head.origin.time_ms());
-            deleted.push((id, Duration::from_millis(age_ms)));
-        }
+    for (note, head) in list_all(coordinator, PREFIX).await? {
+        deleted.extend(id_in(&note).map(|id| DeletedBucket {
+            id,
+            age: Duration::from_millis(coordinator.wall_ms().saturating_sub(head.origin.time_ms())),
+            may_have_uploads: value_of(&head.metadata, IS_HIDDEN).is_none(),
+        }));
     }
     if !deleted.is_empty() {
         // Read after the notes: a bucket that has no record by now never gets one again.
         let ids = list_ids(buckets).await?;
-        deleted.retain(|(id, _)| !ids.contains(id));
+        deleted.retain(|bucket| !ids.contains(&bucket.id));
     }
     Ok(deleted)
 }

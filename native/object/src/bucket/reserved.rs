@@ -1,31 +1,136 @@
-//! Lists records of the reserved bucket.
+//! Reads and lists records of the reserved bucket in their home sets. `copies/read.rs` also does so while one of these is unavailable.
 
+use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};
-use crate::set::bucket_view::RESERVED_VIEW;
+use crate::list::set_cursor::{self, SetCursor};
+use crate::read::locate::{Need, locate};
+use crate::read::stripe_reader::read_all;
+use crate::read::version::ReadError;
+use crate::set::bucket_view::{RESERVED_VIEW, reserved_key};
 use crate::set::coordinator::Coordinator;
+use crate::set::operation::Operation;
 use bytes::Bytes;
-use openlake_drive::Head;
+use openlake_drive::{Head, Kind};
 use std::rc::Rc;
 
-/// All records whose key begins with `prefix`, by what follows it.
-pub(crate) async fn list_records_of(coordinator: &Rc<Coordinator>, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
-    let (start, mut after, mut records) = (Bytes::from(prefix.to_owned()), Bytes::new(), Vec::new());
-    loop {
-        let listing = Listing {
-            prefix: &start,
-            delimiter: b"",
-            after: &after,
-            limit: 1000,
-        };
-        let page = list_heads(coordinator, RESERVED_VIEW, &listing).await?;
-        for (key, head) in page.rows {
-            let rest = String::from_utf8_lossy(key.get(prefix.len()..).unwrap_or_default()).into_owned();
-            records.push((rest, head));
+/// Rows of a page, where all records are wanted.
+pub(crate) const PAGE_ROWS: usize = 1000;
+/// How often a record is read again because it was replaced meanwhile.
+const MOST_READS: u32 = 16;
+
+/// The newest version of a record, which may be a tombstone.
+pub(crate) struct StoredRecord {
+    pub head: Head,
+    pub payload: Bytes,
+}
+
+impl StoredRecord {
+    pub fn is_live(&self) -> bool {
+        self.head.kind == Kind::Data
+    }
+}
+
+/// Records in the order of their names.
+pub(crate) struct RecordPage {
+    pub rows: Vec<(String, Head)>,
+    /// The name behind which the next page starts, if there may be one.
+    pub next: Option<String>,
+}
+
+impl RecordPage {
+    /// The rows of all pages.
+    pub async fn all(page_after: impl AsyncFn(String) -> Result<RecordPage, StoreError>) -> Result<Vec<(String, Head)>, StoreError> {
+        let (mut rows, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(after) = next {
+            let page = page_after(after).await?;
+            rows.extend(page.rows);
+            next = page.next;
         }
-        match page.next {
-            Some(next) => after = next,
-            None => return Ok(records),
+        Ok(rows)
+    }
+}
+
+/// The record under the operation's key, with its payload.
+pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<StoredRecord>, StoreError> {
+    for _ in 0..MOST_READS {
+        operation.restart_clock();
+        // Records of some KiB come with their head.
+        let Some(located) = locate(operation, Need::Data { first: 0, count: 0 }).await? else {
+            return Ok(None);
+        };
+        let head = located.head.clone();
+        if head.payload_size == 0 {
+            let payload = Bytes::new();
+            return Ok(Some(StoredRecord { head, payload }));
+        }
+        let is_here = Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
+        // A caller may hold memory for the body of its reply, so small records wait for none.
+        let _place = match is_here {
+            true => None,
+            false => Some(operation.coordinator.admit(head.payload_size).await?),
+        };
+        operation.restart_clock();
+        match read_all(operation, located).await {
+            Ok(payload) => return Ok(Some(StoredRecord { head, payload })),
+            Err(ReadError::Vanished) => {}
+            Err(ReadError::Failed(error)) => return Err(error),
         }
     }
+    Err(operation.unavailable(&format!("read: the record was replaced {MOST_READS} times meanwhile")))
+}
+
+/// At most `limit` of the records whose names begin with `prefix` and follow `after`.
+pub(crate) async fn list_page(
+    coordinator: &Rc<Coordinator>,
+    (prefix, after): (&str, &str),
+    limit: usize,
+) -> Result<RecordPage, StoreError> {
+    let listing = Listing {
+        prefix: &Bytes::from(prefix.to_owned()),
+        delimiter: b"",
+        after: &Bytes::from(after.to_owned()),
+        limit,
+    };
+    let page = list_heads(coordinator, RESERVED_VIEW, &listing).await?;
+    Ok(RecordPage {
+        rows: page.rows.into_iter().map(|(key, head)| (name_of(&key), head)).collect(),
+        next: page.next.map(|key| name_of(&key)),
+    })
+}
+
+/// The same for the set at one position of the layout.
+pub(crate) async fn list_page_in_set(
+    coordinator: &Rc<Coordinator>,
+    position: usize,
+    (prefix, after): (&str, &str),
+    limit: usize,
+) -> Result<RecordPage, StoreError> {
+    let key = reserved_key(prefix.to_owned());
+    let operation = Operation::in_set(coordinator, key.clone(), None, coordinator.slots.layout(), position)?;
+    let mut cursor = SetCursor::new(operation, key.name, set_cursor::after(after.as_bytes()));
+    let mut rows = Vec::new();
+    while rows.len() < limit {
+        cursor.fill(limit.min(PAGE_ROWS)).await?;
+        match cursor.pop() {
+            Some((key, head)) => rows.push((name_of(&key), head)),
+            None => return cursor.end().map(|()| RecordPage { rows, next: None }),
+        }
+    }
+    let next = rows.last().map(|(name, _)| name.clone());
+    Ok(RecordPage { rows, next })
+}
+
+/// All records whose names begin with `prefix`.
+pub(crate) async fn list_all(coordinator: &Rc<Coordinator>, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
+    RecordPage::all(async |after| list_page(coordinator, (prefix, &after), PAGE_ROWS).await).await
+}
+
+/// The same for one set.
+pub(crate) async fn list_in_set(coordinator: &Rc<Coordinator>, position: usize, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
+    RecordPage::all(async |after| list_page_in_set(coordinator, position, (prefix, &after), PAGE_ROWS).await).await
+}
+
+fn name_of(key: &[u8]) -> String {
+    String::from_utf8_lossy(key).into_owned()
 }

@@ -1,15 +1,49 @@
 //! Brings a bucket's revision into force (protocol.md, "Buckets").
 
-use crate::bucket::buckets::Buckets;
+use crate::bucket::access;
+use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
+use crate::bucket::copies::write::update_copies;
+use crate::bucket::lookup::live_record;
+use crate::bucket::preflight::fence_shortfall;
+use crate::bucket::record::BucketState;
 use crate::error::StoreError;
 use crate::set::bucket_view::BucketView;
-use crate::set::quorum::Quorum;
 use openlake_peer::{NodeAnswer, NodeRequest};
 use std::rc::Rc;
 use std::time::Duration;
 
 /// Pause between questions whether a node still has writes under an older revision.
 const PASSING_POLL: Duration = Duration::from_millis(2);
+
+/// Has every node read the live bucket's record again before it serves another request of the bucket: gives it a new revision, and brings
+/// that into force. `changes_access`: what others than the owner may do has changed.
+pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_access: bool) -> Result<(), StoreError> {
+    let mut old = live_record(buckets, name).await?;
+    for _ in 0..MOST_RACES {
+        if old.view.id != id {
+            return Err(StoreError::NoSuchBucket);
+        }
+        let view = match changes_access {
+            true => access::renewed(buckets, old.view),
+            false => old.view,
+        };
+        let new = match replace_as(buckets, name, &old, (view, BucketState::Live)).await {
+            Err(StoreError::ConditionalConflict) => {
+                let theirs = live_record(buckets, name).await?;
+                update_copies(&buckets.coordinator, &record_name(name)).await?;
+                theirs
+            }
+            result => result?,
+        };
+        // A revision that another one wrote after this call began serves as well.
+        let is_marked = !changes_access || new.view.access != old.view.access;
+        if new.view.id == id && new.view.revision != old.view.revision && is_marked {
+            return bring_into_force(buckets, name, new.view).await;
+        }
+        old = new;
+    }
+    Err(StoreError::ConditionalConflict)
+}
 
 /// Makes a revision known to all nodes. It is in force when nodes that hold W drives of every set know it: every later request then meets
 /// one of them.
@@ -21,24 +55,15 @@ pub(crate) async fn bring_into_force(buckets: &Rc<Buckets>, name: &str, view: Bu
             revision: view.revision,
             name: name.to_owned(),
         };
-        async move { (node.id, touch(buckets, node.id, request).await) }
+        async move { touch(buckets, node.id, request).await.then_some(node.id) }
     });
-    let answers = futures_util::future::join_all(calls).await;
-    let knows = |node: u32| answers.iter().any(|(id, done)| *id == node && *done);
-    for set in &layout.sets {
-        let reached = set.slots.iter().filter(|place| knows(place.node)).count();
-        let needed = Quorum::new(set.data, set.parity).write();
-        if reached < needed {
-            let silent: Vec<String> = answers.iter().filter(|(_, done)| !done).map(|(id, _)| id.to_string()).collect();
-            return Err(StoreError::Unavailable(format!(
-                "bucket {name}: recorded, not yet in force everywhere: {reached} of {} slots of set {} reached, {needed} needed; no answer from node {}",
-                set.slots.len(),
-                set.id,
-                silent.join(", "),
-            )));
-        }
+    let reached: Vec<u32> = futures_util::future::join_all(calls).await.into_iter().flatten().collect();
+    match fence_shortfall(&layout, &reached) {
+        Some(shortfall) => Err(StoreError::Unavailable(format!(
+            "bucket {name}: recorded, not yet in force everywhere: {shortfall}"
+        ))),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 /// Tells one node, and waits until it has no write under an older revision. False: it did not answer.

@@ -24,7 +24,12 @@ pub(crate) fn seal(coordinator: &Coordinator, (bucket, id): (&str, u64), name: &
         };
     };
     let place = place_of(id, name.as_bytes());
-    let (data_key, envelope) = seal_new(&coordinator.runtime, (Wrapping::Master(master.id), &master.secret), &place);
+    let (data_key, envelope) = seal_new(
+        &coordinator.runtime,
+        coordinator.cluster_version(),
+        (Wrapping::Master(master.id), &master.secret),
+        &place,
+    );
     let mut bytes = text.to_vec();
     data_key.seal(0, true, &mut bytes);
     SealedText {

@@ -6,26 +6,23 @@
 
 use crate::body::encryption::SEALED;
 use crate::body::metadata::Metadata;
-use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::bucket::access;
-use crate::bucket::buckets::{Buckets, MOST_RACES, list_ids, replace_as};
+use crate::bucket::buckets::{Buckets, MOST_RACES, record_name};
+use crate::bucket::copies::read::read_after_failure;
+use crate::bucket::copies::write::update_copies;
+use crate::bucket::listing::list_ids;
 use crate::bucket::lookup::live_record;
-use crate::bucket::record::BucketState;
-use crate::bucket::reserved::list_records_of;
-use crate::bucket::revision::bring_into_force;
+use crate::bucket::preflight::check_change;
+use crate::bucket::reserved::{StoredRecord, list_in_set, read_stored};
+use crate::bucket::revision::renew;
 use crate::bucket::sealed_text;
 use crate::error::StoreError;
-use crate::read::locate::{Need, locate};
-use crate::read::stripe_reader::read_all;
-use crate::read::version::ReadError;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload, put_tombstone};
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Head, Kind};
-use std::collections::HashSet;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -36,6 +33,8 @@ const MOST_NAME_BYTES: usize = 64;
 /// A reader that meets a write under way gives it so many pauses before it does the rest itself.
 const PAUSES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
+/// Between tries to finish a change that could not be brought into force.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A setting as it is in force, and the ETag of this version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,9 +76,27 @@ struct Setting<'a> {
     name: &'a str,
 }
 
-/// The setting as every request meets it from now on; `None`: there is none.
+/// The setting as every request meets it from now on; `None`: there is none. If its last change is half done and cannot be brought into
+/// force now, the setting as that change stored it.
 pub(crate) async fn read(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
-    Setting::of(buckets, bucket, name).await?.read().await
+    let setting = Setting::of(buckets, bucket, name).await?;
+    match setting.find_and_settle().await {
+        Ok((found, settled)) => {
+            if settled.is_err() {
+                setting.finish_later();
+            }
+            setting.settings(found)
+        }
+        Err(error) => {
+            let copy = read_after_failure(&buckets.coordinator, &setting.record_name(), error).await?;
+            setting.settings(copy.map(|copy| setting.parse(copy)).transpose()?)
+        }
+    }
+}
+
+/// The same, but fails where it cannot prove that the setting is in force.
+pub(crate) async fn read_in_force(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
+    Setting::of(buckets, bucket, name).await?.read_in_force().await
 }
 
 /// Replaces a setting, or removes it. When this returns, it is in force on every node.
@@ -99,38 +116,36 @@ pub(crate) async fn write(
         text: text.unwrap_or_default(),
         etag: buckets.coordinator.new_write_id().0,
     };
+    setting.check_change().await?;
     setting.store_if(&record, condition).await?;
     match setting.settle(&record).await {
         // It was deleted after the setting had been written.
         Ok(()) | Err(StoreError::NoSuchBucket) => Ok(()),
-        Err(error) => Err(StoreError::Unknown(format!(
-            "setting {name}: stored, but not yet in force: {error}"
-        ))),
+        Err(error) => {
+            setting.finish_later();
+            Err(StoreError::Unknown(format!(
+                "setting {name}: stored, but not yet in force: {error}"
+            )))
+        }
     }
 }
 
-/// The ids of all buckets that have a setting of this name. It may be gone by now, or not yet in force.
-pub(crate) async fn buckets_with(buckets: &Rc<Buckets>, name: &str) -> Result<HashSet<u64>, StoreError> {
-    let settings = list_records_of(&buckets.coordinator, PREFIX).await?;
-    let named = settings
-        .iter()
-        .filter_map(|(key, _)| key.split_once('/'))
-        .filter(|(_, known)| *known == name);
-    Ok(named.filter_map(|(id, _)| u64::from_str_radix(id, 16).ok()).collect())
-}
-
-/// Removes the settings of buckets that are gone.
-pub(crate) async fn sweep(buckets: &Rc<Buckets>) -> Result<(), StoreError> {
-    let settings = list_records_of(&buckets.coordinator, PREFIX).await?;
+/// Removes the settings of buckets that are gone, from the sets with these ids.
+pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) -> Result<(), StoreError> {
+    let (layout, mut settings) = (buckets.coordinator.slots.layout(), Vec::new());
+    for (position, _) in layout.sets.iter().enumerate().filter(|(_, set)| is_ours(set.id)) {
+        let listed = list_in_set(&buckets.coordinator, position, PREFIX).await?;
+        settings.extend(listed.into_iter().map(|(name, _)| name));
+    }
     if settings.is_empty() {
         return Ok(());
     }
     // Listed after the settings: a bucket that has no record by now never gets one again.
     let ids = list_ids(buckets).await?;
-    for (name, _) in settings {
-        let id = name.split('/').next().and_then(|id| u64::from_str_radix(id, 16).ok());
+    for name in settings {
+        let id = name.split('/').nth(1).and_then(|id| u64::from_str_radix(id, 16).ok());
         if id.is_some_and(|id| !ids.contains(&id)) {
-            let operation = Operation::new(&buckets.coordinator, reserved_key(format!("{PREFIX}{name}")), None)?;
+            let operation = Operation::new(&buckets.coordinator, reserved_key(name), None)?;
             put_tombstone(&operation, &Condition::None).await?;
         }
     }
@@ -162,27 +177,63 @@ impl<'a> Setting<'a> {
             name,
         })
     }
+    fn record_name(&self) -> String {
+        format!("{PREFIX}{:016x}/{}", self.view.id, self.name)
+    }
+    async fn check_change(&self) -> Result<(), StoreError> {
+        check_change(&self.buckets.coordinator, &[&self.record_name(), &record_name(self.bucket)]).await
+    }
     /// The bucket's fence keeps late requests from a bucket that was deleted, as it does for objects.
     fn operation(&self) -> Result<Rc<Operation>, StoreError> {
-        let key = reserved_key(format!("{PREFIX}{:016x}/{}", self.view.id, self.name));
+        let key = reserved_key(self.record_name());
         Operation::new(&self.buckets.coordinator, key, Some(self.view.for_owner().terms()))
     }
 
-    /// What is in force. What a writer left halfway is brought there first: until then some requests go by it and others do not.
-    async fn read(&self) -> Result<Option<BucketSettings>, StoreError> {
-        for _ in 0..PAUSES {
+    async fn read_in_force(&self) -> Result<Option<BucketSettings>, StoreError> {
+        let (found, settled) = self.find_and_settle().await?;
+        settled.map_err(StoreError::before_any_write)?;
+        self.settings(found)
+    }
+    /// The record, and whether it is in force. What a writer left halfway is brought there first: until then some requests go by it and
+    /// others do not.
+    async fn find_and_settle(&self) -> Result<(Option<Record>, Result<(), StoreError>), StoreError> {
+        let is_abandoned = self.buckets.unfinished.borrow().contains(&self.record_name());
+        let pauses = if is_abandoned { 0 } else { PAUSES };
+        for _ in 0..pauses {
             match self.find().await? {
                 Some(record) if record.state != State::InForce => self.buckets.coordinator.runtime.sleep(PAUSE).await,
-                found => return self.settings(found),
+                found => return Ok((found, Ok(()))),
             }
         }
         let found = self.find().await?;
-        if let Some(record) = found.as_ref().filter(|record| record.state != State::InForce)
-            && !is_on(Mutation::SettingNotInForce)
-        {
-            self.settle(record).await.map_err(StoreError::before_any_write)?;
+        let settled = match &found {
+            // Checked first: each try that fails later has every node read the bucket again.
+            Some(record) if record.state != State::InForce && !is_on(Mutation::SettingNotInForce) => match self.check_change().await {
+                Ok(()) => self.settle(record).await,
+                refused => refused,
+            },
+            _ => Ok(()),
+        };
+        Ok((found, settled))
+    }
+    /// Keeps trying to bring the setting into force. Nodes that remember the old one would not read it by themselves.
+    fn finish_later(&self) {
+        let record = self.record_name();
+        if !self.buckets.unfinished.borrow_mut().insert(record.clone()) {
+            return;
         }
-        self.settings(found)
+        let (weak, bucket, name) = (Rc::downgrade(self.buckets), self.bucket.to_owned(), self.name.to_owned());
+        let runtime = self.buckets.coordinator.runtime.clone();
+        self.buckets.coordinator.runtime.spawn(async move {
+            loop {
+                runtime.sleep(RETRY_INTERVAL).await;
+                let Some(buckets) = weak.upgrade() else { return };
+                if let Ok(_) | Err(StoreError::NoSuchBucket) = read_in_force(&buckets, &bucket, &name).await {
+                    buckets.unfinished.borrow_mut().remove(&record);
+                    return;
+                }
+            }
+        });
     }
     fn settings(&self, record: Option<Record>) -> Result<Option<BucketSettings>, StoreError> {
         let Some(record) = record.filter(|record| record.state != State::Removed) else {
@@ -198,30 +249,10 @@ impl<'a> Setting<'a> {
     }
 
     async fn find(&self) -> Result<Option<Record>, StoreError> {
-        for _ in 0..MOST_RACES {
-            let operation = self.operation()?;
-            // Settings of some KiB come with their head.
-            let located = match locate(&operation, Need::Data { first: 0, count: 0 }).await? {
-                Some(located) if located.head.kind == Kind::Data => located,
-                _ => return Ok(None),
-            };
-            let head = located.head.clone();
-            let is_here = Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
-            // A caller may hold memory for the body of its reply, so small settings wait for none.
-            let _place = match is_here {
-                true => None,
-                false => Some(operation.coordinator.admit(head.payload_size).await?),
-            };
-            operation.restart_clock();
-            match read_all(&operation, located).await {
-                Ok(text) => return self.parse(&head, text).map(Some),
-                Err(ReadError::Vanished) => {}
-                Err(ReadError::Failed(error)) => return Err(error),
-            }
-        }
-        Err(self.unreadable(&format!("it was replaced {MOST_RACES} times meanwhile")))
+        let stored = read_stored(&self.operation()?).await?;
+        stored.filter(StoredRecord::is_live).map(|stored| self.parse(stored)).transpose()
     }
-    fn parse(&self, head: &Head, text: Bytes) -> Result<Record, StoreError> {
+    fn parse(&self, StoredRecord { head, payload: text }: StoredRecord) -> Result<Record, StoreError> {
         let metadata = Metadata::decode(&head.metadata);
         let state = State::ALL.iter().find(|(_, name)| metadata.get("state") == Some(name));
         let Some((state, _)) = state else {
@@ -259,7 +290,7 @@ impl<'a> Setting<'a> {
             return self.store(record, condition).await;
         }
         for _ in 0..MOST_RACES {
-            let found = self.read().await?;
+            let found = self.read_in_force().await?;
             if !condition.holds(found.as_ref().map(|found| (found.etag, 0))) {
                 return Err(StoreError::PreconditionFailed);
             }
@@ -274,6 +305,8 @@ impl<'a> Setting<'a> {
 
     /// Has every node read the bucket anew, then notes that this is done. Where the note fails, the next reader does all of this again.
     async fn settle(&self, record: &Record) -> Result<(), StoreError> {
+        // Before the new revision: what a node reads under that must be this record, also from a copy.
+        update_copies(&self.buckets.coordinator, &self.record_name()).await?;
         renew(self.buckets, self.bucket, self.view.id, access::is_decided_by(self.name)).await?;
         let condition = unchanged(record.etag);
         let _ = match record.state {
@@ -289,32 +322,6 @@ impl<'a> Setting<'a> {
         };
         Ok(())
     }
-}
-
-/// Has every node read the live bucket's record again before it serves another request of the bucket: gives it a new revision, and brings
-/// that into force. `changes_access`: what others than the owner may do has changed.
-async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_access: bool) -> Result<(), StoreError> {
-    let mut old = live_record(buckets, name).await?;
-    for _ in 0..MOST_RACES {
-        if old.view.id != id {
-            return Err(StoreError::NoSuchBucket);
-        }
-        let view = match changes_access {
-            true => access::renewed(buckets, old.view),
-            false => old.view,
-        };
-        let new = match replace_as(buckets, name, &old, (view, BucketState::Live)).await {
-            Err(StoreError::ConditionalConflict) => live_record(buckets, name).await?,
-            result => result?,
-        };
-        // A revision that another one wrote after this call began serves as well.
-        let is_marked = !changes_access || new.view.access != old.view.access;
-        if new.view.id == id && new.view.revision != old.view.revision && is_marked {
-            return bring_into_force(buckets, name, new.view).await;
-        }
-        old = new;
-    }
-    Err(StoreError::ConditionalConflict)
 }
 
 fn unchanged(etag: [u8; 16]) -> Condition {

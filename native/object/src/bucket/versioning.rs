@@ -1,7 +1,8 @@
 //! Whether a bucket keeps versions: part of its record, so that every request goes by it (protocol.md, "Versions of an object").
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, replace_as};
+use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
 use crate::bucket::lookup::live_record;
+use crate::bucket::preflight::check_change;
 use crate::bucket::record::BucketState;
 use crate::bucket::revision::bring_into_force;
 use crate::bucket::settings;
@@ -22,6 +23,7 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
         let reason = "a node runs a release that does not know versions of objects, or was not reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
+    check_change(&buckets.coordinator, &[&record_name(name)]).await?;
     for _ in 0..MOST_RACES {
         let wanted = match (old.view.versioning, versioning) {
             (Versioning::Enabled | Versioning::Suspended, Versioning::Off) => Versioning::Suspended,

@@ -4,12 +4,13 @@
 //! does not exist yet; all others compare.
 
 use crate::body::metadata::{Metadata, hex};
-use crate::bucket::buckets::{Buckets, list_records};
+use crate::bucket::buckets::Buckets;
+use crate::bucket::copies::read::read_head;
 use crate::bucket::deleted;
+use crate::bucket::listing::load_all;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::{LocalSlot, register, write_record};
 use crate::error::StoreError;
-use crate::read::locate::head;
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -83,10 +84,12 @@ async fn attempt(
         register(coordinator, state, local).await?;
     }
     state.set_join_status("reading the bucket records".to_owned());
-    list_records(buckets).await?;
+    let noted = deleted::noted_ids(coordinator).await?;
+    // Read after the notes: a bucket that has no record by now never gets one again.
+    let live = load_all(buckets).await?;
     // Late requests may still name a deleted bucket.
     if !is_on(Mutation::DeletedForgotten) {
-        for (id, _) in deleted::list(buckets).await? {
+        for id in noted.into_iter().filter(|id| !live.contains(id)) {
             state.fences.learn(id, Ballot::MAX);
         }
     }
@@ -101,7 +104,7 @@ async fn agree(
     create: bool,
 ) -> Result<Option<Vec<String>>, StoreError> {
     let operation = Operation::new(coordinator, reserved_key(name.clone()), None)?;
-    match head(&operation).await {
+    match read_head(coordinator, &name).await {
         Ok(head) => {
             let metadata = Metadata::decode(&head.metadata);
             let found: Vec<String> = pairs.iter().map(|(name, _)| metadata.get(name).unwrap_or("?").to_owned()).collect();

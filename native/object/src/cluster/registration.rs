@@ -2,16 +2,16 @@
 //! hex digits) and `generation`.
 
 use crate::body::metadata::{Metadata, hex, unhex};
+use crate::bucket::copies::read::read_head;
+use crate::bucket::copies::write::update_copies;
 use crate::cluster::node_state::NodeState;
 use crate::error::StoreError;
-use crate::read::locate::head;
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
-use openlake_drive::Key;
 use openlake_peer::SlotId;
 use std::rc::Rc;
 
@@ -45,10 +45,15 @@ pub(crate) async fn register(coordinator: &Rc<Coordinator>, state: &NodeState, l
     if local.generation == 0 {
         return Ok(());
     }
-    match replace_registration(coordinator, local).await? {
-        // A drive that was replaced while it was away. Its healer takes it out of service, and the node serves with the others.
-        Some(found) if found.generation == local.generation => Err(StoreError::Invalid(taken(local, &found))),
-        _ => Ok(()),
+    match replace_registration(coordinator, local).await {
+        Ok(Some(found)) if found.generation == local.generation => Err(StoreError::Invalid(taken(local, &found))),
+        // Also for a drive that was replaced while it was away. Its healer takes it out of service, and the node serves with the others.
+        Ok(_) => Ok(()),
+        Err(error) => match slot_record(coordinator, local.slot).await {
+            // The drive's set has adopted it, and its healer registers it when the record can be written again.
+            Ok(Some(found)) if error.is_outage() && found.generation < local.generation => Ok(()),
+            _ => Err(error),
+        },
     }
 }
 
@@ -66,8 +71,7 @@ pub(crate) fn taken(local: &LocalSlot, found: &SlotRecord) -> String {
 
 /// The registration of a slot, by a quorum read.
 pub(crate) async fn slot_record(coordinator: &Rc<Coordinator>, slot: SlotId) -> Result<Option<SlotRecord>, StoreError> {
-    let operation = Operation::new(coordinator, slot_key(slot), None)?;
-    match head(&operation).await {
+    match read_head(coordinator, &record_name(slot)).await {
         Ok(head) => decode_record(&head.metadata).map(Some),
         Err(StoreError::NoSuchKey) => Ok(None),
         Err(error) => Err(error),
@@ -76,8 +80,8 @@ pub(crate) async fn slot_record(coordinator: &Rc<Coordinator>, slot: SlotId) -> 
 
 /// Registers this drive for its slot, unless a drive of the same or a later generation is registered. Returns that one.
 pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &LocalSlot) -> Result<Option<SlotRecord>, StoreError> {
-    let operation = Operation::new(coordinator, slot_key(local.slot), None)?;
-    let condition = match head(&operation).await {
+    let operation = Operation::new(coordinator, reserved_key(record_name(local.slot)), None)?;
+    let condition = match read_head(coordinator, &record_name(local.slot)).await {
         Ok(head) => {
             let found = decode_record(&head.metadata)?;
             if found.is(local) {
@@ -99,8 +103,8 @@ pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &
     Ok(None)
 }
 
-fn slot_key(slot: SlotId) -> Key {
-    reserved_key(format!("slot/{}/{}", slot.set, slot.slot))
+fn record_name(slot: SlotId) -> String {
+    format!("slot/{}/{}", slot.set, slot.slot)
 }
 
 fn decode_record(metadata: &Bytes) -> Result<SlotRecord, StoreError> {
@@ -130,7 +134,8 @@ pub(crate) async fn write_record(
         ..Label::default()
     };
     operation.restart_clock();
-    put_payload(operation, coordinator.new_write_id(), &Bytes::new(), &label, condition)
-        .await
-        .map(drop)
+    put_payload(operation, coordinator.new_write_id(), &Bytes::new(), &label, condition).await?;
+    // The sets of the copies may not have started yet. What they miss is repaired later.
+    let _ = update_copies(coordinator, &String::from_utf8_lossy(&operation.key.name)).await;
+    Ok(())
 }

@@ -3,10 +3,10 @@
 //! The record `cluster-version` of the reserved bucket has no payload and the metadata `version`: a decimal number that only grows.
 
 use crate::body::metadata::Metadata;
+use crate::bucket::copies::read::read_head;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::write_record;
 use crate::error::StoreError;
-use crate::read::locate::head;
 use crate::set::bucket_view::reserved_key;
 use crate::set::cluster_version::NEWEST_CLUSTER_VERSION;
 use crate::set::coordinator::Coordinator;
@@ -25,7 +25,7 @@ pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState
         return Ok(());
     }
     let operation = Operation::new(coordinator, reserved_key(RECORD.to_owned()), None)?;
-    let unchanged = match head(&operation).await {
+    let unchanged = match read_head(coordinator, RECORD).await {
         Ok(head) => {
             let recorded = Metadata::decode(&head.metadata).get(FIELD).and_then(|text| text.parse().ok());
             state.cluster_version.raise(recorded.unwrap_or(0));

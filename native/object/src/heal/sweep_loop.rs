@@ -1,6 +1,7 @@
 //! Removes what multipart uploads and deleted buckets left behind.
 
-use crate::bucket::buckets::{Buckets, list_records};
+use crate::bucket::buckets::Buckets;
+use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::{deleted, settings};
 use crate::heal::healing::Healing;
 use crate::heal::options::PARTS_GRACE;
@@ -43,15 +44,18 @@ async fn sweep_all(healing: &Healing, buckets: &Rc<Buckets>, replaced: &Replaced
             drive.is_some_and(|drive| may_go(coordinator, drive, upload, replaced_for, PARTS_GRACE))
         },
     };
-    let Ok(records) = list_records(buckets).await else { return };
+    let Ok(records) = list_live(buckets, &BucketQuery::ALL).await else {
+        return;
+    };
     for (_, record) in records {
         let _ = sweep.run(record.view.id, false).await;
     }
-    let _ = settings::sweep(buckets).await;
+    let _ = settings::sweep(buckets, sweep.is_ours).await;
     let Ok(deleted) = deleted::list(buckets).await else { return };
-    for (id, age) in deleted {
-        if sweep.run(id, true).await.is_ok() && age > DELETED_FOR {
-            let _ = deleted::forget(coordinator, id).await;
+    for bucket in deleted {
+        let is_swept = !bucket.may_have_uploads || sweep.run(bucket.id, true).await.is_ok();
+        if is_swept && bucket.age > DELETED_FOR {
+            let _ = deleted::forget(coordinator, bucket.id).await;
         }
     }
 }

@@ -2,10 +2,9 @@
 //!
 //! Each core looks after the sets that a drive of its own leads. What it did is not written down: after a restart it walks once more.
 
-use crate::bucket::buckets::{Buckets, MOST_RACES, list_records};
-use crate::bucket::record::BucketState;
+use crate::bucket::buckets::{Buckets, MOST_RACES};
+use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::remembered::RememberedSettings;
-use crate::bucket::settings;
 use crate::error::StoreError;
 use crate::heal::healing::Healing;
 use crate::heal::pace::Pace;
@@ -102,17 +101,13 @@ impl Lifecycle {
 
     /// All buckets that have rules.
     async fn ruled_buckets(&self) -> Result<Vec<Ruled>, StoreError> {
-        let ids = settings::buckets_with(&self.buckets, SETTING).await?;
-        if ids.is_empty() {
-            return Ok(Vec::new());
-        }
         let mut ruled = Vec::new();
-        for (name, record) in list_records(&self.buckets).await? {
-            if record.state == BucketState::Live
-                && ids.contains(&record.view.id)
-                && let Some((view, text)) = self.rules_of(&name).await?
-            {
-                ruled.push((name, view, text));
+        for (name, _) in list_live(&self.buckets, &BucketQuery::ALL).await? {
+            // Only the rules of buckets that have changed are read again.
+            match self.rules_of(&name).await {
+                Ok(Some((view, text))) => ruled.push((name, view, text)),
+                Ok(None) | Err(StoreError::NoSuchBucket) => {}
+                Err(error) => return Err(error),
             }
         }
         Ok(ruled)

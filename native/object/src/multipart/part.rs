@@ -23,6 +23,25 @@ pub struct PartInfo {
     pub checksum: Option<PartChecksum>,
 }
 
+/// Which parts to list: the first `limit` of those with a number above `after`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PartRange {
+    pub after: u16,
+    pub limit: usize,
+}
+
+impl PartRange {
+    pub const ALL: PartRange = PartRange {
+        after: 0,
+        limit: usize::MAX,
+    };
+    /// The wanted ones among parts that are in order.
+    pub fn select<Part>(self, parts: impl IntoIterator<Item = Part>, number_of: impl Fn(&Part) -> u16) -> Vec<Part> {
+        let behind = parts.into_iter().filter(|part| number_of(part) > self.after);
+        behind.take(self.limit).collect()
+    }
+}
+
 /// The parts of an upload, in order of number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartList {

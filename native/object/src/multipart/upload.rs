@@ -5,10 +5,10 @@
 use crate::body::checksum_kind::ChecksumKind;
 use crate::body::metadata::{Metadata, STORAGE_CLASS};
 use crate::error::StoreError;
-use crate::list::set_cursor::SetCursor;
+use crate::list::set_cursor::{MOST_ROWS, SetCursor};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::manifest::{Manifest, read_manifest};
-use crate::multipart::part::{PartInfo, PartList, part_key, upload_name};
+use crate::multipart::part::{PartInfo, PartList, PartRange, part_key, upload_name};
 use crate::multipart::part_checksum;
 use crate::multipart::record::{Upload, UploadState};
 use crate::read::locate::{Need, locate};
@@ -111,8 +111,8 @@ impl UploadId<'_> {
     }
 
     /// Parts of an open upload by number, the newest of each.
-    pub async fn list_parts(&self) -> Result<PartList, StoreError> {
-        let parts = self.parts().await?;
+    pub async fn list_parts(&self, range: PartRange) -> Result<PartList, StoreError> {
+        let parts = self.parts_in(range).await?;
         // The upload is open, so no part was removed before or while they were listed.
         let upload = self.open().await?;
         let mut listed: Vec<PartInfo> = Vec::new();
@@ -132,17 +132,27 @@ impl UploadId<'_> {
 
     /// All stored parts in order of number, also several of one number.
     pub(crate) async fn parts(&self) -> Result<Vec<(PartInfo, Head)>, StoreError> {
-        self.parts_named(upload_name(self.object, self.upload).freeze(), 1000).await
+        self.parts_in(PartRange::ALL).await
+    }
+    /// The same for some numbers.
+    pub(crate) async fn parts_in(&self, range: PartRange) -> Result<Vec<(PartInfo, Head)>, StoreError> {
+        let rows = range.limit.saturating_add(1).min(MOST_ROWS);
+        self.scan_parts(upload_name(self.object, self.upload).freeze(), range, rows).await
     }
     /// Those whose names begin so. `limit`: rows of the first request.
     pub(super) async fn parts_named(&self, prefix: Bytes, limit: usize) -> Result<Vec<(PartInfo, Head)>, StoreError> {
+        self.scan_parts(prefix, PartRange::ALL, limit).await
+    }
+    async fn scan_parts(&self, prefix: Bytes, range: PartRange, rows: usize) -> Result<Vec<(PartInfo, Head)>, StoreError> {
         let operation = self.operation(Space::Part, prefix.clone())?;
         // Parts lie in the set of their object's key, which `beside` keeps.
         let operation = self.record()?.beside(operation.key.clone())?;
-        let mut cursor = SetCursor::new(operation, prefix.clone(), prefix.clone());
-        let mut parts = Vec::new();
+        let first = range.after.saturating_add(1).to_be_bytes();
+        let from = [&upload_name(self.object, self.upload)[..], &first].concat();
+        let mut cursor = SetCursor::new(operation, prefix, from.into());
+        let (mut parts, mut numbers): (Vec<(PartInfo, Head)>, usize) = (Vec::new(), 0);
         loop {
-            cursor.fill(limit).await?;
+            cursor.fill(rows).await?;
             let Some((name, head)) = cursor.pop() else {
                 return cursor.end().map(|()| parts);
             };
@@ -161,6 +171,10 @@ impl UploadId<'_> {
                 origin: head.origin,
                 checksum: part_checksum::of_part(&Metadata::decode(&head.metadata)),
             };
+            numbers += usize::from(parts.last().is_none_or(|(last, _)| last.number != info.number));
+            if numbers > range.limit {
+                return Ok(parts);
+            }
             parts.push((info, head));
         }
     }

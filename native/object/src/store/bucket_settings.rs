@@ -17,6 +17,10 @@ impl Store {
     pub fn read_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
         Box::pin(async move { settings::read(&self.buckets, bucket, name).await })
     }
+    /// The same, but fails while a change of it is half done and cannot be finished. These reads are linearizable.
+    pub fn read_bucket_settings_in_force<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
+        Box::pin(async move { settings::read_in_force(&self.buckets, bucket, name).await })
+    }
     /// A setting's text, as of the bucket's revision that this node knows. Remembered, so that each request may ask. `current`: as of the
     /// revision that is in force now, which costs a quorum read.
     pub fn recall_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'static str, current: bool) -> Pending<'a, Option<Rc<str>>> {

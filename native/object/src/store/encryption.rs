@@ -56,7 +56,7 @@ impl Store {
                     (Wrapping::Service { name, sealed }, secret, pairs)
                 }
             };
-            let (data_key, envelope) = seal_new(&self.coordinator.runtime, (wrapping, &secret), &place);
+            let (data_key, envelope) = seal_new(&self.coordinator.runtime, self.cluster_version(), (wrapping, &secret), &place);
             pairs.push((SEALED.to_owned(), envelope));
             Ok(Some(Sealing { key: data_key, pairs }))
         })

@@ -9,7 +9,7 @@ use crate::bucket::{deleted, settings};
 use crate::error::StoreError;
 use crate::list::page::{ListPage, Listing};
 use crate::multipart::list_uploads;
-use crate::multipart::part::{CompletePart, PartList};
+use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::sweep::Sweep;
 use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
@@ -51,8 +51,8 @@ impl Store {
         Box::pin(async move { self.upload(bucket, key, upload).info_of_upload().await })
     }
     /// Parts of an open upload, by number.
-    pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, PartList> {
-        Box::pin(async move { self.upload(bucket, key, upload).list_parts().await })
+    pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16], range: PartRange) -> Pending<'a, PartList> {
+        Box::pin(async move { self.upload(bucket, key, upload).list_parts(range).await })
     }
     /// A page of a bucket's open uploads. A row has the upload's id as ETag, and the time when it began. `after` (exclusive) and the page's
     /// `next` are a key or common prefix, a zero byte, and 16 bytes: an upload's id, or zeros for all of them.
@@ -121,10 +121,10 @@ impl Store {
     /// The same for buckets that were deleted, of which everything can go.
     pub fn sweep_deleted_buckets(&self, least_age: Duration) -> Pending<'_, usize> {
         Box::pin(async move {
-            settings::sweep(&self.buckets).await?;
+            settings::sweep(&self.buckets, &|_| true).await?;
             let mut removed = 0;
-            for (id, _) in deleted::list(&self.buckets).await? {
-                removed += self.sweep(id, true, least_age).await?;
+            for bucket in deleted::list(&self.buckets).await? {
+                removed += self.sweep(bucket.id, true, least_age).await?;
             }
             Ok(removed)
         })

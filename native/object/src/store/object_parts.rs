@@ -4,7 +4,7 @@ use crate::body::info::ObjectInfo;
 use crate::body::version_id::VersionId;
 use crate::error::StoreError;
 use crate::multipart::manifest::read_manifest;
-use crate::multipart::part::PartInfo;
+use crate::multipart::part::{PartInfo, PartRange};
 use crate::read::find::find;
 use crate::read::locate::Need;
 use crate::read::version::ReadError;
@@ -18,32 +18,38 @@ use std::collections::HashMap;
 const LOOKS: u32 = 8;
 
 impl Store {
-    /// An object without its body, and its parts in order. None for an object that was stored at once.
+    /// An object without its body, the wanted parts in order, and how many it has in all. None for an object that was stored at once.
     pub fn object_parts<'a>(
         &'a self,
         bucket: BucketView,
         key: &'a Bytes,
         version: Option<VersionId>,
-    ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>)> {
+        range: PartRange,
+    ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
         Box::pin(async move {
             for _ in 0..LOOKS {
                 let newest = self.operation(bucket, key)?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;
                 let info = ObjectInfo::of(&located.head);
                 if !located.head.coding.manifest {
-                    return Ok((info, Vec::new()));
+                    return Ok((info, Vec::new(), 0));
                 }
                 let manifest = match read_manifest(&operation, located).await {
                     Ok(manifest) => manifest,
                     Err(ReadError::Vanished) => continue,
                     Err(ReadError::Failed(error)) => return Err(error),
                 };
-                let stored = self.upload(bucket, key, manifest.upload).parts().await?;
+                let wanted = range.select(&manifest.parts, |part| part.number);
+                // Parts that the manifest does not name may still lie between those that it does.
+                let after = wanted.first().map_or(0, |first| first.number.saturating_sub(1));
+                let limit = wanted.last().map_or(0, |last| usize::from(last.number - after));
+                let upload = self.upload(bucket, key, manifest.upload);
+                let stored = upload.parts_in(PartRange { after, limit }).await?;
                 let stored: HashMap<WriteId, PartInfo> = stored.into_iter().map(|(info, head)| (head.write_id, info)).collect();
-                let parts: Option<Vec<PartInfo>> = manifest.parts.iter().map(|part| stored.get(&part.write_id).cloned()).collect();
+                let parts: Option<Vec<PartInfo>> = wanted.iter().map(|part| stored.get(&part.write_id).cloned()).collect();
                 // If one is gone, so is this version of the object.
                 if let Some(parts) = parts {
-                    return Ok((info, parts));
+                    return Ok((info, parts, manifest.parts.len()));
                 }
             }
             Err(StoreError::Unavailable(format!(

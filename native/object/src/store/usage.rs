@@ -1,5 +1,6 @@
 //! What buckets use, and may use.
 
+use crate::bucket::listing::BucketQuery;
 use crate::bucket::quota::{Admission, Amount};
 use crate::bucket::usage;
 use crate::error::StoreError;
@@ -39,7 +40,7 @@ impl Store {
     /// Of all buckets; and how many erasure sets are not in it, as none of their drives could tell.
     pub fn report_buckets(&self) -> Pending<'_, (Vec<BucketReport>, usize)> {
         Box::pin(async move {
-            let buckets = self.list_buckets().await?;
+            let buckets = self.list_buckets(&BucketQuery::ALL).await?;
             let named = buckets.into_iter().map(|(name, view, _)| (name, view));
             Ok(self.report(named.collect()).await)
         })
