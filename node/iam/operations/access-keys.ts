@@ -3,7 +3,6 @@
  *
  * AWS's keys never expire. Here they can, by the parameter and the element `Expiration`, which AWS's tools neither send nor show.
  */
-
 import { readTime } from '../../config/read-time.ts';
 import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
 import { time } from '../contents.ts';

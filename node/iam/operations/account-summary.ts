@@ -1,5 +1,4 @@
 /** GetAccountSummary: how many entities the account has, and IAM's quotas. The number of entities has none. */
-
 import { operation } from '../operation.ts';
 import { QUOTAS } from '../quotas.ts';
 

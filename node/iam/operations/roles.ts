@@ -1,5 +1,4 @@
 /** The operations on roles themselves. */
-
 import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { findPerson, legacyFields } from '../../identity/people.ts';

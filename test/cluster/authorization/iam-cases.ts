@@ -24,7 +24,7 @@ const OPERATIONS = {
     RemoveClientIDFromOpenIDConnectProvider:ClientID UpdateOpenIDConnectProviderThumbprint:ThumbprintList.member.1
     ${tagOperations('OpenIDConnectProvider')}`,
   '*': `ListUsers ListGroups ListRoles ListPolicies ListOpenIDConnectProviders ListAccountAliases ListVirtualMFADevices GetAccountSummary
-    GetAccountAuthorizationDetails:MaxItems`,
+    GetAccountAuthorizationDetails:MaxItems ListNamespaceUsers`,
 } as const;
 
 function policyOperations(word: string): string {

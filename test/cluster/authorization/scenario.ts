@@ -145,8 +145,9 @@ export class Account implements AsyncDisposable {
     const putPolicy = withBody({ method: 'PUT', bucket: name, query: { policy: '' } }, bucket.policy);
     await this.must(putPolicy);
     const undo = async ({ name: operation }: Case): Promise<void> => {
-      if (operation === 'DeleteBucketPolicy') await this.must(putPolicy);
       if (operation === 'PutBucketNamespace') await this.must({ method: 'DELETE', bucket: name, query: { namespace: '' } });
+      // A bucket that leaves its namespace loses its policy.
+      if (['DeleteBucketPolicy', 'PutBucketNamespace'].includes(operation)) await this.must(putPolicy);
       if (!operation.startsWith('DeleteObjectTagging')) return;
       await this.must({ method: 'DELETE', bucket: name, query: { policy: '' } });
       await this.must(withBody({ method: 'PUT', bucket: name, key: OBJECT, query: { tagging: '' } }, TAG_SET));
