@@ -18,6 +18,9 @@ export type Statement = {
 /** The values of condition keys. */
 export type Context = Readonly<Record<string, string | undefined>>;
 
+/** The value of a key that was evaluated for CreateMultipartUpload, in the later requests of the upload (docs/operating/access.md). */
+export const SETTLED = '(settled)';
+
 /** One action on one resource. */
 export type Permission = { readonly action: string; readonly resource: string; readonly context?: Context };
 
@@ -56,11 +59,12 @@ function covers({ Action, NotAction, Resource, NotResource }: Statement, { actio
   return hasAction === (Action !== undefined) && hasResource === (Resource !== undefined);
 }
 
-function holds({ Condition = {} }: Statement, context: Context): boolean {
+function holds({ Effect, Condition = {} }: Statement, context: Context): boolean {
   return Object.entries(Condition).every(([operator, keys]) =>
     Object.entries(keys).every(([key, values]) => {
       const value = context[key];
       const isNegated = operator.includes('Not');
+      if (value === SETTLED) return Effect === 'Allow';
       if (operator === 'Null') return values.includes(String(value === undefined));
       if (value === undefined) return isNegated || operator.endsWith('IfExists');
       return values.some((wanted) => matches(operator, value, wanted)) !== isNegated;

@@ -3,7 +3,7 @@
  * API operations"). The requests can be repeated in any order: none changes what a policy or another request depends on.
  */
 import { createHash } from 'node:crypto';
-import type { Context, Permission } from './evaluator.ts';
+import { type Context, type Permission, SETTLED } from './evaluator.ts';
 import type { Request } from './signing.ts';
 
 export type Case = {
@@ -258,7 +258,9 @@ function multipartCases({ name: bucket, openUpload: uploadId, abortedUpload, sou
   const of = (name: string, action: string, request: Pick<Request, 'method' | 'query' | 'headers' | 'body'>, context?: Context): Case => ({
     name,
     request: { bucket, key: UPLOADED, ...request },
-    permissions: [permission(action, `${bucket}/${UPLOADED}`, context)],
+    permissions: [
+      permission(action, `${bucket}/${UPLOADED}`, name.startsWith('Create') ? {} : { ...context, 's3:RequestObjectTag/class': SETTLED }),
+    ],
   });
   const part = { method: 'PUT', query: { partNumber: '1', uploadId } };
   const missingPart = xml('CompleteMultipartUpload', `<Part><PartNumber>2</PartNumber><ETag>"${'0'.repeat(32)}"</ETag></Part>`);

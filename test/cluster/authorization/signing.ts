@@ -140,7 +140,9 @@ const tokenAs = (name: string, { credentials: { token } }: Signer): Fields => (t
 function signatureV4({ method, path, query, headers }: Message, payload: string, { key, stamp, scope }: Signer): string {
   const parameters = sorted(query).map(([name, value]) => `${name}=${encode(value)}`);
   const lines = sorted(headers).map(([name, value]) => `${name}:${value}`);
-  const canonical = [method, encodePath(decodeURIComponent(path)), parameters.join('&'), ...lines, '', namesOf(headers), payload].join('\n');
+  const canonical = [method, encodePath(decodeURIComponent(path)), parameters.join('&'), ...lines, '', namesOf(headers), payload].join(
+    '\n',
+  );
   return hmac(key, [V4, stamp, scope, sha256(canonical)].join('\n')).toString('hex');
 }
 
