@@ -84,9 +84,12 @@ export class KeyService {
   }
 }
 
-/** Clients may send an ARN, of which Vault knows only the last part. */
+/**
+ * Clients may send an ARN, of which Vault knows only the last part. With a slash in its region or account, policies would see another name
+ * (`native/policy/src/canonical.rs`).
+ */
 function nameOf(asked: string): string {
-  const name = asked.replace(/^arn:aws:kms:[^:]*:[^:]*:(key|alias)\//, '').replace(/^alias\//, '');
+  const name = asked.replace(/^arn:aws:kms:[^:/]*:[^:/]*:(key|alias)\//, '').replace(/^alias\//, '');
   if (name === '') throw new KmsError('KMS.NotFoundException', 'The request names no key, and encryption.kms.key is not set');
   if (!NAME.test(name))
     throw new KmsError(

@@ -68,7 +68,18 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
 
   await context.test('each refusal names its cause', async () => {
     await assert.rejects(service.newKey('others'), fails('KMS.NotFoundException', /no such key/));
-    for (const name of ['../sys', '..', '.', 'alias/..', 'models.', '-', '%2e%2e', 'models?x', 'models\n'])
+    for (const name of [
+      '../sys',
+      '..',
+      '.',
+      'alias/..',
+      'models.',
+      '-',
+      '%2e%2e',
+      'models?x',
+      'models\n',
+      'arn:aws:kms:key/a:1:key/models',
+    ])
       await assert.rejects(service.newKey(name), fails('KMS.NotFoundException', /^There is no key "/), name);
     const upwards = new KeyService({ ...settings, mount: 'other/../transit' }, () => nowMs);
     await assert.rejects(upwards.newKey(''), { detail: /a segment "\." or "\.\."/ });
