@@ -156,3 +156,12 @@ test('the keys of all requests have the same values in the data plane, in batche
     assert.ok(!isDenied(await bench.user(method, target, sent)), `${method} ${target}`);
   }
 });
+
+test('one statement can have conditions on the stored tags and on the new ones', async () => {
+  await bench.setBucketPolicy('keys');
+  await storeObject();
+  const Condition = { StringEquals: { 's3:ExistingObjectTag/old': 'value' }, StringNotEquals: { 's3:RequestObjectTag/new': 'value' } };
+  await bench.setBucketPolicy('keys', { Effect: 'Deny', Action: 's3:PutObjectTagging', Condition });
+  assert.ok(isDenied(await bench.user('PUT', '/keys/k?tagging', tagging('new', 'other'))));
+  assert.equal((await bench.user('PUT', '/keys/k?tagging', tagging('new', 'value'))).status, 200);
+});

@@ -94,7 +94,12 @@ async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, nee
     let mut stored = None;
     if dependencies.object_tags {
         let found = stored.insert(head(state, own.request, need).await?);
-        (decision, _) = evaluator.evaluate(need, found.as_ref().ok().map(|info| &info.metadata));
+        let (with_tags, further) = evaluator.evaluate(need, found.as_ref().ok().map(|info| &info.metadata));
+        // A condition on the body may follow one that holds only with the tags.
+        if further.body {
+            return Ok(further);
+        }
+        decision = with_tags;
     }
     // A caller who may list a key learns that it is missing, even without permission to read it.
     let is_read = matches!(need.action, "s3:GetObject" | "s3:GetObjectVersion");
