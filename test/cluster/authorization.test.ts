@@ -305,6 +305,7 @@ test('a Deny of a KMS key holds for every way to use it, and anonymous requests 
     [status, 'PUT', '/sealed/new', copy('sealed/plain', under('team-b'))],
     [status, 'PUT', `/sealed/parts?partNumber=1&${upload}`, { body: 'part' }],
     [status, 'PUT', `/sealed/parts?partNumber=1&${upload}`, copy('sealed/plain')],
+    [status, 'GET', `/sealed/parts?${upload}`],
     ...['', 'team-b', 'alias/team-b', 'arn:aws:kms:eu-west-1:1:key/team-b'].flatMap((key): readonly Case[] => [
       [status, 'PUT', '/sealed/new', { headers: under(key) }],
       [status, 'POST', '/sealed/new?uploads', { headers: under(key) }],

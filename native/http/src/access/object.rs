@@ -106,7 +106,7 @@ pub(crate) async fn authorized_sealing<O: Objects>(
 pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Result<(), Failure> {
     let has = |name| request.query.get(name).is_some();
     let actions: &[&str] = match action_of(request) {
-        Some("s3:GetObjectAttributes" | "s3:GetObjectVersionAttributes") => &[DECRYPT],
+        Some("s3:GetObjectAttributes" | "s3:GetObjectVersionAttributes" | "s3:ListMultipartUploadParts") => &[DECRYPT],
         Some("s3:PutObject") if has("uploads") || has("uploadId") => &[GENERATE_DATA_KEY, DECRYPT],
         _ => return Ok(()),
     };
@@ -118,7 +118,7 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
     let (bucket, key) = request.object(&state.objects).await?;
     // The operation reports what is missing.
     let metadata = match request.method {
-        "GET" => {
+        "GET" if has("attributes") => {
             let found = head(state, request, &Need::on_target(request, "s3:GetObject", Scope::Request)).await?;
             found.map(|info| info.metadata).unwrap_or_default()
         }
