@@ -3,7 +3,10 @@
  * it applies to, a Deny on the request's value denies the request, and a Deny on any other value does not.
  */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { after, before, test } from 'node:test';
+import { GetObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import { accountIdOf } from '../../node/policy/account-id.ts';
 import { actionsOf } from '../../node/policy/actions.ts';
 import { findKey, suppliedKeys } from '../../node/policy/condition-keys.ts';
@@ -164,4 +167,19 @@ test('one statement can have conditions on the stored tags and on the new ones',
   await bench.setBucketPolicy('keys', { Effect: 'Deny', Action: 's3:PutObjectTagging', Condition });
   assert.ok(isDenied(await bench.user('PUT', '/keys/k?tagging', tagging('new', 'other'))));
   assert.equal((await bench.user('PUT', '/keys/k?tagging', tagging('new', 'value'))).status, 200);
+});
+
+test('a payload hash that a presigned URL does not sign sets no condition key', async () => {
+  await bench.setBucketPolicy('keys');
+  await storeObject();
+  const Condition = { StringEquals: { 's3:x-amz-content-sha256': 'UNSIGNED-PAYLOAD' } };
+  await bench.setBucketPolicy('keys', { Effect: 'Deny', Action: 's3:GetObject', Condition });
+  const { listen, cluster, credentials: keys } = bench.config;
+  const credentials = { accessKeyId: keys[0]?.access_key ?? '', secretAccessKey: keys[0]?.secret_key ?? '' };
+  const client = new S3Client({ endpoint: `http://${listen.s3}`, region: cluster.region, forcePathStyle: true, credentials });
+  const url = await getSignedUrl(client, new GetObjectCommand({ Bucket: 'keys', Key: 'k' }));
+  const payload = createHash('sha256').digest('hex');
+  const reply = await fetch(url, { headers: { 'x-amz-content-sha256': payload } });
+  assert.match(await reply.text(), /explicit deny in a resource-based policy/);
+  assert.equal((await bench.user('GET', '/keys/k', { payload })).status, 200);
 });

@@ -84,6 +84,8 @@ impl<'r> Request<'r> {
         let keys = holder.keys(owner);
         let mut caller = holder.caller();
         let is_version_2 = sigv2::is_claimed(head, &query);
+        let signed_headers = query.get_any_case("x-amz-signedheaders").unwrap_or_default();
+        let url_signs_hash = signed_headers.split(';').any(|name| name == "x-amz-content-sha256");
         let (verified, mut fields) = if is_version_2 {
             sigv2::verify(head, &path_style, &mut query, keys, now_seconds)?
         } else if !is_signed(head, &query) {
@@ -115,6 +117,7 @@ impl<'r> Request<'r> {
         let signature = (!caller.is_anonymous()).then_some(Signature {
             place: if presigned { SignaturePlace::Query } else { SignaturePlace::Header },
             is_version_2,
+            covers_payload_hash: !presigned || is_version_2 || url_signs_hash,
             seconds: signed_seconds,
         });
         Ok(Request {

@@ -127,8 +127,8 @@ impl<'q, 'r> RequestContext<'q, 'r> {
             "s3:signatureage" => Some((self.now_seconds().saturating_sub(request.signature?.seconds?) * 1000).to_string()),
             "s3:authtype" => Some(name_of(request.signature?.place).to_owned()),
             "s3:signatureversion" => Some(if request.signature?.is_version_2 { "AWS" } else { ALGORITHM }.to_owned()),
-            "s3:x-amz-content-sha256" => match (request.signature?.place, request.fields.get("x-amz-content-sha256")) {
-                (SignaturePlace::Form, _) | (_, None) => Some("UNSIGNED-PAYLOAD".to_owned()),
+            "s3:x-amz-content-sha256" => match (request.signature?.covers_payload_hash, request.fields.get("x-amz-content-sha256")) {
+                (false, _) | (_, None) => Some("UNSIGNED-PAYLOAD".to_owned()),
                 (_, Some(hash)) => Some(hash.to_owned()),
             },
             _ => None,

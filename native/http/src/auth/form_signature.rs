@@ -66,6 +66,7 @@ pub(crate) fn signature_of_form(fields: &Fields<'_>) -> Signature {
     Signature {
         place: SignaturePlace::Form,
         is_version_2,
+        covers_payload_hash: false,
         seconds: fields.get(VERSION_4[2]).filter(|_| !is_version_2).and_then(parse_basic),
     }
 }

@@ -12,6 +12,8 @@ use crate::message::uri::Query;
 pub(crate) struct Signature {
     pub place: SignaturePlace,
     pub is_version_2: bool,
+    /// Whether it covers the header `x-amz-content-sha256`, which anyone who has a presigned URL can add.
+    pub covers_payload_hash: bool,
     /// When it was made, in seconds since 1970, if it tells.
     pub seconds: Option<u64>,
 }
