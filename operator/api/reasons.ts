@@ -139,7 +139,7 @@ const table = {
   ClusterNotReady: { place: 'Bucket, User', impact: 'nothing is changed until the cluster serves' },
   NamespaceNotAllowed: {
     place: 'Bucket, User',
-    impact: 'the cluster is not open to this namespace, or does not exist: buckets stay as they are, users can use none',
+    impact: 'the cluster is not open to this namespace: buckets stay as they are, users can use none',
   },
   NodesTooOld: { place: 'Bucket, User', impact: 'nothing is changed: a newer spec.version of the cluster knows what is asked for' },
   StorageUnavailable: { place: 'Bucket, User', impact: 'changes wait, and are tried again' },

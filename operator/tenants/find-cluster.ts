@@ -44,7 +44,7 @@ export type ClusterLookup =
 
 type Sources = { readonly client: KubeClient; readonly caches: Caches; readonly nowMs: () => number };
 
-/** `closed`: set if the namespace is not allowed. It is then all that the namespace may learn, and the same whether or not the cluster exists. */
+/** `closed`: set if the cluster exists and does not allow the namespace. It is then all that the namespace may learn about the cluster. */
 export async function findCluster(
   question: ClusterQuestion,
   from: Sources,
@@ -52,8 +52,8 @@ export async function findCluster(
   const { namespace, clusterRef } = question;
   const home = clusterRef.namespace ?? namespace;
   const cluster = from.caches.namespaces.get(home)?.clusters.get(clusterRef.name) as OpenLakeCluster | undefined;
-  const isOpen = cluster === undefined ? home === namespace : await isAllowed(cluster, namespace, from.client);
-  const why = `OpenLakeCluster ${home}/${clusterRef.name} does not exist, or its spec.allowedNamespaces does not allow the namespace ${namespace}`;
+  const isOpen = cluster === undefined || (await isAllowed(cluster, namespace, from.client));
+  const why = `spec.allowedNamespaces of OpenLakeCluster ${home}/${clusterRef.name} does not allow the namespace ${namespace}`;
   return { ...reachCluster(question, from), closed: isOpen ? undefined : no('NamespaceNotAllowed', why) };
 }
 

@@ -62,33 +62,29 @@ test('the requests before a new bucket do not grow with the users', async () => 
   assert.deepEqual(actions, ['ListNamespaceUsers']);
 });
 
-test('a namespace that is not allowed reads the same, whether the cluster is ready, broken or absent', async () => {
+test('a namespace that is not allowed reads the same, whether the cluster is ready or broken', async () => {
   await using tenants = await runTenants(['team']);
   tenants.kube.store.put({ collection: '/api/v1/namespaces', name: 'team' }, { metadata: { name: 'team' } });
   const selector = { matchLabels: { secret: 'label' } };
   const seen = new Set<string>();
-  for (const [index, [name, notReady]] of (
-    [
-      ['lake', undefined],
-      ['lake', 'node-7 has lost a drive'],
-      ['none', undefined],
-    ] as const
-  ).entries()) {
+  for (const [index, notReady] of [undefined, 'node-7 has lost a drive'].entries()) {
     tenants.allow('Selector', { selector, ...(notReady === undefined ? {} : { notReady }) });
     // The operator has seen the change by the time that it has seen this resource.
     await tenants.apply(bucket(HOME, `probe-${index}`), {}, notReady === undefined ? 'InForce' : 'ClusterNotReady');
     for (const resource of [bucket('team', `data-${index}`), user('team', `job-${index}`)]) {
       const { conditions = [], ...status } = await tenants.apply(
         resource,
-        { clusterRef: { name, namespace: HOME } },
+        { clusterRef: { name: 'lake', namespace: HOME } },
         'NamespaceNotAllowed',
       );
-      const texts = conditions.map((condition) => `${condition.status} ${condition.message.replace(name, 'NAME')}`);
+      const texts = conditions.map((condition) => `${condition.status} ${condition.message}`);
       seen.add(JSON.stringify([texts, status, tenants.kube.store.get(resource)?.metadata?.finalizers]));
     }
   }
   assert.equal(seen.size, 1, [...seen].join('\n'));
   assert.doesNotMatch([...seen].join(), /secret|label|node-7/);
+  for (const resource of [bucket('team', 'lost'), user('team', 'lost')])
+    await tenants.apply(resource, { clusterRef: { name: 'none', namespace: HOME } }, 'ClusterNotFound');
 });
 
 test('in a tenant namespace no Secret is listed and no cluster is looked for, yet a deleted Secret is made again', async () => {
