@@ -9,6 +9,9 @@ import type { MemberFacts } from './members.ts';
 /** What nodes report when they use the newest configuration. */
 export type NewestConfig = { readonly configHashes: ReadonlyMap<string, string>; readonly laterConfig: LaterPart };
 
+/** The resource does not ask for this key: the operator adds it for a check that older nodes do not make. */
+const UNREQUESTED_KEY = 'log.access_log_namespace';
+
 /** Whether a node uses the newest configuration. Nodes of the first release neither read nor report the keys that were added later. */
 export function usesNewest({ nodeName }: Pick<MemberStatus, 'nodeName'>, config: ConfigView, newest: NewestConfig): boolean {
   const isLaterRead = config.later === undefined || config.later.hash === newest.laterConfig.hash;
@@ -24,7 +27,7 @@ export function checkConfig(members: readonly MemberFacts[], newest: NewestConfi
   for (const { member, answer } of members) {
     if (answer?.config === undefined) continue;
     const name = `${member.id} (${member.nodeName})`;
-    const unknown = answer.config.later?.ignored ?? newest.laterConfig.keys;
+    const unknown = (answer.config.later?.ignored ?? newest.laterConfig.keys).filter((key) => key !== UNREQUESTED_KEY);
     if (answer.config.refusal !== '') refusals.push(`member ${name}: ${answer.config.refusal}`);
     else if (!usesNewest(member, answer.config, newest)) waiting.push(name);
     else if (unknown.length > 0) {
