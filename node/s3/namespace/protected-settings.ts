@@ -16,7 +16,16 @@ import { S3Error } from '../errors.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../lock-setting.ts';
 import { LOGGING_SETTING } from '../logging-setting.ts';
 import { PUBLIC_ACCESS_SETTING } from '../public-access.ts';
-import { type Author, type Authors, NAMESPACE_SETTING, readAuthors, recordAuthors } from './setting-authors.ts';
+import {
+  type Author,
+  type Authors,
+  concurrentChange,
+  NAMESPACE_SETTING,
+  readAuthors,
+  recordAuthors,
+  writeAsAdministrator,
+  writeIfUnchanged,
+} from './setting-authors.ts';
 
 const VERSIONING = 'versioning';
 type Protection = { readonly title: string; readonly restricts: (text: string) => boolean };
@@ -58,26 +67,25 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
     if (onBehalfOf === undefined || onBehalfOf === namespace) return namespace !== undefined;
     throw new S3Error('AccessDenied', `The bucket does not belong to the namespace ${onBehalfOf}.`);
   };
-  const admit = async (setting: string, text: string | undefined): Promise<void> => {
+  const change = async (setting: string, text: string | undefined, write: () => Promise<void>): Promise<void> => {
     if (isAdministrator) {
-      if (restricts(setting, text) && (await hasNamespace()))
-        await recordAuthors(bucket, primitives, () => new Map([[setting, 'administrator']]));
-    } else if (await hasNamespace()) await admitChange(caller, setting, text);
+      const isRestriction = restricts(setting, text) && (await hasNamespace());
+      return await (isRestriction ? writeAsAdministrator(bucket, primitives, { setting, write }) : write());
+    }
+    if (!(await hasNamespace())) return await write();
+    // An administrator's write can come between the check and this one. The primitives of versioning and Object Lock take no condition.
+    const isConditional = PROTECTED.has(setting) && setting !== VERSIONING && setting !== LOCK_SETTING;
+    const found = isConditional ? await primitives.readBucketSettings(bucket, setting) : undefined;
+    await admitChange(caller, setting, text);
+    if (!isConditional) return await write();
+    if (!(await writeIfUnchanged(bucket, primitives, { setting, found, text }))) throw concurrentChange();
   };
   return {
     ...primitives,
-    writeBucketSettings: async (name, setting, text, ...rest) => {
-      await admit(setting, text);
-      await primitives.writeBucketSettings(name, setting, text, ...rest);
-    },
-    writeVersioning: async (name, status) => {
-      await admit(VERSIONING, status);
-      await primitives.writeVersioning(name, status);
-    },
-    writeObjectLock: async (name, text) => {
-      await admit(LOCK_SETTING, text);
-      await primitives.writeObjectLock(name, text);
-    },
+    writeBucketSettings: (name, setting, text, ...rest) =>
+      change(setting, text, () => primitives.writeBucketSettings(name, setting, text, ...rest)),
+    writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
+    writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
     deleteBucket: async (name) => {
       if (!isAdministrator && (await hasNamespace())) await admitDeletion(caller);
       return await primitives.deleteBucket(name);
@@ -91,7 +99,7 @@ function isAllowedByIdentity({ terms }: ControlRequest, bucket: string): boolean
   return terms !== undefined && permissions.length > 0 && isAllowed({ ...terms, resource: undefined }, ...permissions);
 }
 
-/** Throws AccessDenied. The author is recorded before the setting is written, so no setting of an administrator is ever the namespace's. */
+/** Throws AccessDenied. Records the author, before the setting is written. */
 async function admitChange(caller: Caller, setting: string, text: string | undefined): Promise<void> {
   const { bucket, primitives } = caller;
   // The default is the most restrictive, and is not stored, so it has no author.
@@ -102,7 +110,8 @@ async function admitChange(caller: Caller, setting: string, text: string | undef
   await recordAuthors(bucket, primitives, async (authors) => {
     const current = await readSetting(caller, setting);
     const author = restricts(setting, current) ? authorOf(caller, authors, setting) : 'namespace';
-    if (author === 'namespace' || text === current) return new Map([[setting, author]]);
+    // A change that restricts nothing claims nothing, so that repeating it cannot keep an administrator from setting a restriction.
+    if (author === 'namespace' || text === current) return new Map(restricts(setting, text) ? [[setting, author]] : []);
     throw new S3Error(
       'AccessDenied',
       `${SET_BY_ADMINISTRATOR} ${protection.title} of this bucket, so only an administrator can change it.`,

@@ -3,7 +3,7 @@
  * a line was written by a node that recorded no authors.
  */
 import { EngineError } from '../../engine/errors.ts';
-import type { Condition, Primitives } from '../../engine/primitives.ts';
+import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
 import { S3Error } from '../errors.ts';
 
 /** The setting whose text is the name of the bucket's namespace. */
@@ -36,14 +36,53 @@ export async function recordAuthors(
     const after = new Map([...before, ...(await decide(before))]);
     const text = [...after].map(([setting, author]) => `${setting} ${author}\n`).join('');
     if (text === (found?.text ?? '')) return;
-    const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
-    try {
-      await primitives.writeBucketSettings(bucket, AUTHORS_SETTING, text, unchanged);
-      return;
-    } catch (error) {
-      const isLate = error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict');
-      if (!isLate) throw error;
-    }
+    if (await writeIfUnchanged(bucket, primitives, { setting: AUTHORS_SETTING, found, text })) return;
   }
-  throw new S3Error('OperationAborted', 'Other requests keep changing the settings of this bucket. Nothing was changed; try again.');
+  throw concurrentChange();
+}
+
+/**
+ * Runs an administrator's write of a restriction. Between the record of the author and that write the setting may still restrict nothing, so
+ * the namespace can claim it. The record is therefore checked afterwards, and written again so that a claim in flight fails.
+ */
+export async function writeAsAdministrator(
+  bucket: string,
+  primitives: Primitives,
+  { setting, write }: { readonly setting: string; readonly write: () => Promise<void> },
+): Promise<void> {
+  const record = (): Promise<void> => recordAuthors(bucket, primitives, () => new Map([[setting, 'administrator']]));
+  await record();
+  await write();
+  try {
+    for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+      const found = await primitives.readBucketSettings(bucket, AUTHORS_SETTING);
+      if (found === undefined || parseAuthors(found.text).get(setting) !== 'administrator') {
+        await record();
+        await write();
+      } else if (await writeIfUnchanged(bucket, primitives, { setting: AUTHORS_SETTING, found, text: found.text })) return;
+    }
+  } catch (error) {
+    if (error instanceof EngineError ? error.code !== 'ServiceUnavailable' : !(error instanceof S3Error)) throw error;
+  }
+  throw new S3Error('ServiceUnavailable', 'The outcome is unknown: the namespace may be able to change this setting. Repeat the request.');
+}
+
+/** Returns false, and writes nothing, if the setting is no longer as it was `found`. */
+export async function writeIfUnchanged(
+  bucket: string,
+  primitives: Primitives,
+  { setting, found, text }: { readonly setting: string; readonly found: BucketSettings | undefined; readonly text: string | undefined },
+): Promise<boolean> {
+  const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
+  try {
+    await primitives.writeBucketSettings(bucket, setting, text, unchanged);
+    return true;
+  } catch (error) {
+    if (error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict')) return false;
+    throw error;
+  }
+}
+
+export function concurrentChange(): S3Error {
+  return new S3Error('OperationAborted', 'Other requests are changing the settings of this bucket. Nothing was changed; try again.');
 }

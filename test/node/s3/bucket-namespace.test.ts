@@ -61,3 +61,24 @@ test("a setting without a recorded author is the namespace's only if its resourc
     (await send(controlRequest('DELETE', `/old?quota&x-openlake-namespace=red&x-openlake-applied=${applied}`))).status;
   assert.deepEqual([await remove('policy'), await remove('policy.quota')], [403, 204]);
 });
+
+test("an administrator's quota holds, however a request of the namespace interleaves with it", async () => {
+  const quota = (objects: number): { body: string } => ({
+    body: `<QuotaConfiguration><MaxObjects>${objects}</MaxObjects></QuotaConfiguration>`,
+  });
+  const ofRed = '/old?quota&x-openlake-namespace=red';
+  for (const rival of [controlRequest('DELETE', ofRed), controlRequest('PUT', ofRed, quota(99)), controlRequest('PUT', ofRed, quota(1))]) {
+    for (let lead = -60; lead <= 60; lead += 1) {
+      const bucket = emptyBucket();
+      bucket.settings.set('namespace', { text: 'red', etag: '1' });
+      const { send } = memoryRouter(new Map([['old', bucket]]));
+      const sendAfter = async (microtasks: number, request: typeof rival): Promise<number> => {
+        for (let waited = 0; waited < microtasks; waited += 1) await Promise.resolve();
+        return (await send(request)).status;
+      };
+      const [status] = await Promise.all([sendAfter(lead, controlRequest('PUT', '/old?quota', quota(1))), sendAfter(-lead, rival)]);
+      const removal = await sendAfter(0, controlRequest('DELETE', ofRed));
+      assert.deepEqual([status, removal, bucket.settings.get('quota')?.text], [200, 403, 'objects 1\n'], `${rival.method}, lead ${lead}`);
+    }
+  }
+});
