@@ -7,7 +7,7 @@ import { messageOf } from '../../node/config/message-of.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { AdminTls } from '../observe/pinned-connection.ts';
-import { bucketKind } from '../tenants/bucket/bucket.ts';
+import { bucketKind, bucketNameOf } from '../tenants/bucket/bucket.ts';
 import { createStorageClient } from '../tenants/storage-client.ts';
 import type { LocalBucket } from './resource/other-documents.ts';
 
@@ -32,7 +32,10 @@ export async function makeBuckets(
   const storage = createStorageClient({ nodes, port: network.s3Port, signer: { ...keys, region }, tls, nowMs: Date.now });
   const kind = bucketKind({ findRival: () => undefined });
   for (const { metadata, spec } of buckets) {
-    const bucket = { namespace: NAMESPACE, name: metadata.name, uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
+    // Nodes deliver the access log into no bucket of another namespace than the cluster's.
+    const isLogTarget = bucketNameOf({ name: metadata.name, spec }) === cluster.spec.service.accessLogBucket?.split('/')[0];
+    const namespace = isLogTarget ? cluster.metadata.namespace : NAMESPACE;
+    const bucket = { namespace, name: metadata.name, uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
     try {
       const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, authority: undefined });
       print(ready.message);
