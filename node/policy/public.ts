@@ -24,8 +24,11 @@ export function isPublic(statements: readonly Statement[]): boolean {
   return limits.includes(undefined) || isBroad(limits.flatMap((condition) => condition?.values ?? []));
 }
 
+function isNamed(value: string): boolean {
+  return isFixed(value) && value.toLowerCase() !== ANONYMOUS;
+}
+
 function excludesAnonymous({ operator, key, values }: Condition): boolean {
-  const isNamed = (value: string): boolean => isFixed(value) && value.toLowerCase() !== ANONYMOUS;
   return KEYS.split(' ').includes(key) && OPERATORS.test(operator) && values.every(isNamed);
 }
 

@@ -48,7 +48,8 @@ export function errorField(text: string): string {
   if (text.length <= ERROR_FIELD_CHARACTERS) return replaceUnprintable(text);
   const kept = ERROR_FIELD_CHARACTERS / 8;
   const shortened = `${text.slice(0, kept)}... (${text.length - 2 * kept} characters omitted) ...${text.slice(-kept)}`;
-  return replaceUnprintable(shortened.toWellFormed());
+  // The cuts may have split surrogate pairs.
+  return replaceUnprintable(shortened.replace(/\p{Surrogate}/gu, '\uFFFD'));
 }
 
 /** What the client of a form gets, with `{etag}` where the ETag will stand. This document has no namespace. */

@@ -48,6 +48,8 @@ for (const [expected, operator, key, ...values] of [
 const numbered = (count: number, range: (index: number) => string): readonly string[] =>
   Array.from({ length: count }, (_, at) => range(at));
 
+const from = (values: readonly string[]) => statementsOf(policyWith({ Condition: { IpAddress: { 'aws:SourceIp': values } } }));
+
 for (const [expected, what, ranges] of [
   [true, 'all 256 ranges of /8', numbered(256, (index) => `${index}.0.0.0/8`)],
   [true, 'four ranges of /9', ['20.0.0.0/9', '20.128.0.0/9', '30.0.0.0/9', '40.0.0.0/9']],
@@ -58,7 +60,6 @@ for (const [expected, what, ranges] of [
   [false, '256 offices', numbered(256, (index) => `198.51.${index}.0/24`)],
 ] as const) {
   test(`${expected ? 'public' : 'not public'}, in one statement or in many: ${what}`, () => {
-    const from = (values: readonly string[]) => statementsOf(policyWith({ Condition: { IpAddress: { 'aws:SourceIp': values } } }));
     assert.deepEqual([isPublic(from(ranges)), isPublic(ranges.flatMap((range) => from([range])))], [expected, expected]);
   });
 }
