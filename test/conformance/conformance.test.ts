@@ -60,6 +60,7 @@ test('a result that the list does not have is found, either way', () => {
   const some = ['Lock_b passes: take it out of the list, Lock_* (line 2)', 'Put fails: no'];
   assert.deepEqual(compare(results, list, false), some);
   assert.deepEqual(compare(results, list, true), [...some, 'Gone (line 4) is no test of the suite']);
+  assert.deepEqual(compare([{ name: 'A' }, { name: 'B', error: 'x' }], readList('?A\n?B'), true), []);
   assert.deepEqual(compare([{ name: 'Get_one', error: 'x' }], readList('Get_one\nGet*'), true), [
     'Get_one stands twice in the list: Get_one (line 1) and Get* (line 2)',
   ]);

@@ -8,15 +8,15 @@ import { join } from 'node:path';
 /** The outcome of one test; without an error it passed. */
 export type Result = { readonly name: string; readonly error?: string };
 
-type Line = { readonly pattern: string; readonly number: number; readonly fits: (name: string) => boolean };
+type Line = { readonly pattern: string; readonly number: number; readonly mayPass: boolean; readonly fits: (name: string) => boolean };
 
-/** The lines of the list: the name of a test, with `*` for any letters. Reasons begin with `#`. */
+/** The lines of the list: the name of a test, with `*` for any letters. Reasons begin with `#`. `?` marks a test whose random input decides. */
 export function readList(text: string): readonly Line[] {
   return text.split('\n').flatMap((line, index) => {
     const pattern = line.trim();
     if (pattern === '' || pattern.startsWith('#')) return [];
-    const shape = new RegExp(`^${pattern.replaceAll('*', '.*')}$`);
-    return [{ pattern, number: index + 1, fits: (name) => shape.test(name) }];
+    const shape = new RegExp(`^${pattern.replace(/^\?/, '').replaceAll('*', '.*')}$`);
+    return [{ pattern, number: index + 1, mayPass: pattern.startsWith('?'), fits: (name) => shape.test(name) }];
   });
 }
 
@@ -28,7 +28,7 @@ export function compare(results: readonly Result[], list: readonly Line[], isWho
     const lines = list.filter((line) => line.fits(name));
     const places = lines.map((line) => `${line.pattern} (line ${line.number})`).join(' and ');
     if (lines.length > 1) return [`${name} stands twice in the list: ${places}`];
-    if (lines.length === 1 && error === undefined) return [`${name} passes: take it out of the list, ${places}`];
+    if (lines[0]?.mayPass === false && error === undefined) return [`${name} passes: take it out of the list, ${places}`];
     return lines.length === 0 && error !== undefined ? [`${name} fails: ${error}`] : [];
   });
   const unused = list.filter((line) => isWhole && !results.some(({ name }) => line.fits(name)));
