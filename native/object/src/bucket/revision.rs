@@ -7,7 +7,10 @@ use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::fence_shortfall;
 use crate::bucket::record::BucketState;
 use crate::error::StoreError;
-use crate::set::bucket_view::BucketView;
+use crate::read::locate::head;
+use crate::set::bucket_view::{BucketView, reserved_key};
+use crate::set::operation::Operation;
+use openlake_drive::Ballot;
 use openlake_peer::{NodeAnswer, NodeRequest};
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,6 +21,7 @@ const PASSING_POLL: Duration = Duration::from_millis(2);
 /// Has every node read the live bucket's record again before it serves another request of the bucket: gives it a new revision, and brings
 /// that into force. `changes_access`: what others than the owner may do has changed.
 pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_access: bool) -> Result<(), StoreError> {
+    let earlier = revision_in_home_set(buckets, name).await?;
     let mut old = live_record(buckets, name).await?;
     for _ in 0..MOST_RACES {
         if old.view.id != id {
@@ -37,12 +41,26 @@ pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_ac
         };
         // A revision that another one wrote after this call began serves as well.
         let is_marked = !changes_access || new.view.access != old.view.access;
-        if new.view.id == id && new.view.revision != old.view.revision && is_marked {
+        let is_later = old.view.revision >= earlier && new.view.revision > old.view.revision;
+        if new.view.id == id && is_later && is_marked {
             return bring_into_force(buckets, name, new.view).await;
         }
         old = new;
     }
     Err(StoreError::ConditionalConflict)
+}
+
+/// A copy of the record may lack a revision under which nodes already remember the previous setting. Zero in a cluster without copies.
+async fn revision_in_home_set(buckets: &Rc<Buckets>, name: &str) -> Result<Ballot, StoreError> {
+    if buckets.coordinator.slots.layout().sets.len() < 2 {
+        return Ok(Ballot::ZERO);
+    }
+    let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
+    match head(&operation).await {
+        Ok(found) => Ok(found.origin),
+        Err(StoreError::NoSuchKey) => Err(StoreError::NoSuchBucket),
+        Err(error) => Err(error),
+    }
 }
 
 /// Makes a revision known to all nodes. It is in force when nodes that hold W drives of every set know it: every later request then meets
