@@ -17,6 +17,7 @@ use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use openlake_drive::Ballot;
 use openlake_drive::mutation::{Mutation, is_on};
+use std::collections::HashSet;
 use std::rc::Rc;
 
 /// Longest pause between tries, in which it doubles.
@@ -84,9 +85,14 @@ async fn attempt(
         register(coordinator, state, local).await?;
     }
     state.set_join_status("reading the bucket records".to_owned());
-    let noted = deleted::noted_ids(coordinator).await?;
+    let noted_before: HashSet<u64> = deleted::noted_ids(coordinator).await?.into_iter().collect();
     // Read after the notes: a bucket that has no record by now never gets one again.
-    let live = load_all(buckets).await?;
+    let mut live = load_all(buckets).await?;
+    // A bucket whose deletion ended between these two reads is in neither result.
+    let noted = deleted::noted_ids(coordinator).await?;
+    if noted.iter().any(|id| !noted_before.contains(id) && !live.contains(id)) {
+        live = load_all(buckets).await?;
+    }
     // Late requests may still name a deleted bucket.
     if !is_on(Mutation::DeletedForgotten) {
         for id in noted.into_iter().filter(|id| !live.contains(id)) {
