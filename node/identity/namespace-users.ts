@@ -26,6 +26,8 @@ export async function revokeBucket(
     const batch = ids.slice(start, start + USERS_PER_CHANGE);
     await store.change((identities) => ({ identities: batch.reduce((next, id) => withoutBucket(next, id, bucket), identities) }));
   }
+  // An earlier attempt may have stored a revocation that is not enforced yet. An empty change waits for it.
+  await store.change((identities) => ({ identities }));
 }
 
 function withoutBucket(identities: Identities, id: string, bucket: string): Identities {

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { BUCKETS_POLICY } from '../../../node/config/namespace-protocol.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { findNamed, type User, withEntity } from '../../../node/identity/identities.ts';
 import { KeyUses } from '../../../node/identity/key-uses.ts';
-import { managedPolicies } from '../../../node/identity/managed-policies.ts';
+import { managedPolicies, policyText } from '../../../node/identity/managed-policies.ts';
+import { revokeBucket } from '../../../node/identity/namespace-users.ts';
 import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import {
@@ -179,6 +181,18 @@ test('after a crash, a retry that finds the key gone revokes it, and so does a r
   // Where nothing can be written, the read still answers.
   assert.equal(staleRecords(buckets, await crashing.read(() => id)).length, 1);
   assert.deepEqual(staleRecords(buckets, await other.read(() => id)), []);
+});
+
+test('a retry of the revocation of a bucket succeeds only when that is enforced', async () => {
+  const { buckets, memory } = await company(1);
+  const [failing, other] = [storeOver(beforeRecords(memory, unavailable)), storeOver(memory)];
+  const document = JSON.stringify({ Statement: { Effect: 'Allow', Action: 's3:*', Resource: 'arn:aws:s3:::models/*' } });
+  await changeUser(other, 'user-0', () => ({ inline: [{ name: BUCKETS_POLICY, ...policyText(document) }] }));
+  const move = { bucket: 'models', namespace: 'next' };
+  await assert.rejects(revokeBucket(failing, move), { code: 'ServiceUnavailable' });
+  await assert.rejects(revokeBucket(failing, move), { code: 'ServiceUnavailable' });
+  await revokeBucket(other, move);
+  assert.deepEqual(staleRecords(buckets, await other.read()), []);
 });
 
 test('a user who leaves a group is not missed by the unfinished change of that group', async () => {
