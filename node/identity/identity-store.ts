@@ -12,7 +12,7 @@ import type { Identities } from './identities.ts';
 import { DEFAULT_LIMIT_BYTES } from './store/capacity.ts';
 import { type Commit, Committer } from './store/committer.ts';
 import { HiddenSettings, type StorePrimitives, unless } from './store/hidden-settings.ts';
-import type { State } from './store/legacy-document.ts';
+import { type State, WHOLE_DOCUMENT } from './store/legacy-document.ts';
 import { Records } from './store/records.ts';
 import { Replica } from './store/replica.ts';
 import { TaskRunner } from './store/task-runner.ts';
@@ -136,6 +136,8 @@ function namesItsRecords({ records }: Task): boolean {
 function awaitedTasks({ state, isLegacy, differences }: Commit, about: About | undefined): readonly Task[] {
   if (isLegacy) return state.tasks;
   const subjects = new Set(differences.length === 0 ? [about?.(state.identities)] : differences.map(({ id }) => id));
+  // The task of a migrated document may concern any entity.
+  subjects.add(WHOLE_DOCUMENT);
   // A change of a group or policy also has to hold for a user who has just left it.
   const awaitsAllUsers = !differences.some(({ kind }) => kind === 'users' || kind === 'roles');
   return state.tasks.filter((task) => subjects.has(task.subject) || (awaitsAllUsers && namesItsRecords(task)));

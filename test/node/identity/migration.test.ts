@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
-import type { User } from '../../../node/identity/identities.ts';
+import { type User, withoutEntity } from '../../../node/identity/identities.ts';
 import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import {
@@ -112,4 +112,14 @@ test('the migration survives a crash at every write, revokes orphaned keys, and 
     assert.equal(recordText(buckets, 'key.AKIABEINGCREATED'), 'as-of 0\n');
     assert.throws(() => decode(rootText(buckets)), /invalid block type/);
   }
+});
+
+test('a change after the migration also completes a revocation that the document had pending', async () => {
+  const { buckets, memory } = cluster();
+  const user = { ...employee(0), keys: [], groups: [] };
+  await store(memory, ['key.AKIADELETED', 'signer'], 'as-of 1\nuser user-0\nsecret s\nallow\naction *\nresource *\n');
+  await store(memory, DOCUMENT, encode({ users: [user], change: 2, recorded: 2, pending: ['key.AKIADELETED'] }));
+  const node = storeOver(memory);
+  await node.change((known) => ({ identities: withoutEntity(known, 'users', user) }));
+  assert.deepEqual(staleRecords(buckets, await node.read()), []);
 });
