@@ -91,12 +91,17 @@ export function startTenants(options: TenantOptions): Tenants {
     schema: UserSchema,
     kind: userKind({ client, nowMs: options.nowMs, findBucket }),
   };
+  const failedLockouts = new Map<string, Set<string>>();
   const work = async (key: string): Promise<WorkResult> => {
     const [plural = '', namespace = '', name = ''] = key.split('/');
     if (!options.isLeader()) return { kind: 'done' };
     try {
       const place = { namespace, name };
-      if (plural === resources.clusters.plural) return await sweep(place, options, users);
+      if (plural === resources.clusters.plural) {
+        const failed = failedLockouts.get(key) ?? new Set<string>();
+        failedLockouts.set(key, failed);
+        return await sweep(place, options, { users, failed });
+      }
       return await (plural === resources.buckets.plural ? runPass(bucketPass, place, options) : runPass(userPass, place, options));
     } catch (error) {
       options.onError(key, error);
@@ -186,7 +191,7 @@ export function startTenants(options: TenantOptions): Tenants {
 async function sweep(
   { namespace, name }: { readonly namespace: string; readonly name: string },
   options: TenantOptions,
-  users: ReadonlyMap<string, Informer<RawUser>>,
+  { users, failed }: { readonly users: ReadonlyMap<string, Informer<RawUser>>; readonly failed: Set<string> },
 ): Promise<WorkResult> {
   const cluster = options.caches.namespaces.get(namespace)?.clusters.get(name) as OpenLakeCluster | undefined;
   const lookup = reachCluster({ namespace, clusterRef: { name } }, options);
@@ -195,6 +200,7 @@ async function sweep(
     client: options.client,
     storage: lookup.cluster.storage,
     cachedUsers: (of) => users.get(of)?.list(),
+    failed,
     onOrphan: (user) => {
       const message = `user ${user.name} has no OpenLakeUser, and is locked out: 'openlake user ${user.name} --delete' removes them`;
       options.record(cluster, { type: 'Warning', reason: 'UserLockedOut', message });

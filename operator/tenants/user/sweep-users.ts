@@ -10,13 +10,15 @@ import type { UserSpec } from '../../api/user.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { isAllowed } from '../find-cluster.ts';
-import type { StorageClient } from '../storage-client.ts';
+import { NoAnswer, type StorageClient } from '../storage-client.ts';
 import { listAll, lockOut, unlessMissing } from './grants.ts';
 import { listNamespaceUsers, type NamespaceUser } from './namespace-users.ts';
 import { isNameOfResource, userNameOf } from './user-name.ts';
 
 /** So that buckets and users do not wait long for the one worker. */
 const USERS_PER_SWEEP = 200;
+/** In an outage every user fails, each after a timeout. */
+const FAILURES_PER_STEP = 5;
 
 export type RawUser = KubernetesObject & { readonly spec: UserSpec };
 
@@ -25,30 +27,74 @@ export type SweepContext = {
   readonly storage: StorageClient;
   /** From the cache; undefined for a namespace that is not watched. */
   readonly cachedUsers: (namespace: string) => readonly RawUser[] | undefined;
+  /** Names of the users whose last lockout failed. The caller keeps the set between the sweeps of a cluster. */
+  readonly failed: Set<string>;
   readonly onOrphan: (user: NamespaceUser) => void;
 };
 
-/** Returns whether users are left for another sweep. */
+type Due = { readonly user: NamespaceUser; readonly isOrphan: boolean };
+
+/** Returns whether users are left for another sweep. Throws the first failure, unless the sweep made progress and has more to do. */
 export async function sweepUsers(cluster: OpenLakeCluster, context: SweepContext): Promise<boolean> {
-  const users = (await listNamespaceUsers(context.storage)) ?? [];
+  const { storage, failed } = context;
+  const due = await findDue(cluster, context);
+  const batch = due.slice(0, USERS_PER_SWEEP);
+  const withKeys = batch.filter(({ user, isOrphan }) => isOrphan && user.hasActiveKeys);
+  // First, as it also works when the cluster has no room for another policy.
+  const keyErrors = await tryEach(withKeys, failed, ({ user }) => deactivateKeys(storage, user.name));
+  let hasProgressed = false;
+  const lockOutErrors = await tryEach(batch, failed, async ({ user, isOrphan }) => {
+    await lockOut(storage, user.name);
+    if (keyErrors.has(user.name)) return;
+    failed.delete(user.name);
+    hasProgressed = true;
+    if (isOrphan) context.onOrphan(user);
+  });
+  const errors = [...keyErrors.values(), ...lockOutErrors.values()];
+  const hasMore = hasProgressed && due.length > batch.length;
+  if (errors.length > 0 && !hasMore) throw errors[0];
+  return hasMore;
+}
+
+/** Those whose lockout has failed come last, in the order of their failures. */
+async function findDue(cluster: OpenLakeCluster, context: SweepContext): Promise<readonly Due[]> {
+  const { storage, failed } = context;
+  const users = (await listNamespaceUsers(storage)) ?? [];
   // An administrator may give any user the tag, for conditions in policies.
   const usable = users.filter((user) => isNameOfResource(user) && (!user.isLockedOut || user.hasActiveKeys));
-  const due: { readonly user: NamespaceUser; readonly isOrphan: boolean }[] = [];
+  const names = new Set(usable.map(({ name }) => name));
+  for (const name of failed) if (!names.has(name)) failed.delete(name);
+  const due: Due[] = [];
   for (const [namespace, members] of Map.groupBy(usable, (user) => user.namespace)) {
-    if (due.length > USERS_PER_SWEEP) break;
+    if (due.length > USERS_PER_SWEEP + failed.size) break;
     const orphans = await findOrphans(cluster, { namespace, members }, context);
     const isOpen = await isAllowed(cluster, namespace, context.client);
     for (const user of members) if (orphans.has(user) || !(isOpen || user.isLockedOut)) due.push({ user, isOrphan: orphans.has(user) });
   }
-  const batch = due.slice(0, USERS_PER_SWEEP);
-  const orphans = batch.filter(({ isOrphan }) => isOrphan).map(({ user }) => user);
-  // First, as it also works when the cluster has no room for another policy.
-  for (const { name, hasActiveKeys } of orphans) if (hasActiveKeys) await deactivateKeys(context.storage, name);
-  for (const { user, isOrphan } of batch) {
-    await lockOut(context.storage, user.name);
-    if (isOrphan) context.onOrphan(user);
+  const ranks = new Map([...failed].map((name, rank) => [name, rank]));
+  const rankOf = ({ user }: Due): number => ranks.get(user.name) ?? -1;
+  return due.toSorted((left, right) => rankOf(left) - rankOf(right));
+}
+
+/** Returns the errors by user name, and moves these users to the end of `failed`. */
+async function tryEach(
+  batch: readonly Due[],
+  failed: Set<string>,
+  step: (due: Due) => Promise<void>,
+): Promise<ReadonlyMap<string, unknown>> {
+  const errors = new Map<string, unknown>();
+  for (const due of batch) {
+    try {
+      await step(due);
+    } catch (error) {
+      if (error instanceof NoAnswer) throw error;
+      failed.delete(due.user.name);
+      failed.add(due.user.name);
+      errors.set(due.user.name, error);
+      if (errors.size >= FAILURES_PER_STEP) break;
+    }
   }
-  return due.length > batch.length;
+  return errors;
 }
 
 async function findOrphans(

@@ -1,4 +1,4 @@
-/** What a sweep costs in a cluster of a company's size. The answers come from the node's own operation, over identities in memory. */
+/** What a sweep costs in a cluster of a company's size, and how it continues after failures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
@@ -8,8 +8,8 @@ import { nobody, withEntity } from '../../../node/identity/identities.ts';
 import { buildXml } from '../../../node/s3/xml.ts';
 import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
-import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
-import { type RawUser, sweepUsers } from '../../../operator/tenants/user/sweep-users.ts';
+import { type StorageClient, StorageRefusal } from '../../../operator/tenants/storage-client.ts';
+import { type RawUser, type SweepContext, sweepUsers } from '../../../operator/tenants/user/sweep-users.ts';
 
 test('one user without a resource among 20,000 is found with a request for each thousand', async () => {
   const names = Array.from({ length: 20_000 }, (_, index) => `job-${index}`);
@@ -33,8 +33,40 @@ test('one user without a resource among 20,000 is found with a request for each 
     client: { request } as KubeClient,
     storage: { iam } as StorageClient,
     cachedUsers: () => items,
+    failed: new Set(),
     onOrphan: ({ name }) => orphans.push(name),
   });
   assert.deepEqual(orphans, ['team.job-777']);
   assert.deepEqual(requests.slice(19), ['ListNamespaceUsers', 'Kubernetes', 'ListUserPolicies', 'GetUserPolicy', 'PutUserPolicy']);
 });
+
+const listNothing: KubeClient['request'] = async () => ({ items: [] });
+const member = (UserName: string) => ({ UserName, Namespace: 'team', IsLockedOut: 'false', HasActiveKeys: 'true' });
+
+for (const [action, failing] of [
+  ['PutUserPolicy', 1],
+  ['ListAccessKeys', 1],
+  ['PutUserPolicy', 250],
+] as const) {
+  test(`${failing} users for whom ${action} keeps failing do not block the lockout of others`, async () => {
+    const names = Array.from({ length: failing + 3 }, (_, index) => `team.job-${index}`);
+    const lockedOut = new Set<string>();
+    const iam: StorageClient['iam'] = async (asked, { UserName = '' } = {}) => {
+      if (asked === listNamespaceUsers.name) return buildXml('Users', { member: names.filter((name) => !lockedOut.has(name)).map(member) });
+      if (asked === action && names.indexOf(UserName) < failing)
+        throw new StorageRefusal({ status: 503, code: '', message: 'unavailable' });
+      return '';
+    };
+    const cluster = { metadata: { namespace: 'team', name: 'lake' }, spec: {} } as OpenLakeCluster;
+    const context: SweepContext = {
+      client: { request: listNothing } as KubeClient,
+      storage: { iam } as StorageClient,
+      cachedUsers: () => [],
+      failed: new Set(),
+      onOrphan: ({ name }) => lockedOut.add(name),
+    };
+    for (let sweep = 0; sweep <= failing / 5; sweep += 1) await sweepUsers(cluster, context).catch(() => false);
+    assert.deepEqual([...lockedOut], names.slice(failing));
+    await assert.rejects(sweepUsers(cluster, context), /unavailable/);
+  });
+}
