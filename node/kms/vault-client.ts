@@ -21,7 +21,7 @@ export class VaultClient {
   readonly #nowMs: () => number;
   readonly #account: string;
   #login: Promise<Login> | undefined;
-  #renewal: { readonly token: string; readonly dueMs: number; readonly ttlSeconds: number } | undefined;
+  #renewal: { readonly token: string; readonly dueMs: number; readonly ttlSeconds: number; readonly refusals: number } | undefined;
 
   /** `account`: the folder with the tokens of the pod's ServiceAccount. */
   constructor(config: KmsConfig, nowMs: () => number, account: string = SERVICE_ACCOUNT_FOLDER) {
@@ -49,16 +49,23 @@ export class VaultClient {
     const last = this.#renewal?.token === token ? this.#renewal : undefined;
     const nowMs = this.#nowMs();
     if (token === undefined || (last !== undefined && last.dueMs > nowMs)) return undefined;
-    const retry = { token, dueMs: nowMs + RENEWAL_RETRY_MS, ttlSeconds: last?.ttlSeconds ?? 0 };
+    const retry = { token, dueMs: nowMs + RENEWAL_RETRY_MS, ttlSeconds: last?.ttlSeconds ?? 0, refusals: last?.refusals ?? 0 };
     this.#renewal = retry;
     const reply = await postToVault(this.#config, { path: 'auth/token/renew-self', body: {}, token });
     const { lease_duration: ttlSeconds } = reply.data;
     if (reply.status === 200 && typeof ttlSeconds === 'number' && ttlSeconds > 0) {
-      this.#renewal = { token, ttlSeconds, dueMs: nowMs + Math.min(ttlSeconds * 1000 * RENEWED_PART, LONGEST_RENEWAL_PERIOD_MS) };
+      this.#renewal = { token, ttlSeconds, refusals: 0, dueMs: nowMs + renewalPeriodMs(ttlSeconds) };
       return ttlSeconds < retry.ttlSeconds ? `it reaches its maximum TTL in ${ttlSeconds} s: replace it with a periodic token` : undefined;
     }
-    // Vault answers 400 for a token that is not renewable, also for one that never expires.
-    if (reply.status === 400) this.#renewal = { ...retry, dueMs: nowMs + LONGEST_RENEWAL_PERIOD_MS };
+    if (reply.status === 200 || isPermanent(reply)) {
+      // Vault answers 400 for a token that is not renewable, also for one that never expires. A missing permission may still be granted.
+      const backoffMs = Math.min(RENEWAL_RETRY_MS * 2 ** retry.refusals, renewalPeriodMs(retry.ttlSeconds));
+      this.#renewal = {
+        ...retry,
+        refusals: retry.refusals + 1,
+        dueMs: nowMs + (reply.status === 400 ? LONGEST_RENEWAL_PERIOD_MS : backoffMs),
+      };
+    }
     return reply.summary;
   }
 
@@ -101,6 +108,11 @@ export class VaultClient {
     const lasts = typeof seconds === 'number' && seconds > 0 ? seconds * 1000 * USED_PART : Number.POSITIVE_INFINITY;
     return { token, untilMs: this.#nowMs() + lasts };
   }
+}
+
+/** `ttlSeconds` is 0 while it is unknown. */
+function renewalPeriodMs(ttlSeconds: number): number {
+  return ttlSeconds > 0 ? Math.min(ttlSeconds * 1000 * RENEWED_PART, LONGEST_RENEWAL_PERIOD_MS) : LONGEST_RENEWAL_PERIOD_MS;
 }
 
 /** Whether a retry would get the same answer. 412, 429, 472 and 473 come from a server that lags, limits the rate, or is not active. */

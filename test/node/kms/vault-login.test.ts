@@ -51,3 +51,19 @@ test('a pod logs in by its ServiceAccount', async () => {
     rmSync(folder, { recursive: true, force: true });
   }
 });
+
+test('a token that may not renew itself is retried with backoff, and an outage is retried every 5 s', async () => {
+  let status = 403;
+  await using server = createServer((_request, response) => response.writeHead(status).end('{"errors":["no"]}')).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  let nowMs = 0;
+  const client = new VaultClient({ address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, token: 'fixed' }, () => nowMs);
+  const attemptsIn = async (seconds: number): Promise<number> => {
+    let attempts = 0;
+    for (const endMs = nowMs + seconds * 1000; nowMs < endMs; nowMs += 1000) if ((await client.renewToken()) !== undefined) attempts += 1;
+    return attempts;
+  };
+  assert.deepEqual([await attemptsIn(60), await attemptsIn(5055), await attemptsIn(3 * 3600)], [4, 6, 3]);
+  status = 503;
+  assert.equal(await attemptsIn(60), 12);
+});
