@@ -16,7 +16,8 @@ type Schema = typeof TEXT | { readonly [child: string]: Schema | readonly [Schem
 const texts = (...names: readonly string[]): Exclude<Schema, string> => Object.fromEntries(names.map((name) => [name, TEXT]));
 
 const tag = texts('Key', 'Value');
-const grants: Schema = { Grant: [{ Grantee: texts('ID', 'DisplayName', 'EmailAddress', 'URI'), Permission: TEXT }] };
+/** Clients that derive from MinIO's repeat the attribute `xsi:type` in an element `Type`, and some add an empty `Email`. The attribute decides. */
+const grants: Schema = { Grant: [{ Grantee: texts('ID', 'DisplayName', 'EmailAddress', 'URI', 'Type', 'Email'), Permission: TEXT }] };
 /** Several in one part have an error of their own. */
 const checksums = Object.fromEntries(CHECKSUM_ALGORITHMS.map((name) => [`Checksum${name}`, [TEXT] as const]));
 const predicates = texts('Prefix', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan');
@@ -75,8 +76,8 @@ const SCHEMAS = {
     },
   },
   Tagging: { TagSet: { Tag: [tag] } },
-  // MinIO's SDKs for Python and Java write MFADelete.
-  VersioningConfiguration: texts('Status', 'MfaDelete', 'MFADelete'),
+  // MinIO's SDKs for Python and Java write MFADelete. ExcludeFolders is an extension of MinIO.
+  VersioningConfiguration: texts('Status', 'MfaDelete', 'MFADelete', 'ExcludeFolders'),
   WebsiteConfiguration: {
     RedirectAllRequestsTo: texts('HostName', 'Protocol'),
     IndexDocument: texts('Suffix'),

@@ -23,6 +23,9 @@ export const putBucketVersioning = {
     if (mfaDelete.includes('Enabled')) {
       throw new S3Error('NotImplemented', 'MfaDelete is not implemented here. Object Lock protects versions from being deleted.');
     }
+    if (configuration.boolean('ExcludeFolders') === true) {
+      throw new S3Error('NotImplemented', 'ExcludeFolders is not implemented here: versioning applies to all keys of a bucket.');
+    }
     await primitives.writeVersioning(bucket, status);
     return emptyReply(200);
   },

@@ -87,6 +87,7 @@ const REFUSED: readonly (readonly [request: string, body: string, code: string])
   ['PUT /bucket?lifecycle', lifecycle(element('Date', '2027-02-30T00:00:00Z')), 'MalformedXML'],
   ['PUT /bucket?versioning', element('VersioningConfiguration', enabled, element('MfaDelete', 'enabled')), 'MalformedXML'],
   ['PUT /bucket?versioning', element('VersioningConfiguration', enabled, element('MFADelete', 'Enabled')), 'NotImplemented'],
+  ['PUT /bucket?versioning', element('VersioningConfiguration', enabled, element('ExcludeFolders', 'true')), 'NotImplemented'],
   ['POST /bucket?delete', element('Delete', nested('Object/Key', 'key'), element('Quiet', 'yes')), 'MalformedXML'],
   ['PUT /bucket?acl', acl.replace(grant, grant.repeat(101)), 'MalformedACLError'],
   ['PUT /bucket?cors', cors(element('ExposeHeader', 'x'.repeat(66_000))), 'MaxMessageLengthExceeded'],
@@ -100,5 +101,20 @@ test('misplaced and repeated elements, and values that are wrong or too long, ge
     const reply = await send(request, body);
     assert.equal(reply.code, code, body.slice(0, 300));
     assert.ok(reply.body.length < 2000, `${request}: ${reply.body.length} characters`);
+  }
+});
+
+test("what MinIO's clients add to a document does not change the answer", async () => {
+  const typed = '<Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser">';
+  const grantee = `${typed}<Type>CanonicalUser</Type><Email></Email><URI></URI>`;
+  const additions = [
+    ['PUT /bucket?acl', '<Grantee>', grantee],
+    ['PUT /bucket/key?acl', '<Grantee>', grantee],
+    ['PUT /bucket?versioning', '<Status>', '<ExcludeFolders>false</ExcludeFolders><Status>'],
+    [`POST /bucket/key?uploadId=${'1'.repeat(32)}`, '<Part>', '<Part><LastModified>0001-01-01T00:00:00Z</LastModified>'],
+  ] as const;
+  for (const [request, plain, extended] of additions) {
+    const document = DOCUMENTS[request] ?? '';
+    assert.equal((await send(request, document.replace(plain, extended))).code, (await send(request, document)).code, request);
   }
 });
