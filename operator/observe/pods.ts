@@ -27,6 +27,7 @@ export function observePod(pod: V1Pod): ObservedPod {
     trouble: troubleOf(pod),
     terminationMessage: terminationMessageOf(pod),
     unschedulableSinceMs: unschedulableSince(pod),
+    capabilities: spec?.containers[0]?.securityContext?.capabilities?.add ?? [],
     devices: devicesOf(spec),
   };
 }

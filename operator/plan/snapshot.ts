@@ -69,6 +69,8 @@ export type ObservedPod = {
   readonly terminationMessage: string;
   /** The annotation that plan/children/config-news.ts wrote last; empty if there is none. */
   readonly configNews: string;
+  /** Linux capabilities that its container adds. */
+  readonly capabilities?: readonly string[];
   /** Resources of device plugins that it asks for. */
   readonly devices?: readonly string[];
 };

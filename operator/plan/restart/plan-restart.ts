@@ -16,8 +16,10 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   const { nowMs, leaseAgeMs, cluster } = snapshot;
   const templates = Object.fromEntries(
     resource.spec.pools.map((pool, index) => {
-      const annotations = children.daemonSets[index]?.spec?.template.metadata?.annotations ?? {};
-      return [pool.name, { revision: annotations[REVISION] ?? '', restartFields: annotations[RESTART_FIELDS] ?? '' }];
+      const template = children.daemonSets[index]?.spec?.template;
+      const annotations = template?.metadata?.annotations ?? {};
+      const capabilities = template?.spec?.containers[0]?.securityContext?.capabilities?.add ?? [];
+      return [pool.name, { revision: annotations[REVISION] ?? '', restartFields: annotations[RESTART_FIELDS] ?? '', capabilities }];
     }),
   );
   const { rollout, restart, stuck, active } = planRollout({

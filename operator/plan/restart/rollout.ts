@@ -31,7 +31,7 @@ export type RolloutInput = {
   readonly sets: readonly SetHealth[];
   readonly members: readonly MemberFacts[];
   /** What pods should run with, by pool. */
-  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields'>>>;
+  readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities'>>>;
   /** What the DaemonSets on the API server make pods with, by pool. */
   readonly lastTemplates: ReadonlyMap<string, LastTemplate>;
   /** Hash of the configuration by node name. */
@@ -85,12 +85,24 @@ export function planRollout(input: RolloutInput): RolloutPlan {
   return { rollout: base, restart: { pod, memberId: member.id, message }, stuck, active: true };
 }
 
-/** Whether a pod is of an older template, waits for a device in vain, or read a configuration with keys that wait for a restart. */
+/** Whether a pod is of an older template, cannot get a device or a capability, or read a configuration with keys that wait for a restart. */
 function isStale({ member, pod, answer }: MemberFacts, input: RolloutInput): boolean {
   if (pod === undefined || pod.deletedAtMs !== undefined) return false;
   if (pod.revision !== input.templates[member.pool]?.revision) return true;
-  if (input.devices?.waiting.includes(pod.name) === true) return true;
+  if (input.devices?.waiting.includes(pod.name) === true || failsWithNeedlessCapability(pod, input)) return true;
   return keysOf(answer).length > 0 && answer?.config?.hash === input.configHashes.get(member.nodeName);
+}
+
+/**
+ * Earlier operators requested SYS_RESOURCE for every pod, and a container does not start on a node that lacks it. Other differences from the
+ * template do not count: an admission webhook would add them to the next pod too, which would then be deleted again.
+ */
+function failsWithNeedlessCapability(pod: ObservedPod, { templates }: RolloutInput): boolean {
+  const fails =
+    !pod.running && /^(?:CrashLoopBackOff|RunContainerError|CreateContainerError|StartError|ContainerCannotRun)/.test(pod.trouble);
+  return (
+    fails && pod.capabilities?.includes('SYS_RESOURCE') === true && templates[pod.pool]?.capabilities?.includes('SYS_RESOURCE') !== true
+  );
 }
 
 /**

@@ -305,3 +305,18 @@ test('in any world: one deletion a pass, never a second member, no set below its
   );
   assert.ok(restarts > 20, `only ${restarts} restarts were tried`);
 });
+
+const deleted = (change: Partial<ObservedPod>, pod: object = {}): string[] => {
+  const snapshot = runningSnapshot(({ spec }) => Object.assign(spec, { pod }));
+  const pods = snapshot.pods.map((one) => ({ ...one, capabilities: ['SYS_RESOURCE'], ...(one.nodeName === 'node-1' ? change : {}) }));
+  return deletions(carryOut({ ...snapshot, pods }, planPass({ ...snapshot, pods })));
+};
+
+test('a pod that cannot start is replaced if it requests SYS_RESOURCE and its template does not', () => {
+  const failing = { running: false, ready: false, readySinceMs: undefined, trouble: 'CrashLoopBackOff: unable to apply caps' };
+  assert.deepEqual(deleted(failing), ['uid-node-1']);
+  assert.deepEqual(deleted({}), []);
+  assert.deepEqual(deleted({ ...failing, trouble: 'ContainerCreating' }), []);
+  assert.deepEqual(deleted({ ...failing, capabilities: ['IPC_LOCK'] }), []);
+  assert.deepEqual(deleted(failing, { env: [{ name: 'OOM_SCORE_ADJUST', value: '0' }] }), []);
+});
