@@ -73,12 +73,12 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
       return await (isRestriction ? writeAsAdministrator(bucket, primitives, { setting, write }) : write());
     }
     if (!(await hasNamespace())) return await write();
-    // An administrator's write can come between the check and this one. The primitives of versioning and Object Lock take no condition.
-    const isConditional = PROTECTED.has(setting) && setting !== VERSIONING && setting !== LOCK_SETTING;
-    const found = isConditional ? await primitives.readBucketSettings(bucket, setting) : undefined;
+    // An administrator's write can come between the check and this one.
+    if (setting === VERSIONING) return await changeVersioning(caller, text, write);
+    if (setting === LOCK_SETTING) return await changeObjectLock(caller, text);
+    if (PROTECTED.has(setting)) return await changeIfUnchanged(caller, setting, text);
     await admitChange(caller, setting, text);
-    if (!isConditional) return await write();
-    if (!(await writeIfUnchanged(bucket, primitives, { setting, found, text }))) throw concurrentChange();
+    return await write();
   };
   return {
     ...primitives,
@@ -91,6 +91,33 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
       return await primitives.deleteBucket(name);
     },
   };
+}
+
+async function changeIfUnchanged(caller: Caller, setting: string, text: string | undefined): Promise<void> {
+  const { bucket, primitives } = caller;
+  const found = await primitives.readBucketSettings(bucket, setting);
+  await admitChange(caller, setting, text);
+  if (!(await writeIfUnchanged(bucket, primitives, { setting, found, text }))) throw concurrentChange();
+}
+
+/** Versioning takes no condition. So a suspension is undone if an administrator has become the author since it was admitted. */
+async function changeVersioning(caller: Caller, status: string | undefined, write: () => Promise<void>): Promise<void> {
+  const { bucket, primitives } = caller;
+  await admitChange(caller, VERSIONING, status);
+  await write();
+  if (restricts(VERSIONING, status) || (await readAuthors(bucket, primitives)).get(VERSIONING) !== 'administrator') return;
+  await primitives.writeVersioning(bucket, 'Enabled');
+  throw new S3Error('OperationAborted', 'An administrator enabled versioning at the same time, so it stays enabled.');
+}
+
+/** The steps of `writeObjectLock` (native/object/src/bucket/object_lock.rs), which takes no condition, around a conditional write. */
+async function changeObjectLock(caller: Caller, text: string | undefined): Promise<void> {
+  const { bucket, primitives } = caller;
+  if ((await primitives.readVersioning(bucket)) !== 'Enabled')
+    throw new S3Error('InvalidBucketState', "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration");
+  await changeIfUnchanged(caller, LOCK_SETTING, text);
+  // Versioning may have been suspended just before the setting was stored.
+  if ((await primitives.readVersioning(bucket)) !== 'Enabled') await primitives.writeVersioning(bucket, 'Enabled');
 }
 
 /** Whether the caller's own policies allow the request without the bucket's. A namespace cannot write those. */
@@ -111,7 +138,9 @@ async function admitChange(caller: Caller, setting: string, text: string | undef
     const current = await readSetting(caller, setting);
     const author = restricts(setting, current) ? authorOf(caller, authors, setting) : 'namespace';
     // A change that restricts nothing claims nothing, so that repeating it cannot keep an administrator from setting a restriction.
-    if (author === 'namespace' || text === current) return new Map(restricts(setting, text) ? [[setting, author]] : []);
+    // Versioning is the exception: `changeVersioning` needs the claim to notice an administrator's write.
+    const claims = restricts(setting, text) || setting === VERSIONING;
+    if (author === 'namespace' || text === current) return new Map(claims ? [[setting, author]] : []);
     throw new S3Error(
       'AccessDenied',
       `${SET_BY_ADMINISTRATOR} ${protection.title} of this bucket, so only an administrator can change it.`,

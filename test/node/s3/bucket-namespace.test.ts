@@ -1,5 +1,6 @@
 /** Which Kubernetes namespace a bucket belongs to: nobody gets a bucket that is another's, or that was there before. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
@@ -62,10 +63,11 @@ test("a setting without a recorded author is the namespace's only if its resourc
   assert.deepEqual([await remove('policy'), await remove('policy.quota')], [403, 204]);
 });
 
+const quota = (objects: number): { body: string } => ({
+  body: `<QuotaConfiguration><MaxObjects>${objects}</MaxObjects></QuotaConfiguration>`,
+});
+
 test("an administrator's quota holds, however a request of the namespace interleaves with it", async () => {
-  const quota = (objects: number): { body: string } => ({
-    body: `<QuotaConfiguration><MaxObjects>${objects}</MaxObjects></QuotaConfiguration>`,
-  });
   const ofRed = '/old?quota&x-openlake-namespace=red';
   for (const rival of [controlRequest('DELETE', ofRed), controlRequest('PUT', ofRed, quota(99)), controlRequest('PUT', ofRed, quota(1))]) {
     for (let lead = -60; lead <= 60; lead += 1) {
@@ -82,3 +84,34 @@ test("an administrator's quota holds, however a request of the namespace interle
     }
   }
 });
+
+const versioning = (status: string): string => `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`;
+const lock = (days?: number): string => {
+  const rule = days === undefined ? '' : `<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>${days}</Days></DefaultRetention></Rule>`;
+  return `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+};
+
+for (const [name, setting, restriction, rival] of [
+  ['suspends versioning', 'versioning', versioning('Enabled'), versioning('Suspended')],
+  ['removes the default retention', 'object-lock', lock(30), lock()],
+  ['shortens the default retention', 'object-lock', lock(30), lock(1)],
+] as const) {
+  test(`an administrator's restriction holds against a concurrent request that ${name}`, async () => {
+    const ofRed = '&x-openlake-namespace=red';
+    for (let lead = -60; lead <= 60; lead += 1) {
+      const bucket = emptyBucket();
+      bucket.settings.set('namespace', { text: 'red', etag: '1' });
+      if (setting === 'object-lock') bucket.versioning = 'Enabled';
+      const { send } = memoryRouter(new Map([['old', bucket]]));
+      const putAfter = async (microtasks: number, body: string, query = ''): Promise<number> => {
+        for (let waited = 0; waited < microtasks; waited += 1) await Promise.resolve();
+        const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
+        return (await send(controlRequest('PUT', `/old?${setting}${query}`, { body, headers }))).status;
+      };
+      assert.equal(await putAfter(0, rival, ofRed), 200);
+      const [status] = await Promise.all([putAfter(lead, restriction), putAfter(-lead, rival, ofRed)]);
+      assert.deepEqual([status, await putAfter(0, rival, ofRed), bucket.versioning], [200, 403, 'Enabled'], `lead ${lead}`);
+      if (setting === 'object-lock') assert.match(bucket.settings.get(setting)?.text ?? '', /30 days/, `lead ${lead}`);
+    }
+  });
+}
