@@ -29,6 +29,8 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Version in a row', '../index/version_codec'],
   ['Reference counts in a run', '../space/shares'],
   ["The drive's own records", '../acceptor/own_records'],
+  ['Record of a bucket', '../../../object/src/bucket/record'],
+  ['Setting of a bucket', '../../../object/src/bucket/settings'],
   ['Metadata of an object', '../../../object/src/body/metadata'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
   ['Key of a copy of a record', '../../../object/src/bucket/copies/place'],
@@ -38,6 +40,7 @@ const codecs: readonly (readonly [string, string])[] = [
 /** Formats whose drives every later version opens, unchanged or through a tested migration; test/cluster/old-drives.test.ts holds it to that. */
 export const releasedFormats: readonly { readonly format: number; readonly superblock: number; readonly commit: string }[] = [
   { format: 1, superblock: 2, commit: 'cf78c5e' },
+  { format: 1, superblock: 2, commit: '54ac2d92' },
 ];
 
 const introduction = `# On-disk format
@@ -59,6 +62,14 @@ A change that a drive begins to use at some point is a feature in the superblock
 | Feature | Set | Refused by commits |
 |---|---|---|
 | 1, [shared shards](../concepts/protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
+
+What records contain depends on the [cluster version](../concepts/protocol.md#cluster-version). Every release reads the forms of earlier ones:
+
+| Cluster version | Commit | Adds |
+|---|---|---|
+| 1 | cf78c5e | objects, multipart uploads, records of buckets |
+| 2 | 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in an object's metadata; wrapped data keys of form 1; settings of buckets, such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record for each access key and role; usage in the manifest |
+| 3 | later commits | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; \`openlake-restored\`; identities in a root and pages; copies of records; the record \`cluster-version\` |
 
 Users, roles and policies are settings of hidden buckets: see [how identities are stored](../concepts/identities.md#root-pages-and-records).
 
