@@ -45,14 +45,22 @@ impl Acceptor {
         }
     }
 
-    /// Whether the record creates a bucket, a multipart upload or an empty object. Clients can create any number of these.
+    /// Whether the record creates a bucket, a multipart upload or an empty object, or deletes an object that never existed. Clients
+    /// can create any number of these.
     fn is_addition(&self, key: &Key, record: &Record, shard: &ShardPayload) -> bool {
         match key.space {
+            Space::Object if record.kind == Kind::Tombstone && key.bucket != RESERVED_BUCKET => self.deletes_nothing(key, record),
             _ if record.kind == Kind::Tombstone || record.settles() => false,
             _ if key.bucket == RESERVED_BUCKET => record.is_marked_as_addition(),
             Space::Upload => self.stored_bytes(key).is_none(),
             space => shard.shard_length == 0 && !record.fits_full_drive(space),
         }
+    }
+
+    /// Whether a tombstone is the first record of its key. One that replaces a version which this drive missed is not, if it says so.
+    fn deletes_nothing(&self, key: &Key, record: &Record) -> bool {
+        let is_first = record.origin == record.ballot && record.base.is_none_or(|base| base == Ballot::ZERO);
+        is_first && self.index.borrow().get(key).is_none_or(|row| row.newest().is_none())
     }
 
     /// Additions share a small allowance while the drive is full, and count as data once that is used up.

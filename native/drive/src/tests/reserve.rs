@@ -131,3 +131,15 @@ fn additions_and_large_settings_leave_room_for_revocations_and_deletes() {
         assert_eq!(deleted, Answer::Ack);
     });
 }
+
+#[test]
+fn deletes_of_objects_that_never_existed_leave_room_for_revocations_and_other_deletes() {
+    let (folder, runtime) = (Folder::new("missing"), runtime());
+    runtime.run(async {
+        let writer = Writer::full(&runtime, &folder, 1 << 20).await;
+        let delete = |name: String| writer.write(key(&name), 0, |record| record.kind = Kind::Tombstone);
+        while delete(format!("missing {:01000}", writer.writes.get())).await == Answer::Ack {}
+        writer.expect_taken("first policy", 2000).await;
+        assert_eq!(delete("object 0".to_owned()).await, Answer::Ack);
+    });
+}
