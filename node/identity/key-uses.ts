@@ -33,6 +33,8 @@ export class KeyUses {
   /** By bucket: the entries that wait for a write, and the last write, which the next one follows. */
   readonly #queued = new Map<string, Map<string, LastUse>>();
   readonly #lastWrites = new Map<string, Promise<void>>();
+  /** Uses that this node is still storing, so that it can report them at once. */
+  readonly #unsaved = new Map<string, LastUse>();
   /** `isFinal`: it was read when nodes no longer wrote it. */
   #legacy: { readonly etag: string | undefined; readonly uses: Uses; readonly isFinal: boolean } | undefined;
 
@@ -42,6 +44,15 @@ export class KeyUses {
 
   /** Resolves once the use is stored, or cannot be. */
   async note(who: string, use: LastUse): Promise<void> {
+    this.#unsaved.set(who, use);
+    try {
+      await this.#queue(who, use);
+    } finally {
+      if (this.#unsaved.get(who) === use) this.#unsaved.delete(who);
+    }
+  }
+
+  async #queue(who: string, use: LastUse): Promise<void> {
     const place = (await this.#settings.mayUsePages()) ? shardOf(who) : LEGACY;
     const { bucket } = place;
     const queued = this.#queued.get(bucket) ?? new Map<string, LastUse>();
@@ -56,6 +67,8 @@ export class KeyUses {
 
   /** Undefined if no use is known. */
   async read(who: string): Promise<LastUse | undefined> {
+    const unsaved = this.#unsaved.get(who);
+    if (unsaved !== undefined) return unsaved;
     const shard = await unless('any', this.#settings.read(shardOf(who)));
     return decode(shard?.text).get(who) ?? (await unless('any', this.#readLegacy()))?.get(who);
   }
