@@ -43,8 +43,8 @@ export async function carryOut(
   await refuseDuringUpgrade(operation, form, service.clusterVersion);
   const nowMs = wallMs();
   const isReadOnly = /^(Get|List|Assume)/.test(operation.name);
-  const about = (identities: Identities): string | undefined => entityOf(operation, form, { identities, account: service.account });
-  const present = await service.identities.read(isReadOnly ? about : undefined);
+  const about = (identities: Identities): string | undefined => entityOf(operation, form, { identities, account: service.account, sender });
+  const present = await service.identities.read(/^(Get|List)/.test(operation.name) ? about : undefined);
   const caller = operation.subject === 'bearer' ? await bearerOf(form, { present, service, nowMs }) : callerOf(sender);
   const uses = operation.showsUse ? await usesOf(form.get('AccessKeyId') ?? about(present), service) : new Map<string, LastUse>();
   const common = {
@@ -71,14 +71,28 @@ export async function carryOut(
   return outcome.result;
 }
 
-/** The id of the entity that a call is about. Adding a user to a group is about the user. */
-function entityOf({ subject }: Operation, form: Form, context: Pick<Context, 'identities' | 'account'>): string | undefined {
-  const { identities } = context;
+/** Matches no entity, so the call waits for no unfinished change. */
+const NO_ENTITY = '';
+
+/** The id of the entity that a call is about; undefined if it may have been deleted or renamed. Adding a user to a group is about the user. */
+function entityOf(
+  { name, subject }: Operation,
+  form: Form,
+  context: Pick<Context, 'identities' | 'account'> & { readonly sender: Sender },
+): string | undefined {
+  if (subject === 'provider' || subject === 'anything') return NO_ENTITY;
+  const { identities, sender } = context;
   const named = (parameter: string): string => form.get(parameter) ?? '';
-  if (subject === 'policy') return policyOfArn(context, named('PolicyArn'))?.id;
-  if (form.has('UserName')) return findNamed(identities.users, named('UserName'))?.id;
-  const entity = findNamed(identities.groups, named('GroupName')) ?? findNamed(identities.roles, named('RoleName'));
-  return (entity ?? ownerOfKey(identities, named('AccessKeyId')))?.id;
+  const find = (): { readonly id: string } | undefined => {
+    if (subject === 'policy') return policyOfArn(context, named('PolicyArn'));
+    if (form.has('UserName')) return findNamed(identities.users, named('UserName'));
+    // Without a name, the call is about the caller.
+    if (subject === 'user' && sender.principal.startsWith('user '))
+      return findNamed(identities.users, sender.principal.slice('user '.length));
+    const entity = findNamed(identities.groups, named('GroupName')) ?? findNamed(identities.roles, named('RoleName'));
+    return entity ?? ownerOfKey(identities, named('AccessKeyId'));
+  };
+  return find()?.id ?? (name.startsWith('Create') ? NO_ENTITY : undefined);
 }
 
 /** `who`: an access key, or the id of a role. */

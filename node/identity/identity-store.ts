@@ -10,13 +10,13 @@ import { pause } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
 import type { Identities } from './identities.ts';
 import { DEFAULT_LIMIT_BYTES } from './store/capacity.ts';
-import { type Commit, Committer } from './store/committer.ts';
+import { Committer } from './store/committer.ts';
 import { HiddenSettings, type StorePrimitives, unless } from './store/hidden-settings.ts';
 import { type State, WHOLE_DOCUMENT } from './store/legacy-document.ts';
 import { Records } from './store/records.ts';
 import { Replica } from './store/replica.ts';
 import { TaskRunner } from './store/task-runner.ts';
-import { keyOfTask, type Task } from './store/tasks.ts';
+import { concerns, keyOfTask, type Task } from './store/tasks.ts';
 
 /** How often a serving node calls `maintain`. */
 export const MAINTENANCE_INTERVAL_MS = 2000;
@@ -26,7 +26,7 @@ const TAKEOVER_INTERVALS = 2;
 const REFRESH_INTERVALS = 30;
 const MAX_BACKOFF_MS = 40;
 
-/** The id of the entity that a call is about. */
+/** The id of the entity that a call is about. Undefined: it is not found, perhaps because of an unfinished deletion or rename. */
 type About = (identities: Identities) => string | undefined;
 
 type Options = { readonly limitBytes?: number; readonly backOff?: () => Promise<void> };
@@ -55,17 +55,21 @@ export class IdentityStore {
    */
   async read(about?: About): Promise<Identities> {
     const state = await this.#replica.read();
-    const subject = state.tasks.length === 0 ? undefined : about?.(state.identities);
-    const own = state.tasks.filter((task) => task.subject === subject && namesItsRecords(task));
+    const own = about === undefined || state.tasks.length === 0 ? [] : tasksAbout([about(state.identities)], state).filter(namesItsRecords);
     if (own.length > 0) await unless('any', this.#complete(own, state));
     return state.identities;
+  }
+
+  /** The identities as this node last read them. */
+  get cached(): Identities {
+    return this.#replica.cached.identities;
   }
 
   /**
    * Replaces the identities by what `edit` makes of them, which runs again after a conflict. When this resolves, every node enforces the change.
    *
    * An edit that changes nothing or throws may be the retry of a call whose node crashed. So it too returns only when that change is enforced:
-   * any change of a user or role, and one of the group or policy that `about` names.
+   * one of the entity that `about` names, or without `about` one of any user or role.
    */
   async change<Outcome extends { readonly identities: Identities }>(
     edit: (identities: Identities) => Outcome,
@@ -84,9 +88,11 @@ export class IdentityStore {
         return identities;
       }
     });
-    const tasks = awaitedTasks(commit, about);
-    await this.#complete(tasks, commit.state).catch((error: unknown) => {
-      throw notEnforced(error);
+    const { state, differences } = commit;
+    const ids = differences.map(({ id }) => id);
+    const tasks = ids.length > 0 ? tasksAbout(ids, state) : tasksOfRetry(about, state);
+    await this.#complete(tasks, state).catch((error: unknown) => {
+      throw notEnforced(error, { isStored: ids.length > 0 });
     });
     // Older nodes would write the records again on their next read.
     if (commit.isLegacy && tasks.length > 0) await unless('any', this.#committer.commit());
@@ -132,20 +138,21 @@ function namesItsRecords({ records }: Task): boolean {
   return typeof records !== 'string';
 }
 
-/** No call waits for the members of a group that it does not change. A legacy document has a single task, which covers everything. */
-function awaitedTasks({ state, isLegacy, differences }: Commit, about: About | undefined): readonly Task[] {
-  if (isLegacy) return state.tasks;
-  const subjects = new Set(differences.length === 0 ? [about?.(state.identities)] : differences.map(({ id }) => id));
-  // The task of a migrated document may concern any entity.
-  subjects.add(WHOLE_DOCUMENT);
-  // A change of a group or policy also has to hold for a user who has just left it.
-  const awaitsAllUsers = !differences.some(({ kind }) => kind === 'users' || kind === 'roles');
-  return state.tasks.filter((task) => subjects.has(task.subject) || (awaitsAllUsers && namesItsRecords(task)));
+/** No call waits for the records of unrelated entities. The single task of a legacy or migrated document may concern any entity. */
+function tasksAbout(ids: readonly (string | undefined)[], { tasks, identities }: State): readonly Task[] {
+  return tasks.filter((task) => task.subject === WHOLE_DOCUMENT || ids.some((id) => concerns(task, id, identities)));
 }
 
-/** The change is committed, and the client has to know that. */
-function notEnforced(error: unknown): unknown {
+function tasksOfRetry(about: About | undefined, state: State): readonly Task[] {
+  return about === undefined ? state.tasks.filter(namesItsRecords) : tasksAbout([about(state.identities)], state);
+}
+
+/** The client has to know whether its change is committed. */
+function notEnforced(error: unknown, { isStored }: { readonly isStored: boolean }): unknown {
   if (!(error instanceof EngineError)) return error;
   const code = error.code === 'InsufficientStorage' ? error.code : 'ServiceUnavailable';
-  return new EngineError(code, `The outcome is unknown: the change is stored, but not yet enforced on every node. ${error.text}`);
+  const outcome = isStored
+    ? 'The outcome is unknown: the change is stored, but not yet enforced on every node.'
+    : 'This call changed nothing, but it depends on an earlier change that is not yet enforced on every node.';
+  return new EngineError(code, `${outcome} ${error.text}`);
 }

@@ -8,6 +8,8 @@ const TIMEOUT_MS = 5_000;
 const MIN_INTERVAL_MS = 10_000;
 /** A key that the provider withdraws is rejected after this time. */
 const REFRESH_AFTER_MS = 300_000;
+/** The background refresh begins early enough for a slow provider and a few retries. */
+const REFRESH_AHEAD_AFTER_MS = 240_000;
 /** While the provider is unavailable, its keys stay valid for this long. */
 const MAX_AGE_MS = 3_600_000;
 
@@ -36,6 +38,11 @@ export class KeySetCache {
     }
     if (this.#cached === undefined || !isWithin(this.#cached, nowMs, MAX_AGE_MS)) throw new KeySetUnavailableError(this.#failure);
     return this.#cached.keys;
+  }
+
+  /** Called periodically, this replaces the keys before `current` would have to wait for new ones. */
+  refreshAhead(nowMs: number): void {
+    if (isWithin(this.#cached, nowMs, MAX_AGE_MS) && !isWithin(this.#cached, nowMs, REFRESH_AHEAD_AFTER_MS)) void this.#refresh(nowMs);
   }
 
   /** For a token with an unknown key id: the provider may have rotated its keys. Throws KeySetUnavailableError. */

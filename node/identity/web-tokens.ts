@@ -74,15 +74,28 @@ export class WebTokens {
     return { provider, subject: payload.sub ?? '', audience, claims };
   }
 
+  /** Starts to refresh the cached keys that expire soon, and drops those of deleted or changed providers. */
+  refreshAhead({ providers }: Pick<Identities, 'providers'>, nowMs: number): void {
+    for (const [issuer, { registration, cache }] of this.#caches) {
+      const provider = findNamed(providers, issuer.slice('https://'.length));
+      if (provider !== undefined && registrationOf(provider) === registration) cache.refreshAhead(nowMs);
+      else this.#caches.delete(issuer);
+    }
+  }
+
   /** Cached keys belong to one registration. Each request brings the current one, so a change invalidates the cache of every node. */
-  #cacheOf(issuer: string, { id, thumbprints }: Provider): KeySetCache {
-    const registration = [id, ...thumbprints].join(' ');
+  #cacheOf(issuer: string, provider: Provider): KeySetCache {
+    const registration = registrationOf(provider);
     const known = this.#caches.get(issuer);
     if (known?.registration === registration) return known.cache;
-    const cache = new KeySetCache((signal) => this.#fetchKeys(issuer, signal, thumbprints));
+    const cache = new KeySetCache((signal) => this.#fetchKeys(issuer, signal, provider.thumbprints));
     this.#caches.set(issuer, { registration, cache });
     return cache;
   }
+}
+
+function registrationOf({ id, thumbprints }: Provider): string {
+  return [id, ...thumbprints].join(' ');
 }
 
 /** The values of a condition key like `id.example.com:sub`; none if it is another provider's. */

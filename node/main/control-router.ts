@@ -39,6 +39,7 @@ export function controlRouter(
   const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, facts) => log.warn(event, facts) });
   every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));
+  every(1_000, () => webTokens.refreshAhead(identities.cached, wallMs()), { background: true });
   const ownerSecretKey = (): string => credentials()[0]?.secret_key ?? '';
   const uses = new KeyUses(primitives);
   const iam = {

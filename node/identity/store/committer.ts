@@ -80,7 +80,13 @@ export class Committer {
     try {
       await this.#commit(batch);
     } catch (error) {
-      const isFull = error instanceof IdentitiesFullError || error instanceof NoSpaceForRecord;
+      if (error instanceof UnpreparedError) {
+        for (const [{ reject }, reason] of error.reasons) reject(reason);
+        const rest = batch.filter((request) => !error.reasons.has(request));
+        if (rest.length > 0) await this.#settle(rest);
+        return;
+      }
+      const isFull = error instanceof IdentitiesFullError || (error instanceof EngineError && error.code === 'InsufficientStorage');
       // An edit that does not fit must not fail a revocation in the same batch.
       if (isFull && batch.length > 1) for (const request of batch) await this.#settle([request]);
       else for (const { reject } of batch) reject(error);
@@ -104,7 +110,7 @@ export class Committer {
         changed.length > 0 || (batch.some(({ edit }) => edit === undefined) && this.#parts.runner.hasProgress(snapshot.tasks));
       const { state, text } = isWanted ? this.#encode(snapshot, transition) : { state: snapshot, text: undefined };
       if (text !== undefined && text !== snapshot.stored?.text) {
-        await this.#prepare(changed, { prepared, isLegacy });
+        await this.#prepare(batch, own, { prepared, isLegacy });
         if (!(await this.#writer.replace(snapshot.stored?.etag, { text, change: state.change }))) continue;
       }
       for (const [index, { resolve }] of batch.entries()) resolve({ state, isLegacy, differences: own[index] ?? [] });
@@ -147,22 +153,42 @@ export class Committer {
     return { state, text: encodeRoot({ ...root, receipts }, { isGrowth: !changed.every(isSmall) }) };
   }
 
-  async #prepare(changed: readonly Difference[], options: { readonly prepared: Set<string>; readonly isLegacy: boolean }): Promise<void> {
-    const added = changed.flatMap(({ kind, before, after }) =>
-      kind === 'users' || kind === 'roles' ? recordsOf(after).filter((name) => !recordsOf(before).includes(name)) : [],
-    );
+  /** `own`: the differences of each request. Throws UnpreparedError. */
+  async #prepare(
+    batch: readonly Request[],
+    own: readonly (readonly Difference[])[],
+    options: { readonly prepared: Set<string>; readonly isLegacy: boolean },
+  ): Promise<void> {
     const prepare = async (name: string): Promise<void> => {
+      if (options.prepared.has(name)) return;
       await this.#parts.records.prepare(name, options);
       options.prepared.add(name);
     };
-    await Promise.all(added.filter((name) => !options.prepared.has(name)).map(prepare)).catch((error: unknown) => {
-      throw error instanceof EngineError && error.code === 'InsufficientStorage' ? new NoSpaceForRecord(error.code, error.text) : error;
-    });
+    const reasons = new Map<Request, unknown>();
+    await Promise.all(
+      batch.map((request, index) =>
+        Promise.all(addedRecords(own[index] ?? []).map(prepare)).catch((error: unknown) => reasons.set(request, error)),
+      ),
+    );
+    if (reasons.size > 0) throw new UnpreparedError(reasons);
   }
 }
 
-/** The drives are full, and nothing was committed. */
-class NoSpaceForRecord extends EngineError {}
+/** The buckets for the new keys or roles of these requests cannot be created. Nothing was committed. */
+class UnpreparedError extends Error {
+  readonly reasons: ReadonlyMap<Request, unknown>;
+
+  constructor(reasons: ReadonlyMap<Request, unknown>) {
+    super('The bucket of a signer record cannot be created.');
+    this.reasons = reasons;
+  }
+}
+
+function addedRecords(changed: readonly Difference[]): readonly string[] {
+  return changed.flatMap(({ kind, before, after }) =>
+    kind === 'users' || kind === 'roles' ? recordsOf(after).filter((name) => !recordsOf(before).includes(name)) : [],
+  );
+}
 
 function realDifferences(before: Identities, after: Identities): readonly Difference[] {
   return differences(before, after).filter((difference) => !isDeepStrictEqual(difference.before, difference.after));

@@ -4,6 +4,7 @@ import {
   countHolders,
   countMembers,
   type Difference,
+  findById,
   type Holder,
   type Identities,
   listHolders,
@@ -11,7 +12,7 @@ import {
   type Role,
   type User,
 } from '../identities.ts';
-import { defaultVersion, recordsOf, signerOf } from '../signers.ts';
+import { defaultVersion, policyById, recordsOf, signerOf } from '../signers.ts';
 
 export type Task = {
   /** The id of the changed entity, or the name of a task that concerns many. */
@@ -23,6 +24,10 @@ export type Task = {
    * `orphans` that earlier releases left behind for deleted access keys.
    */
   readonly records: readonly string[] | 'members' | 'holders' | 'orphans';
+  /** Ids of groups and managed policies whose statements the records may still contain, although their own tasks no longer cover them. */
+  readonly sources?: readonly string[];
+  /** The subject is no longer found under its previous name. */
+  readonly isRename?: boolean;
   /** The records up to this name are written. */
   readonly after?: string;
   /** Incremented by the node that runs the task, so that no other node takes it over. */
@@ -45,7 +50,11 @@ export type Transition = {
 export function withTasksOf(pending: readonly Task[], transition: Transition): readonly Task[] {
   const added = transition.differences.flatMap((difference): readonly Task[] => {
     const records = recordsToWrite(difference, transition);
-    return records.length === 0 ? [] : [{ subject: difference.id, change: transition.change, records }];
+    if (records.length === 0) return [];
+    const { id, before, after } = difference;
+    const sources = [...new Set(sourcesOf(difference, transition.before, pending))];
+    const isRename = before !== undefined && after !== undefined && before.name !== after.name;
+    return [{ subject: id, change: transition.change, records, ...(sources.length > 0 && { sources }), ...(isRename && { isRename }) }];
   });
   const replaced = new Set(added.filter(({ records }) => typeof records === 'string').map(({ subject }) => subject));
   return [...pending.filter(({ subject }) => !replaced.has(subject)), ...added];
@@ -67,6 +76,34 @@ function recordsToWrite({ kind, id, before, after }: Difference, transition: Tra
     default:
       return [];
   }
+}
+
+function sourcesOf({ kind, id, before, after }: Difference, identities: Identities, pending: readonly Task[]): readonly string[] {
+  if (before === undefined || kind === 'policies' || kind === 'providers') return [];
+  const detachedFrom = (group: string): readonly string[] =>
+    pending.flatMap(({ subject, sources = [] }) => (subject === group ? sources : []));
+  if (kind === 'groups') return [...before.attached.filter((policy) => after?.attached.includes(policy) !== true), ...detachedFrom(id)];
+  const keepsRecords = recordsOf(before).every((name) => recordsOf(after).includes(name));
+  if (keepsRecords && isDeepStrictEqual(linksOf(before), linksOf(after))) return [];
+  const ofGroup = (group: string): readonly string[] => [
+    group,
+    ...(findById(identities.groups, group)?.attached ?? []),
+    ...detachedFrom(group),
+  ];
+  return [...before.attached, ...(kind === 'users' ? before.groups.flatMap(ofGroup) : [])];
+}
+
+/** Whether a task has yet to enforce a change of this entity. Undefined stands for any entity or key that was deleted or renamed. */
+export function concerns(
+  { subject, records, sources = [], isRename = false }: Task,
+  id: string | undefined,
+  identities: Identities,
+): boolean {
+  if (id !== undefined) return subject === id || sources.includes(id);
+  const isDeleted = (source: string): boolean => (findById(identities.groups, source) ?? policyById(identities, source)) === undefined;
+  return (
+    isRename || sources.some(isDeleted) || (typeof records !== 'string' && records.some((name) => signerOf(identities, name) === undefined))
+  );
 }
 
 function linksOf(entity: (Holder & Partial<Pick<User, 'groups'>>) | undefined): unknown {

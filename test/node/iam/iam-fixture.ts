@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
 import type { AccessTerms } from '../../../node/engine/access-terms.ts';
+import type { Primitives } from '../../../node/engine/primitives.ts';
 import { apis } from '../../../node/iam/operations.ts';
 import { iamRouter } from '../../../node/iam/router.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
@@ -37,11 +38,15 @@ const parser = new XMLParser({
 
 export const OWNER_SECRET = 'secret of the owner';
 
-/** `fetchKeys`: those of OpenID providers. */
-export function memoryIam(fetchKeys: FetchKeys = () => Promise.reject(new Error('none')), clusterVersion = async () => 3): MemoryIam {
+/** `fetchKeys`: those of OpenID providers. `wrap` injects faults into the store. */
+export function memoryIam(
+  fetchKeys: FetchKeys = () => Promise.reject(new Error('none')),
+  clusterVersion = async () => 3,
+  wrap = (memory: Primitives): Primitives => memory,
+): MemoryIam {
   const buckets = new Map<string, MemoryBucket>();
   const faults: unknown[] = [];
-  const identities = new IdentityStore(memoryPrimitives(buckets));
+  const identities = new IdentityStore(wrap(memoryPrimitives(buckets)));
   const uses = new KeyUses(memoryPrimitives(buckets));
   const answer = iamRouter(
     {

@@ -27,6 +27,7 @@ import {
   newKey,
   recordText,
   rethrow,
+  rootText,
   staleRecords,
   storeOver,
 } from './store-fixture.ts';
@@ -256,14 +257,33 @@ test('a user who has grown to the largest size can still be locked out, and over
   assert.match(recordText(buckets, `key.${key?.id}`) ?? '', /^as-of \d+\n$/);
 });
 
-test('on a full store, a key that cannot be created does not fail a revocation beside it', async () => {
+test('a key whose bucket cannot be created does not fail a revocation in the same batch', async () => {
+  for (const code of ['InsufficientStorage', 'ServiceUnavailable'] as const) {
+    const { buckets, memory } = await company(3);
+    const store = storeOver({ ...memory, createBucket: () => Promise.reject(new EngineError(code, '')) });
+    const addKey = (key = newKey(0)): Promise<void> => changeUser(store, 'user-0', ({ keys }) => ({ keys: [...keys, key] }));
+    const results = await Promise.allSettled([addKey(), addKey(), changeUser(store, 'user-1', deactivated), addKey()]);
+    const outcomes = results.map((result) => (result.status === 'rejected' ? (result.reason as EngineError).code : 'done'));
+    assert.deepEqual(outcomes, [code, code, 'done', code]);
+    const identities = await store.read();
+    assert.deepEqual([staleRecords(buckets, identities), findNamed(identities.users, 'user-0')?.keys.length], [[], 1]);
+  }
+});
+
+test('on a full store, a change that makes the root too large does not fail a revocation in the same batch', async () => {
   const { buckets, memory } = await company(3);
-  const store = storeOver({ ...memory, createBucket: () => Promise.reject(new EngineError('InsufficientStorage', '')) });
-  const addKey = (): Promise<void> => changeUser(store, 'user-0', ({ keys }) => ({ keys: [...keys, newKey(0)] }));
-  const results = await Promise.allSettled([addKey(), addKey(), changeUser(store, 'user-1', deactivated)]);
-  const outcomes = results.map((result) => (result.status === 'rejected' ? (result.reason as EngineError).code : 'done'));
-  assert.deepEqual(outcomes, ['InsufficientStorage', 'InsufficientStorage', 'done']);
-  assert.deepEqual(staleRecords(buckets, await store.read()), []);
+  const writeBucketSettings: Primitives['writeBucketSettings'] = async (bucket, name, text = '', condition) => {
+    if (text.length > rootText(buckets).length + 4096) throw new EngineError('InsufficientStorage', '');
+    await memory.writeBucketSettings(bucket, name, text, condition);
+  };
+  const store = storeOver({ ...memory, writeBucketSettings });
+  const inline = [{ ...DENY, document: randomBytes(8000).toString('base64') }];
+  const grow = (): Promise<void> => changeUser(store, 'user-0', () => ({ inline }));
+  const results = await Promise.allSettled([grow(), grow(), changeUser(store, 'user-1', deactivated)]);
+  assert.deepEqual(
+    results.map(({ status }) => status),
+    ['rejected', 'rejected', 'fulfilled'],
+  );
 });
 
 test('the last use of one key among 20,000 is read and written in a small shard, and older entries stay readable', async () => {

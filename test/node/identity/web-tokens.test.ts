@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { nobody, type Provider, withEntity } from '../../../node/identity/identities.ts';
 import { claimValues, WebTokenError, WebTokens } from '../../../node/identity/web-tokens.ts';
 
@@ -82,6 +83,30 @@ test('a withdrawn key is rejected after five minutes', async () => {
   await node.outcome(tokenOf(first));
   node.keys = keySet(second);
   assert.deepEqual([await node.outcome(tokenOf(first), 4 * MINUTE), await node.outcome(tokenOf(first), 5 * MINUTE)], ['valid', 'invalid']);
+});
+
+test('keys are refreshed in the background, so no call waits for a slow provider and a withdrawn key still ends in time', async () => {
+  const fetches: PromiseWithResolvers<string>[] = [];
+  const tokens = new WebTokens(() => {
+    const fetch = Promise.withResolvers<string>();
+    fetches.push(fetch);
+    return fetch.promise;
+  });
+  const identities = withEntity(nobody, 'providers', registered);
+  const cold = tokens.read(tokenOf(first), identities, 0);
+  fetches[0]?.resolve(keySet(first));
+  await cold;
+  for (let minute = 1; minute <= 120; minute += 1) {
+    tokens.refreshAhead(identities, minute * MINUTE);
+    // An idle hour, then calls while the provider has not answered.
+    if (minute > 60) await tokens.read(tokenOf(first), identities, minute * MINUTE);
+    fetches.at(-1)?.resolve(keySet(minute < 120 ? first : second));
+    await setImmediate();
+  }
+  assert.equal(fetches.length, 1 + 120 / 4);
+  await assert.rejects(tokens.read(tokenOf(first), identities, 120 * MINUTE), { problem: 'invalid' });
+  tokens.refreshAhead(nobody, 125 * MINUTE);
+  assert.equal(fetches.length, 1 + 120 / 4, 'a deleted provider was contacted');
 });
 
 test('a provider that fails is asked once in ten seconds', async () => {
