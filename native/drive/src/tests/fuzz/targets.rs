@@ -11,6 +11,7 @@ use crate::format::{
 };
 use crate::ownership::known_owners::decode_owners;
 use crate::repair::unrecoverable::decode_unrecoverable;
+use crate::space::{ShardStart, decode_shares, encode_shares};
 use openlake_checksum::{Crc64, crc64, crc64_seeded};
 use std::ops::Range;
 
@@ -112,6 +113,17 @@ fn of_format() -> Vec<Target> {
                 let is_leftover = name_leftover(bytes, bytes.len() as u64).is_some();
                 is_empty_table(bytes) && name_mark(bytes).is_some() && !is_leftover
             },
+            sealed: None,
+            seal: None,
+        },
+        Target {
+            name: "shares",
+            covers: &["space/shares.rs decode_shares"],
+            encode: |chance| {
+                let count = 1 + chance.below(20) as u16;
+                encode_shares((0..count).map(|granule| (ShardStart { segment: 7, granule }, 2 + chance.below(1000) as u32)))
+            },
+            decode: |bytes| decode_shares(7, bytes).is_some_and(|shares| encode_shares(shares) == bytes),
             sealed: None,
             seal: None,
         },
