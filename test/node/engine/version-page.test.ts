@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readVersionPage } from '../../../node/engine/version-page.ts';
 
 test('each row gets its version, and the next start is that of the page of keys', () => {
-  const row = Buffer.alloc(43);
+  const row = Buffer.alloc(45);
   row.writeUInt16LE(1, 4);
   const header = Buffer.from('02000000000000000000000001000000', 'hex');
   const versions = Buffer.from('03000102030405060708090a0b0c0d0e0f0400000000000000000000000000000000', 'hex');
