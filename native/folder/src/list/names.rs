@@ -121,7 +121,7 @@ mod tests {
 
     #[test]
     fn ranges_of_any_size_yield_all_names_in_order() {
-        let sources = Entry::folder_at(std::path::Path::new("src")).expect("a folder");
+        let sources = Entry::folder_at(&std::path::absolute("src").expect("a path")).expect("a folder");
         let all = Names::read_few(&sources, 1000).expect("read").expect("few").sorted;
         for most in 1..=all.len() {
             let (mut names, mut from, mut found) = (Names::read(&sources, b"", most).expect("read"), Vec::new(), Vec::new());
