@@ -12,7 +12,7 @@ import { providerKeys } from '../identity/provider-keys.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
 import { KEY_METHOD, keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
-import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access-log-target.ts';
+import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access-log-bucket.ts';
 import { s3Router } from '../s3/router.ts';
 import type { Log } from './log.ts';
 

@@ -4,7 +4,7 @@ import { bucketNameProblem } from '../../config/bucket-name.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access-control.ts';
-import { CREATOR_SETTING } from '../access-log-target.ts';
+import { CREATOR_SETTING } from '../access-log-bucket.ts';
 import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../asked-access-list.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../bucket-access.ts';
 import { S3Error } from '../errors.ts';
