@@ -53,7 +53,7 @@ const MAXIMUM_DEFAULT_SIZE = 16;
  *
  * For each set size up to 16 that divides the number of drives: the smallest parity of at least 2 that lets writes go on
  * without one node. A version that only the W slots took which acknowledged it may not be readable without a further node;
- * a rolling restart waits until it is healed (docs/decisions/0008). Of these the one with most usable space, then the
+ * a rolling restart waits until it is healed (docs/internals/decisions/0008). Of these the one with most usable space, then the
  * larger. Undefined where there is none (two nodes, or one): then the numbers must be written, because somebody has to
  * accept what they cost.
  */

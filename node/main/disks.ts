@@ -12,7 +12,7 @@ import { within } from '../engine/clock.ts';
 const PATIENCE_MS = 10_000;
 /** Lies on the disks of the project that first had files like ours. Formatted beside its data, a disk would look empty and be half full. */
 const OTHER_FORMAT = '.openlake.format.json';
-/** Of a superblock: its magic and the cluster's id (docs/reference/on-disk-format.md). */
+/** Of a superblock: its magic and the cluster's id (docs/internals/on-disk-format.md). */
 const MAGIC = 'OLDRIVE1';
 const CLUSTER_AT = 20;
 const CLUSTER_END = 36;

@@ -6,7 +6,7 @@
  * drain waits until the first node is back and healed, even if no operator runs.
  *
  * A budget counts all pods that it selects. So members that share erasure sets have a Deployment and a budget of their own, and what is
- * broken elsewhere does not hold them back (docs/decisions/0023).
+ * broken elsewhere does not hold them back (docs/internals/decisions/0023).
  */
 import type { V1Deployment, V1PodDisruptionBudget, V1Toleration } from '@kubernetes/client-node';
 import type { MemberStatus } from '../api/status.ts';

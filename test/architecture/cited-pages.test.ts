@@ -12,12 +12,12 @@ function faults(text: string, pages: ReadonlyMap<string, readonly string[]>): re
   const numbers = text.replace(NUMBERED, '').match(/\b(?:sections?|steps?) \d+/gi) ?? [];
   const cited = [...text.matchAll(/(?<![\w/.-])([\w./-]+\.md)\b(?:, ((?:"[^"]+"(?:, | and )?)+))?/g)];
   const missing = cited.flatMap(([, name = '', quoted = '']) => {
-    const known = pages.get(name) ?? pages.get(`docs/concepts/${name}`);
+    const known = pages.get(name) ?? pages.get(`docs/internals/${name}`);
     if (known === undefined) return [`${name} does not exist`];
     const titles = [...quoted.matchAll(/"([^"]+)"/g)].map(([, title = '']) => title);
     return titles.filter((title) => !known.includes(title)).map((title) => `${name} has no heading "${title}"`);
   });
-  const decisions = [...text.matchAll(/docs\/decisions\/(\d{4})\b(?!-)/g)].flatMap(([cite]) =>
+  const decisions = [...text.matchAll(/docs\/internals\/decisions\/(\d{4})\b(?!-)/g)].flatMap(([cite]) =>
     [...pages.keys()].some((path) => path.startsWith(`${cite}-`)) ? [] : [`${cite} does not exist`],
   );
   return [...decisions, ...numbers.map((number) => `"${number}" of what? Cite a heading`), ...missing];
@@ -41,10 +41,10 @@ test('comments cite pages and headings that exist, and no bare numbers', () => {
 });
 
 test('the check itself refuses what it should', () => {
-  const pages = new Map([['docs/concepts/protocol.md', ['Prepare', 'Accept']]]);
+  const pages = new Map([['docs/internals/protocol.md', ['Prepare', 'Accept']]]);
   const good = [
     'protocol.md, "Prepare" and "Accept"',
-    'docs/concepts/protocol.md, "Accept".',
+    'docs/internals/protocol.md, "Accept".',
     'RFC 9112 sections 6.3 and 11.2',
     'two steps',
   ];
@@ -72,11 +72,11 @@ test('the check itself refuses what it should', () => {
   ]);
 });
 
-test('every test that docs/concepts/protocol.md names exists', () => {
+test('every test that docs/internals/protocol.md names exists', () => {
   const tests = sourceFiles(/^(native|test\/model)\/.*\.rs$/)
     .map(readSource)
     .join('\n');
-  const found = readSource('docs/concepts/protocol.md').matchAll(/Found by\s+((?:`\w+`,?\s*)+)/g);
+  const found = readSource('docs/internals/protocol.md').matchAll(/Found by\s+((?:`\w+`,?\s*)+)/g);
   const named = [...found].flatMap(([, names = '']) => [...names.matchAll(/\w+/g)].map(([name]) => name));
   assert.ok(named.length > 15, `found only ${named.length}`);
   assert.deepEqual(

@@ -58,12 +58,12 @@ test('docs/reference/s3-clients.md lists the clients that the tests run', () => 
   assert.equal(found, wanted, 'run: npm run generate');
 });
 
-test('docs/reference/on-disk-format.md is what the codecs say', () => {
-  assert.equal(readSource('docs/reference/on-disk-format.md'), formatPage(), 'run: npm run generate');
+test('docs/internals/on-disk-format.md is what the codecs say', () => {
+  assert.equal(readSource('docs/internals/on-disk-format.md'), formatPage(), 'run: npm run generate');
 });
 
-test('docs/reference/wire-protocol.md shows the drawings above the codecs', () => {
-  assert.equal(readSource('docs/reference/wire-protocol.md'), wirePage(), 'run: npm run generate');
+test('docs/internals/wire-protocol.md shows the drawings above the codecs', () => {
+  assert.equal(readSource('docs/internals/wire-protocol.md'), wirePage(), 'run: npm run generate');
   const codecs = sourceFiles(/^native\/peer\/src\/codec\/.*\.rs$/).filter((path) => readSource(path).includes('//! ```text'));
   const missing = codecs.map((path) => path.replace('native/peer/src/', '')).filter((file) => !drawnFiles().includes(file));
   assert.deepEqual(missing, [], 'codecs whose drawing the page does not show');
@@ -125,7 +125,7 @@ test('every file and folder that the pages for developers name exists', () => {
   const isThere = (end: RegExp): boolean => files.some((file) => end.test(file));
   /** Made by builds and by tests that fail. */
   const made = /^(native\/target|proptest-regressions|node_modules\/.*)$/;
-  const missing = ['ARCHITECTURE.md', 'CONTRIBUTING.md', 'docs/concepts/protocol.md'].flatMap((page) => {
+  const missing = ['ARCHITECTURE.md', 'CONTRIBUTING.md', 'docs/internals/protocol.md'].flatMap((page) => {
     const words = [...readSource(page).matchAll(/`([\w*][\w*./-]*)`/g)].map(([, word = '']) => word.replace(/\/$/, ''));
     const paths = words.filter((word) => /\/|\.(rs|ts|mjs|md|ya?ml|toml)$/.test(word) && !made.test(word));
     assert.ok(paths.length > 15, `${page}: found only ${paths.join(', ')}`);

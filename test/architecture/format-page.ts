@@ -1,12 +1,12 @@
 /**
- * docs/reference/on-disk-format.md is made of the drawings above the codecs, so that page and code cannot part.
+ * docs/internals/on-disk-format.md is made of the drawings above the codecs, so that page and code cannot part.
  * `npm run generate` writes it; a test compares.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSource, root } from './sources.ts';
 
-const PAGE = 'docs/reference/on-disk-format.md';
+const PAGE = 'docs/internals/on-disk-format.md';
 
 /** Codecs in reading order. */
 const codecs: readonly (readonly [string, string])[] = [
@@ -61,9 +61,9 @@ A change that a drive begins to use at some point is a feature in the superblock
 
 | Feature | Set | Refused by commits |
 |---|---|---|
-| 1, [shared shards](../concepts/protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
+| 1, [shared shards](protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
 
-What records contain depends on the [cluster version](../concepts/protocol.md#cluster-version). Every release reads the forms of earlier ones:
+What records contain depends on the [cluster version](protocol.md#cluster-version). Every release reads the forms of earlier ones:
 
 | Cluster version | Commit | Adds |
 |---|---|---|
@@ -71,7 +71,7 @@ What records contain depends on the [cluster version](../concepts/protocol.md#cl
 | 2 | 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in an object's metadata; wrapped data keys of form 1; settings of buckets, such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record for each access key and role; usage in the manifest |
 | 3 | later commits | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; \`openlake-restored\`; identities in a root and pages; copies of records; the record \`cluster-version\` |
 
-Users, roles and policies are settings of hidden buckets: see [how identities are stored](../concepts/identities.md#root-pages-and-records).
+Users, roles and policies are settings of hidden buckets: see [how identities are stored](identities.md#root-pages-and-records).
 
 This page is generated from the comments above the codecs, most of them in \`native/drive/src/format/\` and \`index/\` (\`npm run generate\`).
 `;

@@ -1,12 +1,12 @@
 /**
- * docs/reference/wire-protocol.md shows the drawings above the codecs of native/peer, so that page and code cannot part.
+ * docs/internals/wire-protocol.md shows the drawings above the codecs of native/peer, so that page and code cannot part.
  * `npm run generate` puts them there; tests compare, and look for every message number of the codecs in its drawing.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSource, root } from './sources.ts';
 
-const PAGE = 'docs/reference/wire-protocol.md';
+const PAGE = 'docs/internals/wire-protocol.md';
 
 /** The drawing at the head of a file of native/peer/src. */
 export function drawingOf(file: string): string {

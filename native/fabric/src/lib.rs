@@ -1,7 +1,7 @@
 //! Remote memory: writes into windows that other processes registered, and reads from them, without a word of theirs.
 //!
 //! libfabric moves the bytes: over InfiniBand and RoCE, EFA, shared memory or plain TCP. It is loaded when a node runs, so that a node also
-//! works where it is missing. `docs/decisions/0028-libfabric.md` says why it and not the verbs beneath it.
+//! works where it is missing. `docs/internals/decisions/0028-libfabric.md` says why it and not the verbs beneath it.
 //!
 //! ```text
 //! fabric.rs       the windows of one core: an endpoint for each way to reach them, and the addresses behind it

@@ -1,4 +1,4 @@
-//! Queue pairs by libibverbs, the library beneath all cards of InfiniBand and RoCE. `docs/decisions/0031-queue-pairs.md` says why it stands
+//! Queue pairs by libibverbs, the library beneath all cards of InfiniBand and RoCE. `docs/internals/decisions/0031-queue-pairs.md` says why it stands
 //! beside libfabric.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! Objects over erasure sets: the coordinator of the per-key protocol (docs/concepts/protocol.md), and what S3 needs of it.
+//! Objects over erasure sets: the coordinator of the per-key protocol (docs/internals/protocol.md), and what S3 needs of it.
 //!
 //! It cannot tell a drive of this node from one of another node, and knows neither HTTP nor XML. Each folder stands on those below it:
 //!

@@ -1,4 +1,4 @@
-//! Removes what the lifecycle rules of buckets say has to go (docs/concepts/lifecycle.md).
+//! Removes what the lifecycle rules of buckets say has to go (docs/operating/lifecycle.md).
 //!
 //! ```text
 //! daily.rs       when a set's buckets are due

@@ -1,4 +1,4 @@
-/** The lifecycle rules of a bucket: what goes by itself, and when. The data plane carries them out (docs/concepts/lifecycle.md). */
+/** The lifecycle rules of a bucket: what goes by itself, and when. The data plane carries them out (docs/operating/lifecycle.md). */
 import { S3Error } from '../errors.ts';
 import { rulesDocument, rulesText, TRANSITION_MINIMUM } from '../lifecycle-rules.ts';
 import type { Operation } from '../operation.ts';

@@ -1,4 +1,4 @@
-//! Which records may use the reserve of a full drive (space.md, "The reserve").
+//! Which records may use the reserve of a full drive (docs/concepts/space.md, "The reserve").
 
 use crate::acceptor::Acceptor;
 use crate::acceptor::payload::{ShardPayload, claim_of};
