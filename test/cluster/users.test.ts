@@ -38,7 +38,7 @@ test('the page on users says what happens, on every node', async () => {
   assert.equal(await answer(alice, put('other')), 'AccessDenied');
 
   await shell(commandsOf("One's own policies with an ARN"));
-  await shell(commandsOf('Let somebody manage keys'));
+  await shell(commandsOf('Delegate key management'));
   const own = 'aws iam list-access-keys --query "AccessKeyMetadata[].AccessKeyId" --output text';
   assert.equal((await shell(own, alice)).trim(), alice.access_key);
   await assert.rejects(shell('aws iam list-users', alice), /AccessDenied.*user\/alice is not authorized to perform: iam:ListUsers/);

@@ -1,5 +1,5 @@
 /**
- * TLS between nodes on Kubernetes, with cert-manager as docs/operating/peer-tls.md has it: it is switched on under load, gets renewed
+ * TLS between nodes on Kubernetes, with cert-manager as docs/operating/tls.md has it: it is switched on under load, gets renewed
  * certificates and those of another authority, and is switched off. No pod restarts, and no request fails. The tests build on each other, in
  * this order.
  */
@@ -22,7 +22,7 @@ import { createLoad, type VerifiedLoad } from './verified-load.ts';
 const SECRET = 'lake-peer-tls';
 /** The resources for cert-manager on the page. */
 const [, PAGE = ''] =
-  /```yaml\n(apiVersion: cert-manager.*?)```/s.exec(readFileSync(join(root, 'docs/operating/peer-tls.md'), 'utf8')) ?? [];
+  /```yaml\n(apiVersion: cert-manager.*?)```/s.exec(readFileSync(join(root, 'docs/operating/tls.md'), 'utf8')) ?? [];
 
 type Mode = 'Disabled' | 'Accept' | 'Require';
 
