@@ -10,12 +10,12 @@
 pub mod algorithm;
 pub mod base64;
 mod combine;
+mod cpu;
 mod crc32;
 mod crc64;
 mod lanes;
 pub mod md5;
 mod polynomial;
-mod processor;
 pub mod sha1;
 pub mod sha256;
 mod sha512;
@@ -24,9 +24,9 @@ mod xxhash;
 
 pub use algorithm::{Algorithm, Hasher};
 pub use combine::{combine, combine_crc32, combine_crc32c};
+pub use cpu::{Instructions, allows, leave_out};
 pub use crc32::{Crc32, Crc32c};
 pub use crc64::{Crc64, crc64, crc64_seeded};
 pub use lanes::stream::LaneDigests;
 pub use lanes::{DigestLanes, LaneDigest};
-pub use processor::{Instructions, allows, leave_out};
 pub use simd::dispatch::{Kernel, kernel_name};

@@ -17,7 +17,7 @@ use crate::queries::copy::HeldBlocks;
 use crate::recovery::open::{Handover, open};
 use crate::volume::staged::StagePart;
 use futures_util::future::LocalBoxFuture;
-use openlake_io::{DurabilityClass, Runtime, StorageFacts};
+use openlake_io::{DurabilityClass, Runtime, StorageInfo};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub struct DriveStatus {
     pub identity: Identity,
     pub state: DriveState,
     pub durability_class: DurabilityClass,
-    pub storage: StorageFacts,
+    pub storage: StorageInfo,
     /// What people should know of the place it lies on; the drive serves all the same.
     pub warnings: Vec<String>,
     pub boot: u32,

@@ -184,7 +184,7 @@ mod tests {
             size_bytes: 7,
             modified_ns,
             changed_ns: 9,
-            rights: 0o644,
+            mode: 0o644,
             is_set_group_id: false,
             owner: 0,
             group: 0,

@@ -10,7 +10,7 @@ pub(crate) mod time;
 
 use crate::engine::file_options::{Durability, FileInfo, OpenOptions};
 use crate::engine::handle::{DetachedHandle, Handle};
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use crate::engine::time::Instant;
 use crate::memory::buffer::AlignedBuffer;
 use bytes::Bytes;
@@ -145,7 +145,7 @@ pub(crate) trait Platform {
     fn remove(&mut self, path: &Path) -> Later<()>;
     fn sync_directory(&mut self, path: &Path) -> Later<()>;
     /// Facts about a disk; none if there is no such thing.
-    fn storage(&mut self, path: &Path) -> Later<StorageFacts>;
+    fn storage(&mut self, path: &Path) -> Later<StorageInfo>;
 }
 
 /// The error of a cancelled operation.

@@ -1,7 +1,8 @@
 //! What the kernel gives to this process as a whole: processors, threads, limits.
 
 pub(crate) mod calls;
+pub(crate) mod cpu;
 pub(crate) mod limits;
 pub(crate) mod line_output;
-pub(crate) mod processor;
+pub(crate) mod skip;
 pub(crate) mod workers;

@@ -19,7 +19,7 @@ pub(crate) mod timers;
 pub(crate) mod watch;
 
 use crate::engine::file_options::{FileInfo, OpenOptions};
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use crate::engine::time::{Elapsed, Instant};
 use crate::engine::{Engine, EngineKind, Operation, Output, mismatch};
 use crate::poll;
@@ -235,7 +235,7 @@ impl Runtime {
     }
 
     /// Facts about the disk under a path. This reads several small files of the kernel: it is meant for starts, not for every request.
-    pub async fn storage(&self, path: &Path) -> io::Result<StorageFacts> {
+    pub async fn storage(&self, path: &Path) -> io::Result<StorageInfo> {
         let facts = self.executor.engine.borrow_mut().platform().storage(path);
         facts.await
     }

@@ -2,13 +2,13 @@
 
 pub(crate) mod address;
 pub(crate) mod beneath;
-pub(crate) mod beside;
 #[cfg(target_os = "linux")]
 pub(crate) mod block_device;
+pub(crate) mod blocking;
 #[cfg(target_os = "linux")]
 pub(crate) mod blocks;
-pub(crate) mod chance;
 pub(crate) mod clock;
+pub(crate) mod entropy;
 pub(crate) mod extended_attributes;
 pub(crate) mod files;
 #[cfg(target_os = "linux")]
@@ -21,11 +21,11 @@ pub(crate) mod wear;
 
 use crate::engine::file_options::{FileInfo, OpenOptions};
 use crate::engine::handle::{DetachedHandle, Handle, SystemHandle};
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use crate::engine::time::Instant;
 use crate::engine::{Later, Platform};
-use beside::beside;
-use chance::Chance;
+use blocking::spawn_blocking;
+use entropy::Entropy;
 use futures_util::{FutureExt, TryFutureExt};
 use std::fs::File;
 use std::io;
@@ -38,14 +38,14 @@ use std::sync::Arc;
 pub(crate) struct System {
     /// Sockets must not block for `poll`, and must block for `uring`.
     pub(crate) nonblocking: bool,
-    chance: Chance,
+    entropy: Entropy,
 }
 
 impl System {
     pub(crate) fn new(nonblocking: bool) -> System {
         System {
             nonblocking,
-            chance: Chance::new(),
+            entropy: Entropy::new(),
         }
     }
 }
@@ -58,7 +58,7 @@ impl Platform for System {
         clock::wall_ms()
     }
     fn fill_random(&mut self, bytes: &mut [u8]) {
-        self.chance.fill(bytes);
+        self.entropy.fill(bytes);
     }
     fn listen(&mut self, address: SocketAddr, shared: bool) -> io::Result<Handle> {
         sockets::listen(address, shared, self.nonblocking).map(Handle::socket)
@@ -91,7 +91,7 @@ impl Platform for System {
     }
     fn open(&mut self, path: &Path, options: &OpenOptions) -> Later<Handle> {
         let (path, options) = (path.to_owned(), options.clone());
-        beside(move || open_file(&path, &options))
+        spawn_blocking(move || open_file(&path, &options))
             .map_ok(|file| Handle::System(Arc::new(file)))
             .boxed_local()
     }
@@ -103,29 +103,29 @@ impl Platform for System {
     }
     fn list_directory(&mut self, path: &Path) -> Later<Vec<String>> {
         let path = path.to_owned();
-        beside(move || paths::list_directory(&path))
+        spawn_blocking(move || paths::list_directory(&path))
     }
     fn create_directory(&mut self, path: &Path) -> io::Result<()> {
         paths::create_directory(path)
     }
     fn rename(&mut self, from: &Path, to: &Path) -> Later<()> {
         let (from, to) = (from.to_owned(), to.to_owned());
-        beside(move || std::fs::rename(from, to))
+        spawn_blocking(move || std::fs::rename(from, to))
     }
     fn remove(&mut self, path: &Path) -> Later<()> {
         let path = path.to_owned();
-        beside(move || std::fs::remove_file(path))
+        spawn_blocking(move || std::fs::remove_file(path))
     }
     fn sync_directory(&mut self, path: &Path) -> Later<()> {
         let path = path.to_owned();
-        beside(move || File::open(path)?.sync_all())
+        spawn_blocking(move || File::open(path)?.sync_all())
     }
     fn space(&mut self, path: &Path) -> io::Result<(u64, u64)> {
         paths::space(path)
     }
-    fn storage(&mut self, path: &Path) -> Later<StorageFacts> {
+    fn storage(&mut self, path: &Path) -> Later<StorageInfo> {
         let path = path.to_owned();
-        beside(move || storage::facts(&path))
+        spawn_blocking(move || storage::facts(&path))
     }
 }
 

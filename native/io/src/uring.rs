@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn a_plain_ring_does_the_same() {
         let Ok(ring) = plain_ring() else {
-            return eprintln!("skipped: io_uring is refused here");
+            return crate::skip_test("io_uring is unavailable");
         };
         let runtime = Runtime::over(Box::new(UringEngine::over(ring).expect("eventfd works")));
         let remote = runtime.remote();
@@ -289,7 +289,7 @@ mod tests {
                 futures_util::future::join_all(sleeps).await.iter().all(Result::is_err),
                 "nobody connects"
             );
-            crate::process::processor::spawn_thread("waker", move || {
+            crate::process::cpu::spawn_thread("waker", move || {
                 std::thread::sleep(Duration::from_millis(10));
                 remote.post(Box::new(move |_| sender.send(()).expect("the receiver waits")));
             })

@@ -264,7 +264,7 @@ impl Cluster {
     /// Sets how often a piece of a stream breaks its connection instead of arriving.
     pub fn set_reset_chance(&mut self, chance: f64) {
         self.event(&format!("connections break with a chance of {chance}"));
-        self.world.change_options(|options| options.reset_chance = chance);
+        self.world.change_options(|options| options.reset_probability = chance);
     }
     pub(crate) fn slots_of(&self, node: usize) -> Vec<SlotId> {
         let mut slots = Vec::new();

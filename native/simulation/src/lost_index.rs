@@ -27,6 +27,6 @@ impl Cluster {
     /// How long every read of a disk takes from now on, beside what it takes anyway.
     pub fn set_read_delay(&mut self, delay: Duration) {
         self.world
-            .change_options(|options| (options.read_stall_chance, options.read_stall) = (1.0, delay));
+            .change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, delay));
     }
 }

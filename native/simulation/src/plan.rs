@@ -218,7 +218,7 @@ pub struct Plan {
     /// Speeds of disks and links, and what goes wrong with them by chance.
     pub world: SimOptions,
     /// How often a disk operation fails while there is load.
-    pub disk_error_chance: f64,
+    pub disk_error_probability: f64,
     /// Links between nodes run over TLS.
     pub encrypted: bool,
     /// The bucket keeps versions.
@@ -276,7 +276,7 @@ impl Plan {
             mix,
             faults: with_wipes(FaultPlan::random(&mut random, shape.nodes, shape.writable_away()), seed, shape),
             world: world(&mut random),
-            disk_error_chance: if random.percent(15) { 0.000_2 } else { 0.0 },
+            disk_error_probability: if random.percent(15) { 0.000_2 } else { 0.0 },
             encrypted: false,
             versioned: Random::new(seed ^ 0x7e75_1015).percent(30),
             transfers: transfers(seed),
@@ -321,11 +321,11 @@ fn world(random: &mut Random) -> SimOptions {
     options.disk_delay = range(30, 5_000).unwrap_or(options.disk_delay);
     options.flush_delay = range(30, 20_000).unwrap_or(options.flush_delay);
     if random.percent(30) {
-        options.disk_stall_chance = 0.002;
+        options.disk_stall_probability = 0.002;
         options.disk_stall = Duration::from_millis(random.between(10, 2_000));
     }
     if random.percent(20) {
-        options.reset_chance = 0.000_5;
+        options.reset_probability = 0.000_5;
     }
     options.sector_bytes = if random.percent(50) { 512 } else { 4096 };
     let classes = [

@@ -93,8 +93,8 @@ impl Run<'_> {
         self.come_up(cluster)?;
         self.employ_clients(cluster, random.bits());
         let until_ms = cluster.now_ms() + self.plan.load_ms;
-        let mut faults = Faults::new(self.plan.faults.clone(), random.split(), cluster, self.plan.world.reset_chance);
-        cluster.set_disk_error_chance(self.plan.disk_error_chance);
+        let mut faults = Faults::new(self.plan.faults.clone(), random.split(), cluster, self.plan.world.reset_probability);
+        cluster.set_disk_error_chance(self.plan.disk_error_probability);
         faults.run(cluster, until_ms);
         self.shift.end();
         faults.mend_all(cluster);

@@ -61,7 +61,7 @@ impl Theme {
         }
         plan.mix.replaces_bucket = false;
         plan.mix.changes_setting = false;
-        plan.disk_error_chance = 0.0;
+        plan.disk_error_probability = 0.0;
         match self {
             Theme::Mixed => {}
             Theme::Rivals => rivals(plan, &mut random),
@@ -144,7 +144,7 @@ fn replacing(plan: &mut Plan, random: &mut Random) {
     };
     slow_links(plan, random, 60);
     if random.percent(60) {
-        plan.world.disk_stall_chance = 0.01;
+        plan.world.disk_stall_probability = 0.01;
         plan.world.disk_stall = Duration::from_millis(random.between(50, 1_500));
     }
 }

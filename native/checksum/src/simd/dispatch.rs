@@ -7,9 +7,9 @@ use super::pmull;
 use super::scalar;
 #[cfg(target_arch = "x86_64")]
 use super::{avx2_clmul, avx512, pclmul};
-use crate::polynomial::Polynomial;
 #[cfg(target_arch = "x86_64")]
-use crate::processor::{Instructions, allows};
+use crate::cpu::{Instructions, allows};
+use crate::polynomial::Polynomial;
 use std::fmt;
 
 /// The remainder after some bytes, if it was the given state before. Only for processors with the instructions.

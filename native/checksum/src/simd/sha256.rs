@@ -5,7 +5,7 @@
 
 use super::words::BLOCK_BYTES;
 #[cfg(target_arch = "x86_64")]
-use crate::processor::{Instructions, allows};
+use crate::cpu::{Instructions, allows};
 
 /// Whether this processor has the kernel.
 pub(crate) fn is_supported() -> bool {

@@ -49,7 +49,7 @@ fn compress_plainly(state: &mut [u32; 8], blocks: Blocks<'_>) {
 #[cfg(target_arch = "x86_64")]
 mod x86 {
     use super::{Blocks, compress_plainly};
-    use crate::processor::{Instructions, allows};
+    use crate::cpu::{Instructions, allows};
     use crate::simd::sha256_words::{ROOTS, extend, round};
     use crate::simd::words::{Word, Words, block_of};
     use crate::simd::words_x86::Eight;

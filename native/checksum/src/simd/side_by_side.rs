@@ -7,7 +7,7 @@ use super::words_neon::Four;
 #[cfg(target_arch = "x86_64")]
 use super::words_x86::{Eight, Four, Sixteen};
 #[cfg(target_arch = "x86_64")]
-use crate::processor::{Instructions, allows};
+use crate::cpu::{Instructions, allows};
 
 /// Most messages at once.
 pub(crate) const MOST_MESSAGES: usize = 16;

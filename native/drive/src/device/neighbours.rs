@@ -1,13 +1,13 @@
 //! Drives of one node that fail together, because one filesystem or one disk holds them.
 
 use crate::device::options::MountCheck;
-use openlake_io::StorageFacts;
+use openlake_io::StorageInfo;
 
 /// A drive and what it lies on.
 #[derive(Clone, Copy)]
 pub struct Neighbour<'a> {
     pub path: &'a str,
-    pub storage: &'a StorageFacts,
+    pub storage: &'a StorageInfo,
     pub mount_check: MountCheck,
 }
 

@@ -3,11 +3,11 @@
 use crate::device::opening::opening;
 use crate::device::options::{DriveOptions, MountCheck};
 use crate::health::state::OpenError;
-use openlake_io::{Filesystem, FilesystemKind, Runtime, StorageFacts};
+use openlake_io::{Filesystem, FilesystemKind, Runtime, StorageInfo};
 
 /// What the kernel says of it, and what follows.
 pub(crate) struct Storage {
-    pub facts: StorageFacts,
+    pub facts: StorageInfo,
     /// For people to read; the drive serves all the same.
     pub warnings: Vec<String>,
 }
@@ -48,13 +48,13 @@ pub(crate) async fn judge(runtime: &Runtime, options: &DriveOptions, is_locked: 
     })
 }
 
-async fn facts(runtime: &Runtime, options: &DriveOptions) -> Result<StorageFacts, OpenError> {
+async fn facts(runtime: &Runtime, options: &DriveOptions) -> Result<StorageInfo, OpenError> {
     let facts = runtime.storage(&options.path).await;
     facts.map_err(|error| opening(&options.path, &error))
 }
 
 /// Why a filesystem is no place for a drive that is meant to last.
-fn unfit(options: &DriveOptions, facts: &StorageFacts) -> Option<String> {
+fn unfit(options: &DriveOptions, facts: &StorageInfo) -> Option<String> {
     let Filesystem { name, kind, .. } = facts.filesystem.as_ref()?;
     let why = match kind {
         FilesystemKind::InPlace => return None,

@@ -102,7 +102,7 @@ pub fn run_case(seed: u64, way: Way) -> usize {
         seed,
         SimOptions {
             durability_class,
-            lost_cache_chance: 0.5,
+            lost_cache_probability: 0.5,
             ..SimOptions::default()
         },
     );
@@ -135,7 +135,7 @@ pub fn run_case(seed: u64, way: Way) -> usize {
         assert_eq!(drive.status().state, DriveState::Healthy);
         let check = check(drive.clone(), model.clone());
         world.run(&runtime, check, Duration::from_secs(60));
-        world.change_options(|options| options.disk_error_chance = way.error_chance);
+        world.change_options(|options| options.disk_error_probability = way.error_chance);
         if way.forgetful {
             // What is read again comes from many small runs.
             runtime.spawn(checkpoint_forever(drive.parts().clone()));
@@ -156,7 +156,7 @@ pub fn run_case(seed: u64, way: Way) -> usize {
             1 => world.stop_node(1),
             _ => world.crash_node(1),
         }
-        world.change_options(|options| options.disk_error_chance = 0.0);
+        world.change_options(|options| options.disk_error_probability = 0.0);
         model.borrow_mut().begin_life();
     }
     model.borrow().told()

@@ -89,9 +89,9 @@ fn run_case(trouble: Trouble) {
     overwrite(&runtime, &drive);
     world.run_until(|| world.writes_completed(NODE) >= begun + trouble.after, PATIENCE);
     if trouble.errors > 0 {
-        world.change_options(|options| options.disk_error_chance = 1.0);
+        world.change_options(|options| options.disk_error_probability = 1.0);
         world.run_until(|| world.device_faults(NODE).errors >= trouble.errors, PATIENCE);
-        world.change_options(|options| options.disk_error_chance = 0.0);
+        world.change_options(|options| options.disk_error_probability = 0.0);
     }
     if !trouble.is_cut {
         world.run_for(REST);

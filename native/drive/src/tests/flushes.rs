@@ -83,7 +83,7 @@ fn a_shard_staged_anew_while_its_publish_waits_is_flushed_as_well() {
 fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
     let options = SimOptions {
         durability_class: DurabilityClass::Flush,
-        lost_cache_chance: 1.0,
+        lost_cache_probability: 1.0,
         ..SimOptions::default()
     };
     let world = SimWorld::new(1, options);
@@ -92,14 +92,14 @@ fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
     let staged = world.run(&runtime, async move { stage(&staging, 1).await }, PATIENCE);
     assert!(matches!(staged, Answer::Staged { .. }), "{staged:?}");
     // A write of the log meets the failure, and is made anew elsewhere.
-    world.change_options(|options| options.disk_error_chance = 1.0);
+    world.change_options(|options| options.disk_error_probability = 1.0);
     let (own, writer) = (runtime.clone(), drive.clone());
     runtime.spawn(async move {
         let answer = put(&writer, "other", ballot(own.wall_ms(), 9), 9, b"bytes").await;
         assert_eq!(answer, Answer::Ack);
     });
     assert!(world.run_until(|| world.device_faults(NODE).lost_caches > 0, PATIENCE));
-    world.change_options(|options| options.disk_error_chance = 0.0);
+    world.change_options(|options| options.disk_error_probability = 0.0);
     let own = runtime.clone();
     let published = async move {
         let now = own.wall_ms();

@@ -207,7 +207,7 @@ fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done()
     let (world, told) = two_drives(1);
     let long = Duration::from_secs(24 * 3600);
     // A slow disk: the rebuild is still under way when the drive is given out; then it hangs.
-    let slow = |delay| world.change_options(|options| (options.read_stall_chance, options.read_stall) = (1.0, delay));
+    let slow = |delay| world.change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, delay));
     slow(Duration::from_millis(100));
     let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1)));
     let opening = runtime.clone();

@@ -98,7 +98,7 @@ fn lone_records_are_packed_once_though_their_rows_are_not_in_memory() {
         world: SimOptions {
             disk_delay: (Duration::from_micros(10), Duration::from_micros(20)),
             flush_delay: (Duration::from_micros(1), Duration::from_micros(2)),
-            read_stall_chance: 1.0,
+            read_stall_probability: 1.0,
             read_stall: Duration::from_micros(100),
             ..SimOptions::default()
         },

@@ -38,7 +38,7 @@ fn start(world: &SimWorld) -> Runtime {
 /// Opens a drive each of whose reads takes a second, and lets its device hang `after` that time until the drive was given out or given up.
 fn open_and_hang(after: Duration) -> Result<(), OpenError> {
     let world = world_with_drive();
-    world.change_options(|options| (options.read_stall_chance, options.read_stall) = (1.0, Duration::from_secs(1)));
+    world.change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, Duration::from_secs(1)));
     let (runtime, opened) = (start(&world), Rc::new(RefCell::new(None)));
     let (opening, outcome) = (runtime.clone(), opened.clone());
     runtime.spawn(async move {

@@ -3,7 +3,7 @@
 use super::harness::*;
 use crate::device::neighbours::{Neighbour, shared_storage};
 use crate::device::options::MountCheck;
-use openlake_io::{Filesystem, FilesystemKind, SimOptions, SimWorld, StorageFacts};
+use openlake_io::{Filesystem, FilesystemKind, SimOptions, SimWorld, StorageInfo};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::time::Duration;
@@ -31,8 +31,8 @@ fn locks_that_keep_nobody_out_are_told() {
 }
 
 /// A filesystem of this number on these disks.
-fn on(number: u64, disks: &[&str]) -> StorageFacts {
-    StorageFacts {
+fn on(number: u64, disks: &[&str]) -> StorageInfo {
+    StorageInfo {
         disks: disks.iter().map(|disk| (*disk).to_owned()).collect(),
         filesystem: Some(Filesystem {
             name: "xfs".to_owned(),
@@ -40,7 +40,7 @@ fn on(number: u64, disks: &[&str]) -> StorageFacts {
             number,
             has_local_locks: false,
         }),
-        ..StorageFacts::default()
+        ..StorageInfo::default()
     }
 }
 

@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 fn world() -> SimWorld {
     let options = SimOptions {
         // Only the test makes sectors unreadable.
-        unreadable_sector_chance: 0.0,
+        unreadable_sector_probability: 0.0,
         ..SimOptions::default()
     };
     SimWorld::new(7, options)
@@ -309,7 +309,7 @@ fn a_device_that_is_silent_for_a_while_during_a_start_costs_nothing() {
             step(&world, began);
             world.fail_path(NODE, Path::new(DATA));
             step(&world, lasts);
-            world.mend_path(NODE, Path::new(DATA));
+            world.repair_path(NODE, Path::new(DATA));
             step(&world, 300);
             world.crash_node(NODE);
             let (runtime, drive) = reopen(&world);

@@ -59,12 +59,12 @@ impl Permissions {
         if file.attribute(ACL).map_err(fault)?.is_some() {
             file.set_attribute(ACL, None).map_err(fault)?;
         }
-        file.set_rights(wanted.rights).map_err(fault)?;
+        file.set_mode(wanted.mode).map_err(fault)?;
         self.copy_attributes(file, is_acl)?;
         if !has_group {
             // The server's group must not get permissions that were meant for another one.
-            let others = wanted.rights & 0o007;
-            file.set_rights(wanted.rights & (0o707 | others << 3)).map_err(fault)?;
+            let others = wanted.mode & 0o007;
+            file.set_mode(wanted.mode & (0o707 | others << 3)).map_err(fault)?;
         }
         if wanted.owner != now.owner {
             // Only root may give a file away.

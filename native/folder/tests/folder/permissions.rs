@@ -29,7 +29,7 @@ fn folder(world: &World, path: &str) -> Entry {
 fn permissions(folder: &Entry, name: &str) -> (u32, u32, u32, Option<Vec<u8>>) {
     let file = folder.file(name.as_bytes()).expect("a file");
     let status = file.status().expect("its status");
-    (status.owner, status.group, status.rights, file.attribute(ACCESS).expect("its ACL"))
+    (status.owner, status.group, status.mode, file.attribute(ACCESS).expect("its ACL"))
 }
 
 fn set(entry: &Entry, name: &CStr, value: &[u8]) {

@@ -14,7 +14,7 @@ pub enum DurabilityClass {
 
 /// Facts about the storage under a folder or block device. `None`: the kernel does not say.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StorageFacts {
+pub struct StorageInfo {
     /// The name of the disk, such as `nvme0n1`, or of the volume or array.
     pub disk: Option<String>,
     /// The disks at the bottom of partitions, volumes and arrays.
@@ -58,7 +58,7 @@ pub enum FilesystemKind {
     Unknown,
 }
 
-impl StorageFacts {
+impl StorageInfo {
     /// How a durable write becomes durable here. If the kernel does not say, the weakest class is assumed.
     pub fn durability_class(&self) -> DurabilityClass {
         let moves_data = self

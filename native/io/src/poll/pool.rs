@@ -161,7 +161,7 @@ impl Pool {
 /// Starts a thread for the jobs of a device.
 fn start_thread(number: usize, queue: &Arc<Queue>, done: &Arc<Done>) -> io::Result<()> {
     let (queue, done) = (queue.clone(), done.clone());
-    crate::process::processor::spawn_thread(&format!("file-{number}"), move || {
+    crate::process::cpu::spawn_thread(&format!("file-{number}"), move || {
         while let Some(job) = queue.next() {
             done.add(job.run());
         }

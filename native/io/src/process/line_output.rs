@@ -25,7 +25,7 @@ impl LineOutput {
     pub fn to(mut place: impl Write + Send + 'static) -> io::Result<LineOutput> {
         let output = LineOutput::default();
         let own = output.clone();
-        super::processor::spawn_thread("lines", move || {
+        super::cpu::spawn_thread("lines", move || {
             loop {
                 let lines = own.take();
                 // If nobody can read them, there is nobody to tell either.

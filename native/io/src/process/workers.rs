@@ -1,6 +1,6 @@
 //! Threads for calls that wait for a disk, for crates that serve files without an engine's operations. A call that hangs keeps one thread.
 
-use crate::process::processor::spawn_thread;
+use crate::process::cpu::spawn_thread;
 use futures_channel::oneshot;
 use std::collections::VecDeque;
 use std::future::Future;

@@ -43,7 +43,7 @@ fn probe() -> (EngineKind, String) {
 fn within_limit(trial: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
     let (sender, receiver) = mpsc::channel();
     // This fails if the trial ends after the limit.
-    crate::process::processor::spawn_thread("probe", move || drop(sender.send(trial())))?;
+    crate::process::cpu::spawn_thread("probe", move || drop(sender.send(trial())))?;
     receiver.recv_timeout(TRIAL_LIMIT).unwrap_or_else(|error| {
         Err(io::Error::other(match error {
             RecvTimeoutError::Timeout => "its operations do not end",

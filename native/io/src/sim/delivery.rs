@@ -21,7 +21,7 @@ impl State {
         let Some((from, to)) = self.route(end) else { return };
         let gets_there = self.is_open(from, to) && self.nodes.get(&to).is_some_and(|node| node.powered);
         let gets_back = self.is_open(to, from);
-        let broken_by_chance = self.random.chance(self.options.reset_chance);
+        let broken_by_chance = self.random.chance(self.options.reset_probability);
         let timeout = self.options.retransmission_timeout.as_nanos() as u64;
         let now = self.now;
         let Some(connection) = self.connections.get_mut(&number) else {

@@ -13,5 +13,5 @@ pub struct DeviceFaults {
     pub stale_sectors: u64,
     pub rotten_bits: u64,
     /// Flushes and durable writes without effect.
-    pub lies: u64,
+    pub ignored_flushes: u64,
 }

@@ -108,7 +108,7 @@ impl SimWorld {
     }
 
     /// Ends the failure of a path.
-    pub fn mend_path(&self, node: u32, path: &Path) {
+    pub fn repair_path(&self, node: u32, path: &Path) {
         let _ = self.with_node(node, |node| Ok(node.failed_paths.remove(path)));
     }
 

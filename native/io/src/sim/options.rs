@@ -16,30 +16,30 @@ pub struct SimOptions {
     /// Time of a flush. A `Sync` write takes it in addition to `disk_delay`.
     pub flush_delay: (Duration, Duration),
     /// How often a disk operation takes `disk_stall` longer.
-    pub disk_stall_chance: f64,
+    pub disk_stall_probability: f64,
     pub disk_stall: Duration,
     /// The same for reads only.
-    pub read_stall_chance: f64,
+    pub read_stall_probability: f64,
     pub read_stall: Duration,
     /// How often a disk operation fails with EIO. Of a failed write, some sectors or a first part may be written.
-    pub disk_error_chance: f64,
+    pub disk_error_probability: f64,
     /// How often such a failed flush also loses the device's cache. Each sector then keeps one of its versions. On a device of class
     /// `Flush` this includes `Sync` writes.
-    pub lost_cache_chance: f64,
+    pub lost_cache_probability: f64,
     /// How often a write is lost although it completes.
-    pub lost_write_chance: f64,
+    pub lost_write_probability: f64,
     /// How often a write lands at a wrong place of its file or device, although it completes.
-    pub misdirected_write_chance: f64,
+    pub misdirected_write_probability: f64,
     /// How often a read returns old content for some of its sectors.
-    pub stale_read_chance: f64,
+    pub stale_read_probability: f64,
     /// How often a read finds a flipped bit, which stays flipped.
-    pub bit_rot_chance: f64,
+    pub bit_rot_probability: f64,
     /// How often a flush or a `Sync` write makes nothing durable. A power cut shows it.
-    pub lying_flush_chance: f64,
+    pub ignored_flush_probability: f64,
     /// How often an in-flight sector becomes unreadable in a power cut.
-    pub unreadable_sector_chance: f64,
+    pub unreadable_sector_probability: f64,
     /// How often a delivered piece resets its connection instead.
-    pub reset_chance: f64,
+    pub reset_probability: f64,
     /// The disk writes sectors of this size atomically: 512 or 4096 bytes.
     pub sector_bytes: usize,
     pub durability_class: DurabilityClass,
@@ -60,19 +60,19 @@ impl Default for SimOptions {
             port: None,
             disk_delay: (Duration::from_micros(20), Duration::from_micros(200)),
             flush_delay: (Duration::from_micros(50), Duration::from_micros(500)),
-            disk_stall_chance: 0.0,
+            disk_stall_probability: 0.0,
             disk_stall: Duration::from_millis(50),
-            read_stall_chance: 0.0,
+            read_stall_probability: 0.0,
             read_stall: Duration::from_millis(50),
-            disk_error_chance: 0.0,
-            lost_cache_chance: 0.0,
-            lost_write_chance: 0.0,
-            misdirected_write_chance: 0.0,
-            stale_read_chance: 0.0,
-            bit_rot_chance: 0.0,
-            lying_flush_chance: 0.0,
-            unreadable_sector_chance: 1.0 / 64.0,
-            reset_chance: 0.0,
+            disk_error_probability: 0.0,
+            lost_cache_probability: 0.0,
+            lost_write_probability: 0.0,
+            misdirected_write_probability: 0.0,
+            stale_read_probability: 0.0,
+            bit_rot_probability: 0.0,
+            ignored_flush_probability: 0.0,
+            unreadable_sector_probability: 1.0 / 64.0,
+            reset_probability: 0.0,
             sector_bytes: 512,
             durability_class: DurabilityClass::ForceUnitAccess,
             disk_capacity_bytes: 1 << 40,

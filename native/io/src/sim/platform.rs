@@ -2,7 +2,7 @@
 
 use crate::engine::file_options::{FileInfo, OpenOptions};
 use crate::engine::handle::{DetachedHandle, Handle};
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use crate::engine::time::Instant;
 use crate::engine::{Later, Platform};
 use crate::sim::engine::SimEngine;
@@ -142,8 +142,8 @@ impl Platform for SimEngine {
     fn sync_directory(&mut self, path: &Path) -> Later<()> {
         at_once(self.with_path(path, |node| node.files.sync_directory(path)))
     }
-    fn storage(&mut self, _path: &Path) -> Later<StorageFacts> {
-        at_once(Ok(StorageFacts::default()))
+    fn storage(&mut self, _path: &Path) -> Later<StorageInfo> {
+        at_once(Ok(StorageInfo::default()))
     }
     fn space(&mut self, path: &Path) -> io::Result<(u64, u64)> {
         self.with_path(path, |node| {

@@ -52,11 +52,11 @@ impl State {
             }
             _ => random.within(options.flush_delay),
         };
-        if random.chance(options.disk_stall_chance) {
+        if random.chance(options.disk_stall_probability) {
             delay += options.disk_stall.as_nanos() as u64;
         }
         let is_read = matches!(operation, Operation::Read { .. });
-        if is_read && options.read_stall_chance > 0.0 && random.chance(options.read_stall_chance) {
+        if is_read && options.read_stall_probability > 0.0 && random.chance(options.read_stall_probability) {
             delay += options.read_stall.as_nanos() as u64;
         }
         delay
@@ -82,21 +82,21 @@ impl State {
         let (options, random) = (&self.options, &mut self.random);
         let mut class = options.durability_class;
         if device_faults::lies(random, options, &mut operation) {
-            node.device_faults.lies += 1;
+            node.device_faults.ignored_flushes += 1;
             writes_before = 0;
             class = DurabilityClass::ForceUnitAccess;
         }
         let result = if node.is_failed(&file.path) {
             Err(io::Error::from_raw_os_error(libc::EIO))
-        } else if random.chance(options.disk_error_chance) {
+        } else if random.chance(options.disk_error_probability) {
             node.device_faults.errors += 1;
             let mut tear = Tear {
-                unreadable_chance: 0.0,
+                unreadable_probability: 0.0,
                 sector_bytes: options.sector_bytes,
                 random,
             };
             tear.fail(node, &file, &operation);
-            if flushes(&operation, class) && tear.random.chance(options.lost_cache_chance) {
+            if flushes(&operation, class) && tear.random.chance(options.lost_cache_probability) {
                 node.device_faults.lost_caches += 1;
                 let inodes = node.files.inodes.values_mut();
                 inodes.for_each(|inode| inode.lose_cache(tear.random));
@@ -117,12 +117,12 @@ impl State {
 
     /// A power cut. Of every operation under way, each sector is written or not.
     pub(crate) fn crash_disk(&mut self, number: u32) {
-        let unreadable_chance = self.options.unreadable_sector_chance;
+        let unreadable_probability = self.options.unreadable_sector_probability;
         let sector_bytes = self.options.sector_bytes;
         let Some(node) = self.nodes.get_mut(&number) else { return };
         let mut tear = Tear {
             random: &mut self.random,
-            unreadable_chance,
+            unreadable_probability,
             sector_bytes,
         };
         for pending in std::mem::take(&mut node.pending).into_values() {
@@ -245,7 +245,7 @@ fn perform(node: &mut Node, file: &OpenFile, operation: Operation, writes_before
 /// Performs a part of a write.
 struct Tear<'a> {
     random: &'a mut SimRandom,
-    unreadable_chance: f64,
+    unreadable_probability: f64,
     sector_bytes: usize,
 }
 
@@ -282,7 +282,7 @@ impl Tear<'_> {
             if self.random.below(2) == 0 {
                 inode.write(position, &whole[done..done + count], node.writes_completed);
             }
-            if self.random.chance(self.unreadable_chance) {
+            if self.random.chance(self.unreadable_probability) {
                 inode.make_unreadable(position / self.sector_bytes as u64);
             }
             done += count;

@@ -44,7 +44,7 @@ pub struct EntryStatus {
     /// Also changes with the name, the rights and the attributes.
     pub changed_ns: i64,
     /// Read, write and execute for owner, group and others.
-    pub rights: u32,
+    pub mode: u32,
     /// Of a folder: new files in it get its group.
     pub is_set_group_id: bool,
     pub owner: u32,
@@ -168,7 +168,7 @@ impl Entry {
             size_bytes: facts.st_size as u64,
             modified_ns: nanoseconds(facts.st_mtime as i64, facts.st_mtime_nsec as i64),
             changed_ns: nanoseconds(facts.st_ctime as i64, facts.st_ctime_nsec as i64),
-            rights: facts.st_mode as u32 & 0o777,
+            mode: facts.st_mode as u32 & 0o777,
             is_set_group_id: facts.st_mode as u32 & SET_GROUP_ID != 0,
             owner: facts.st_uid,
             group: facts.st_gid,
@@ -185,7 +185,7 @@ impl Entry {
             size_bytes: facts.len(),
             modified_ns: nanoseconds(facts.mtime(), facts.mtime_nsec()),
             changed_ns: nanoseconds(facts.ctime(), facts.ctime_nsec()),
-            rights: facts.mode() & 0o777,
+            mode: facts.mode() & 0o777,
             is_set_group_id: facts.mode() & SET_GROUP_ID != 0,
             owner: facts.uid(),
             group: facts.gid(),
@@ -272,8 +272,8 @@ impl Entry {
     }
 
     /// Sets who may read, write and execute it.
-    pub fn set_rights(&self, rights: u32) -> io::Result<()> {
-        self.0.set_permissions(std::fs::Permissions::from_mode(rights))
+    pub fn set_mode(&self, mode: u32) -> io::Result<()> {
+        self.0.set_permissions(std::fs::Permissions::from_mode(mode))
     }
 
     /// Changes its owner, its group, or both.

@@ -1,7 +1,7 @@
 //! Reads from sysfs what a block device consists of: partitions, volumes and arrays, down to the disks. This needs no privileges and works
 //! in containers.
 
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ const MAXIMUM_DEPTH: u32 = 16;
 const STAT_BLOCK_BYTES: u64 = 512;
 
 /// Adds what is known of a device. Devices without an entry (btrfs, overlay, network filesystems) add nothing.
-pub(crate) fn describe(sysfs: &Path, number: u64, facts: &mut StorageFacts) {
+pub(crate) fn describe(sysfs: &Path, number: u64, facts: &mut StorageInfo) {
     let (major, minor) = (libc::major(number), libc::minor(number));
     let Ok(entry) = std::fs::canonicalize(sysfs.join(format!("dev/block/{major}:{minor}"))) else {
         return;
@@ -29,7 +29,7 @@ pub(crate) fn describe(sysfs: &Path, number: u64, facts: &mut StorageFacts) {
     facts.disks.dedup();
 }
 
-fn descend(disk: PathBuf, depth: u32, facts: &mut StorageFacts) {
+fn descend(disk: PathBuf, depth: u32, facts: &mut StorageInfo) {
     if facts.thin_on.is_none() {
         facts.thin_on = thin_pool(&disk).or_else(|| sparse_file(&disk));
     }
@@ -76,7 +76,7 @@ fn read(path: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::describe;
-    use crate::StorageFacts;
+    use crate::StorageInfo;
     use std::os::unix::fs::symlink;
     use std::path::{Path, PathBuf};
 
@@ -104,8 +104,8 @@ mod tests {
             }
             symlink(&entry, self.0.join(format!("dev/block/252:{minor}"))).expect("a link");
         }
-        fn facts(&self, minor: u32) -> StorageFacts {
-            let mut facts = StorageFacts::default();
+        fn facts(&self, minor: u32) -> StorageInfo {
+            let mut facts = StorageInfo::default();
             describe(&self.0, libc::makedev(252, minor), &mut facts);
             facts
         }

@@ -1,17 +1,17 @@
 //! Collects the facts about the storage of a path, on Linux.
 
-use crate::engine::storage::StorageFacts;
+use crate::engine::storage::StorageInfo;
 use std::io;
 use std::path::Path;
 
 /// Facts about the storage of `path`.
 #[cfg(target_os = "linux")]
-pub(crate) fn facts(path: &Path) -> io::Result<StorageFacts> {
+pub(crate) fn facts(path: &Path) -> io::Result<StorageInfo> {
     use std::os::unix::fs::{FileTypeExt, MetadataExt};
     let metadata = std::fs::metadata(path)?;
     let is_device = metadata.file_type().is_block_device();
     let number = if is_device { metadata.rdev() } else { metadata.dev() };
-    let mut facts = StorageFacts::default();
+    let mut facts = StorageInfo::default();
     if !is_device {
         facts.filesystem = Some(super::filesystem::of(path, number)?);
     }
@@ -24,6 +24,6 @@ pub(crate) fn facts(path: &Path) -> io::Result<StorageFacts> {
 
 /// Nothing is known on this system.
 #[cfg(not(target_os = "linux"))]
-pub(crate) fn facts(_path: &Path) -> io::Result<StorageFacts> {
-    Ok(StorageFacts::default())
+pub(crate) fn facts(_path: &Path) -> io::Result<StorageInfo> {
+    Ok(StorageInfo::default())
 }

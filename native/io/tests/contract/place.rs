@@ -15,13 +15,13 @@ pub(crate) struct Place {
     pub(crate) address: SocketAddr,
 }
 
-/// Runs `test` over an engine; says so and passes when this machine refuses io_uring.
+/// Runs `test` over an engine; it is skipped when io_uring is unavailable.
 pub(crate) fn check<F: Future<Output = ()> + 'static>(engine: EngineKind, test: fn(Place) -> F) {
     if engine == EngineKind::Sim {
         return (0..10).for_each(|seed| simulate(seed, test));
     }
     let runtime = match Runtime::new(engine) {
-        Err(error) if engine == EngineKind::Uring => return eprintln!("skipped: io_uring is refused here: {error}"),
+        Err(error) if engine == EngineKind::Uring => return openlake_io::skip_test(&format!("io_uring is unavailable: {error}")),
         result => result.expect("the engine starts"),
     };
     static NUMBER: AtomicU64 = AtomicU64::new(0);

@@ -46,7 +46,7 @@ fn changed(bytes: &[u8]) -> Vec<usize> {
 fn a_misdirected_write_lands_elsewhere_as_a_whole() {
     let mut places = std::collections::BTreeSet::new();
     for seed in 0..20 {
-        let world = prepared(seed, |options| options.misdirected_write_chance = 1.0);
+        let world = prepared(seed, |options| options.misdirected_write_probability = 1.0);
         write(&world, 8192, 4096, b'n').expect("it says that all is well");
         let changed = changed(&read(&world));
         assert_eq!(changed.len(), 4096, "seed {seed}");
@@ -60,7 +60,7 @@ fn a_misdirected_write_lands_elsewhere_as_a_whole() {
 
 #[test]
 fn a_lost_write_is_acknowledged_and_was_never_made() {
-    let world = prepared(1, |options| options.lost_write_chance = 1.0);
+    let world = prepared(1, |options| options.lost_write_probability = 1.0);
     write(&world, 0, 4096, b'n').expect("it says that all is well");
     assert!(changed(&read(&world)).is_empty());
     assert_eq!(world.device_faults(1).lost_writes, 1);
@@ -68,22 +68,22 @@ fn a_lost_write_is_acknowledged_and_was_never_made() {
 
 #[test]
 fn a_stale_read_shows_what_sectors_held_before() {
-    let world = prepared(1, |options| options.stale_read_chance = 1.0);
+    let world = prepared(1, |options| options.stale_read_probability = 1.0);
     write(&world, 0, BYTES, b'n').unwrap();
     let bytes = read(&world);
     let stale = bytes.chunks(512).filter(|sector| **sector == [b'o'; 512]).count();
     let fresh = bytes.chunks(512).filter(|sector| **sector == [b'n'; 512]).count();
     assert!(stale > 20 && fresh > 20 && stale + fresh == 128, "{stale} stale, {fresh} fresh");
     assert_eq!(world.device_faults(1).stale_sectors, stale as u64);
-    world.change_options(|options| options.stale_read_chance = 0.0);
+    world.change_options(|options| options.stale_read_probability = 0.0);
     assert_eq!(read(&world), [b'n'; BYTES], "what is on the device did not change");
 }
 
 #[test]
 fn a_rotten_bit_stays_rotten() {
-    let world = prepared(1, |options| options.bit_rot_chance = 1.0);
+    let world = prepared(1, |options| options.bit_rot_probability = 1.0);
     let first = read(&world);
-    world.change_options(|options| options.bit_rot_chance = 0.0);
+    world.change_options(|options| options.bit_rot_probability = 0.0);
     let wrong = changed(&first);
     assert_eq!(wrong.len(), 1);
     assert_eq!((first[wrong[0]] ^ b'o').count_ones(), 1);
@@ -97,10 +97,10 @@ fn a_rotten_bit_stays_rotten() {
 fn a_lying_flush_shows_at_the_next_power_cut() {
     let mut lost = 0;
     for seed in 0..20 {
-        let world = prepared(seed, |options| options.lying_flush_chance = 1.0);
+        let world = prepared(seed, |options| options.ignored_flush_probability = 1.0);
         write(&world, 0, 4096, b'n').expect("it says that all is well");
         assert_eq!(changed(&read(&world)).len(), 4096, "seed {seed}");
-        assert_eq!(world.device_faults(1).lies, 1);
+        assert_eq!(world.device_faults(1).ignored_flushes, 1);
         world.crash_node(1);
         lost += usize::from(changed(&read(&world)).len() < 4096);
     }
@@ -111,9 +111,9 @@ fn a_lying_flush_shows_at_the_next_power_cut() {
 fn a_failed_write_did_nothing_or_something_or_a_first_piece() {
     let (mut nothing, mut pieces, mut sectors) = (0, 0, 0);
     for seed in 0..60 {
-        let world = prepared(seed, |options| options.disk_error_chance = 1.0);
+        let world = prepared(seed, |options| options.disk_error_probability = 1.0);
         write(&world, 0, 16384, b'n').expect_err("it fails");
-        world.change_options(|options| options.disk_error_chance = 0.0);
+        world.change_options(|options| options.disk_error_probability = 0.0);
         let changed = changed(&read(&world));
         assert!(changed.len().is_multiple_of(512));
         match changed.last() {

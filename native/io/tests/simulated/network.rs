@@ -144,7 +144,7 @@ fn a_paused_node_answers_later() {
 #[test]
 fn resets_come_by_chance() {
     let options = SimOptions {
-        reset_chance: 0.05,
+        reset_probability: 0.05,
         ..SimOptions::default()
     };
     let (world, socket, _) = connected(6, options);

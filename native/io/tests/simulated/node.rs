@@ -48,7 +48,7 @@ fn a_failed_path_fails_until_it_is_mended() {
         assert!(runtime.info(Path::new("/one/f")).is_err());
         open(&runtime, "/two/f").read(0, 4096).await.unwrap();
     });
-    world.mend_path(1, Path::new("/one"));
+    world.repair_path(1, Path::new("/one"));
     run(
         &world,
         1,
@@ -81,7 +81,7 @@ fn a_full_disk_says_so() {
 #[test]
 fn disk_errors_come_by_chance_and_may_leave_a_part() {
     let options = SimOptions {
-        disk_error_chance: 0.2,
+        disk_error_probability: 0.2,
         ..SimOptions::default()
     };
     let world = SimWorld::new(4, options);
@@ -108,11 +108,11 @@ fn disk_errors_come_by_chance_and_may_leave_a_part() {
 #[test]
 fn lies_of_a_disk_are_revealed_by_a_power_cut() {
     let lying = SimOptions {
-        lying_flush_chance: 1.0,
+        ignored_flush_probability: 1.0,
         ..SimOptions::default()
     };
     let forgetful = SimOptions {
-        lost_write_chance: 1.0,
+        lost_write_probability: 1.0,
         ..SimOptions::default()
     };
     for (options, is_read_before) in [(lying, true), (forgetful, false)] {

@@ -46,9 +46,9 @@ fn live(runtime: &Runtime, own: u32, nodes: u32) {
 /// A history of `rounds` random faults; returns its hash and the number of its events.
 fn history(seed: u64, rounds: usize) -> (u64, u64) {
     let options = SimOptions {
-        reset_chance: 0.002,
-        disk_error_chance: 0.01,
-        disk_stall_chance: 0.02,
+        reset_probability: 0.002,
+        disk_error_probability: 0.01,
+        disk_stall_probability: 0.02,
         ..SimOptions::default()
     };
     let world = SimWorld::new(seed, options);

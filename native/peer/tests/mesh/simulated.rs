@@ -127,7 +127,7 @@ fn a_seed_replays() {
         for id in [2, 3, 2] {
             world.works(id);
         }
-        world.world.change_options(|options| options.reset_chance = 0.05);
+        world.world.change_options(|options| options.reset_probability = 0.05);
         world.world.run_for(10 * SECOND);
         let events: Vec<Vec<String>> = world.nodes.iter().map(|node| node.events.borrow().clone()).collect();
         (world.world.event_hash(), events, world.nodes[0].mesh.peers())
@@ -139,7 +139,7 @@ fn a_seed_replays() {
 fn a_request_arrives_at_most_once_however_often_connections_break() {
     on_seeds(|seed| {
         let world = World::new(seed, 2);
-        world.world.change_options(|options| options.reset_chance = 0.02);
+        world.world.change_options(|options| options.reset_probability = 0.02);
         let mut outcomes = [0; 3];
         let mut answered = Vec::new();
         for bucket in 0..300 {
@@ -367,7 +367,7 @@ fn bulk_waits_no_longer_than_its_deadline_and_flows_again_when_its_receiver_does
 fn credit_is_not_lost_with_connections() {
     on_seeds(|seed| {
         let world = World::with(seed, 2, 1 << 20, None);
-        world.world.change_options(|options| options.reset_chance = 0.02);
+        world.world.change_options(|options| options.reset_probability = 0.02);
         let body = Bytes::from(vec![1; 700_000]);
         let mut answered = 0;
         for _ in 0..60 {

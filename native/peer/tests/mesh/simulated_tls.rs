@@ -25,7 +25,7 @@ fn a_seed_replays_with_tls() {
         for id in [2, 3, 2] {
             world.works(id);
         }
-        world.world.change_options(|options| options.reset_chance = 0.05);
+        world.world.change_options(|options| options.reset_probability = 0.05);
         world.world.run_for(10 * SECOND);
         let events: Vec<Vec<String>> = world.nodes.iter().map(|node| node.events.borrow().clone()).collect();
         (world.world.event_hash(), events, world.nodes[0].mesh.peers())
@@ -38,7 +38,7 @@ fn sessions_break_and_come_back() {
     let tls = Authority::new().certify(&NODES);
     on_seeds(|seed| {
         let world = world(seed, &tls);
-        world.world.change_options(|options| options.reset_chance = 0.02);
+        world.world.change_options(|options| options.reset_probability = 0.02);
         let body = Bytes::from(vec![1; 300_000]);
         let mut answered = 0;
         for _ in 0..60 {
@@ -53,7 +53,7 @@ fn sessions_break_and_come_back() {
             }
         }
         assert!(answered > 10, "only {answered} of 60");
-        world.world.change_options(|options| options.reset_chance = 0.0);
+        world.world.change_options(|options| options.reset_probability = 0.0);
         world.until(|world| world.nodes[0].peer(2).encrypted);
         for (from, to) in [(1, 2), (2, 1)] {
             world.world.block(from, to);

@@ -70,7 +70,7 @@ impl Cluster {
         for slot in self.slots_of(node) {
             match failed {
                 true => self.world.fail_path(node as u32, &drive_path(slot)),
-                false => self.world.mend_path(node as u32, &drive_path(slot)),
+                false => self.world.repair_path(node as u32, &drive_path(slot)),
             }
         }
     }
@@ -88,7 +88,7 @@ impl Cluster {
     pub fn set_disk_error_chance(&mut self, chance: f64) {
         self.event(&format!("disk operations fail with a chance of {chance}"));
         self.disks_err = chance > 0.0;
-        self.world.change_options(|options| options.disk_error_chance = chance);
+        self.world.change_options(|options| options.disk_error_probability = chance);
     }
     /// Flips `count` bytes of a node's drives that are not zero: bits rot where something is.
     pub fn rot(&mut self, node: usize, count: usize, random: &mut Random) {

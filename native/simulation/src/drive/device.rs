@@ -122,11 +122,11 @@ impl Device {
     }
     /// Reads stall, where the plan says so, or not: a start that reads all there is would take for ever.
     pub fn set_read_stalls(&self, on: bool) {
-        let chance = if on { self.plan.world.read_stall_chance } else { 0.0 };
-        self.world.change_options(|options| options.read_stall_chance = chance);
+        let chance = if on { self.plan.world.read_stall_probability } else { 0.0 };
+        self.world.change_options(|options| options.read_stall_probability = chance);
     }
     /// Device errors by chance, from now on.
     pub fn set_error_chance(&self, chance: f64) {
-        self.world.change_options(|options| options.disk_error_chance = chance);
+        self.world.change_options(|options| options.disk_error_probability = chance);
     }
 }

@@ -82,11 +82,11 @@ impl Damage {
     /// Lets a device do it this often.
     pub fn set(self, options: &mut SimOptions, chance: f64) {
         let field = match self {
-            Damage::LostWrites => &mut options.lost_write_chance,
-            Damage::MisdirectedWrites => &mut options.misdirected_write_chance,
-            Damage::StaleReads => &mut options.stale_read_chance,
-            Damage::BitRot => &mut options.bit_rot_chance,
-            Damage::LyingFlushes => &mut options.lying_flush_chance,
+            Damage::LostWrites => &mut options.lost_write_probability,
+            Damage::MisdirectedWrites => &mut options.misdirected_write_probability,
+            Damage::StaleReads => &mut options.stale_read_probability,
+            Damage::BitRot => &mut options.bit_rot_probability,
+            Damage::LyingFlushes => &mut options.ignored_flush_probability,
         };
         *field = chance;
     }
@@ -303,7 +303,7 @@ fn world(random: &mut Random) -> SimOptions {
     options.disk_delay = range(30, 5_000).unwrap_or(options.disk_delay);
     options.flush_delay = range(30, 20_000).unwrap_or(options.flush_delay);
     if random.percent(20) {
-        options.disk_stall_chance = 0.005;
+        options.disk_stall_probability = 0.005;
         options.disk_stall = Duration::from_millis(random.between(10, 2_000));
     }
     options.sector_bytes = if random.percent(50) { 512 } else { 4096 };

@@ -366,7 +366,7 @@ impl Run<'_> {
             self.history.count(if end == End::Kill { "kills" } else { "closes" });
         }
         let limit = Instant(now.0.saturating_sub(MARKS_DURABLE.as_nanos() as u64));
-        let sure = self.plan.is_sound() && self.plan.world.disk_stall_chance == 0.0 && !shift.was_full.get();
+        let sure = self.plan.is_sound() && self.plan.world.disk_stall_probability == 0.0 && !shift.was_full.get();
         self.model
             .borrow_mut()
             .keys_mut()

@@ -49,7 +49,7 @@ impl Theme {
         // What goes wrong beside it would mostly end it early.
         if random.percent(80) {
             plan.trouble = Trouble::None;
-            plan.world.disk_stall_chance = 0.0;
+            plan.world.disk_stall_probability = 0.0;
             plan.world.disk_capacity_bytes = SimOptions::default().disk_capacity_bytes;
         }
         plan.life_events = 6_000;
@@ -96,7 +96,7 @@ fn slow_readers(plan: &mut DrivePlan, random: &mut Random) {
     plan.load.inline_bytes = random.between(16, 40) << 10;
     plan.cache_bytes = if random.percent(70) { 0 } else { random.below(256 << 10) };
     // Rare enough to leave the cleaner alone, which reads too.
-    plan.world.read_stall_chance = 0.01 * random.between(3, 12) as f64;
+    plan.world.read_stall_probability = 0.01 * random.between(3, 12) as f64;
     plan.world.read_stall = Duration::from_millis(random.between(5, 60));
     plan.load.actions.extend([(14, Action::Read), (14, Action::Blocks)]);
 }

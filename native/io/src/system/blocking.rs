@@ -6,9 +6,9 @@ use futures_util::FutureExt;
 use std::io;
 
 /// Starts `call` at once. It continues even if the result is dropped.
-pub(crate) fn beside<T: Send + 'static>(call: impl FnOnce() -> io::Result<T> + Send + 'static) -> Later<T> {
+pub(crate) fn spawn_blocking<T: Send + 'static>(call: impl FnOnce() -> io::Result<T> + Send + 'static) -> Later<T> {
     let (sender, receiver) = oneshot::channel();
-    let started = crate::process::processor::spawn_thread("names", move || {
+    let started = crate::process::cpu::spawn_thread("names", move || {
         // If the receiver is gone, the result is dropped, which closes a file again.
         let _ = sender.send(call());
     });

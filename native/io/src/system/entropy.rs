@@ -6,14 +6,14 @@ use crate::process::calls::retry;
 const BATCH_BYTES: usize = 256;
 
 /// Random bytes that were not used yet.
-pub(crate) struct Chance {
+pub(crate) struct Entropy {
     batch: [u8; BATCH_BYTES],
     used: usize,
 }
 
-impl Chance {
-    pub(crate) fn new() -> Chance {
-        Chance {
+impl Entropy {
+    pub(crate) fn new() -> Entropy {
+        Entropy {
             batch: [0; BATCH_BYTES],
             used: BATCH_BYTES,
         }
