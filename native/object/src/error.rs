@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// What clients are told (docs/concepts/consistency.md, "What a reply means").
+/// What clients are told (docs/concepts/consistency.md, "Response semantics").
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreError {
     /// 404 NoSuchBucket.

@@ -1,4 +1,4 @@
-//! Versions of objects: removing one, listing them all (protocol.md, "Versions of an object").
+//! Versions of objects: removing one, listing them all (protocol.md, "Object versioning").
 
 pub(crate) mod kept;
 pub(crate) mod list;

@@ -157,7 +157,7 @@ impl Client {
         outcome == Some(Outcome::Done)
     }
 
-    /// What the reply to a write says (docs/concepts/consistency.md, "What a reply means"); `None`: provably no effect.
+    /// What the reply to a write says (docs/concepts/consistency.md, "Response semantics"); `None`: provably no effect.
     pub(crate) fn outcome_of_write(&self, when: When, error: Option<&StoreError>) -> Option<Outcome> {
         match error {
             None => {

@@ -1,4 +1,4 @@
-//! A model of its own: the versions of one object (protocol.md, "Versions of an object"). The newest one lies under the object's key, each older
+//! A separate model: the versions of one object (protocol.md, "Object versioning"). The newest one is under the object's key, each older
 //! one under a key of its own, and every key is one register: a prepare raises its floor, and an accept below the floor is refused. How a
 //! register is made of drives, the other models check.
 //!

@@ -1,4 +1,4 @@
-//! What a set of answers says: protocol.md, "Judging answers", over all records of the key (the newest version) or over those of one
+//! What a set of answers says: protocol.md, "Evaluating responses", over all records of the key (the newest version) or over those of one
 //! version.
 
 use crate::config::Config;

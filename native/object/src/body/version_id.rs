@@ -1,4 +1,4 @@
-//! Which version of its key a record is (protocol.md, "Versions of an object").
+//! Which version of its key a record is (protocol.md, "Object versioning").
 //!
 //! The pair `openlake-version` of a record's metadata says it:
 //!

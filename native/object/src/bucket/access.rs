@@ -1,4 +1,4 @@
-//! Which settings decide what others than the owner may do in a bucket (protocol.md, "Access"). Its record has a mark that changes with them.
+//! The settings that grant access to a bucket (protocol.md, "Authorization"). Its record has an access mark that changes with them.
 
 use crate::bucket::buckets::Buckets;
 use crate::error::StoreError;

@@ -1,4 +1,4 @@
-//! Whether a bucket keeps versions: part of its record, so that every request goes by it (protocol.md, "Versions of an object").
+//! Whether a bucket keeps versions: part of its record, so that every request goes by it (protocol.md, "Object versioning").
 
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
 use crate::bucket::lookup::live_record;

@@ -119,7 +119,7 @@ pub enum Effect {
     Possible,
 }
 
-/// The effect of a write that did not succeed (protocol.md, "Writes without effect").
+/// The effect of a write that did not succeed (protocol.md, "Definite failures").
 pub fn effect(writer: &Writer<'_>, finding: Option<&Finding>) -> Effect {
     if writer.shared.is_some_and(|shared| !shared.alone) {
         return Effect::Possible;

@@ -1,4 +1,4 @@
-//! What the answers of drives prove about a key (protocol.md, "Judging answers"). Pure.
+//! What the answers of drives prove about a key (protocol.md, "Evaluating responses"). Pure.
 //!
 //! The newest version comes first. If it is committed or in doubt, nothing older may be looked at; only if it is provably not committed,
 //! the next one follows. Equal answers alone prove nothing, and a version is never skipped because it cannot be decoded.

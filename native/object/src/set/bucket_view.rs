@@ -38,7 +38,7 @@ pub struct BucketView {
     pub signer: Option<Signer>,
 }
 
-/// What a request goes by that was allowed under a bucket's policy and lists (protocol.md, "Access").
+/// What a request goes by that was allowed under a bucket's policy and lists (protocol.md, "Authorization").
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// The owner's: it goes on when these change.

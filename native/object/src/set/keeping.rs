@@ -1,4 +1,4 @@
-//! What a write does with the version that it takes the place of (protocol.md, "Versions of an object").
+//! What a write does with the version that it takes the place of (protocol.md, "Object versioning").
 
 use crate::set::bucket_view::Versioning;
 use std::cell::Cell;

@@ -1,4 +1,4 @@
-//! Removes one version of an object for good (protocol.md, "Versions of an object").
+//! Removes one version of an object for good (protocol.md, "Object versioning").
 //!
 //! ```text
 //! a kept version     prepare it; have its object's key promise a higher ballot, and see that it is not the newest; propose a tombstone

@@ -1,5 +1,5 @@
 //! What a client hears of a write that did not succeed: "nothing was changed" if that is so and stays so, otherwise "unknown" (protocol.md,
-//! "Writes without effect").
+//! "Definite failures").
 //!
 //! If enough drives refused, no reader can have committed the write. But if one of them is replaced, the blank drive does not remember
 //! that, and a reader may commit it after all. So before a client hears "nothing was changed", a committed version must lie above the

@@ -1,4 +1,4 @@
-//! Keeps the version that a write takes the place of, where the bucket wants that (protocol.md, "Versions of an object").
+//! Keeps the version that a write takes the place of, where the bucket wants that (protocol.md, "Object versioning").
 //!
 //! The newest version of a key lies under the key itself, all others beside it in the space `Version`. So a write first puts what it found
 //! there. It does so between its prepare and its proposal: if the key changes meanwhile, the proposal is refused, and the write looks again.

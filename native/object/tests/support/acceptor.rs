@@ -1,4 +1,4 @@
-//! One drive in memory: protocol.md, "What a drive remembers" and "Messages", exactly, and nothing else.
+//! One drive in memory: protocol.md, "Acceptor state" and "Messages", exactly, and nothing else.
 
 mod reads;
 mod usage;

@@ -1,4 +1,4 @@
-//! Who waits for a port, and who is next (pacing.md, "Order").
+//! Who waits for a port, and who is next (pacing.md, "Priorities").
 //!
 //! Each urgency has a share of the port, and uses more while others want nothing. Within an urgency, all sending nodes get the same. Whoever has
 //! been given least for its share is next, so that nobody waits for ever, and who asks for little hardly waits.

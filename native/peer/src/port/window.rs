@@ -1,4 +1,4 @@
-//! How many bytes may be under way to a port: as few as keep it busy (pacing.md, "Window").
+//! How many bytes may be under way to a port: as few as keep it busy (pacing.md, "Receive window").
 //!
 //! Bandwidth times delay would be right, but the delay is that of drives too, which differ and are slower under load. So the window is found
 //! by trying. While others wait, it is measured what arrives per second with the present window, with a wider and with a narrower one:

@@ -1,4 +1,4 @@
-//! What a drive has said of one key so far, and what it must therefore say later (protocol.md, "What a drive remembers").
+//! What a drive has said of one key so far, and what it must therefore say later (protocol.md, "Acceptor state").
 //!
 //! The model does not know what the drive decided on requests that were never answered: such a record may be held or not, until the
 //! drive tells, and then for good. All else is exact: which records it lists, under which head, its mark and its floor.
