@@ -86,6 +86,10 @@ async function end(code: number, options: { readonly hurry: boolean } = { hurry:
 }
 
 function readArguments(): string {
+  if (process.argv[2] === '--version') {
+    process.stdout.write(`${installedVersion()}\n`);
+    process.exit(0);
+  }
   const options = { config: { type: 'string', multiple: true }, check: { type: 'boolean' }, help: { type: 'boolean' } } as const;
   let values: { readonly config?: readonly string[]; readonly check?: boolean; readonly help?: boolean };
   try {

@@ -1,5 +1,6 @@
 /** The operator's process: `node operator/main.ts`, in a pod or with --kubeconfig. */
 import { hostname } from 'node:os';
+import { installedVersion } from '../node/config/installation.ts';
 import { messageOf } from '../node/config/message-of.ts';
 import { operatorHelp } from './main/help.ts';
 import { runOperator } from './main/operator.ts';
@@ -19,8 +20,8 @@ export async function operatorProcess(args: readonly string[]): Promise<number> 
 
 if (import.meta.main) {
   const args = process.argv.slice(2);
-  if (args.includes('--help')) {
-    process.stdout.write(operatorHelp);
+  if (args.includes('--help') || args.includes('--version')) {
+    process.stdout.write(args.includes('--help') ? operatorHelp : `${installedVersion()}\n`);
     process.exit(0);
   }
   try {

@@ -2,7 +2,7 @@ apiVersion: v2
 name: openlake-cluster
 description: One OpenLakeCluster, for whoever deploys by Helm alone; needs the operator
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.29.0-0"
 keywords: [s3, object storage, erasure coding, nvme]

@@ -7,9 +7,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
@@ -25,9 +25,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -45,9 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 
 ---
 # Source: openlake-operator/templates/crds.yaml
@@ -58,9 +58,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -411,9 +411,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -1873,9 +1873,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
   annotations:
     helm.sh/resource-policy: keep
 spec:
@@ -2088,9 +2088,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 rules:
   - apiGroups:
     - ""
@@ -2138,9 +2138,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -2160,9 +2160,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 rules:
   - apiGroups:
     - openlake.dev
@@ -2265,9 +2265,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -2288,9 +2288,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2310,9 +2310,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2332,9 +2332,9 @@ metadata:
   labels:
     app.kubernetes.io/name: openlake-operator
     app.kubernetes.io/instance: openlake-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: openlake-operator-0.1.0
+    helm.sh/chart: openlake-operator-0.2.0
 spec:
   replicas: 2
   selector:
@@ -2359,7 +2359,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: your-registry.invalid/openlake/operator:0.1.0
+          image: your-registry.invalid/openlake/operator:0.2.0
           imagePullPolicy: IfNotPresent
           args:
             - --namespace=openlake

@@ -4,6 +4,8 @@
  *
  *     kubectl exec POD -- openlake drive repair /dev/nvme0n1
  */
+import { installedVersion } from '../config/installation.ts';
+
 const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Map([
   ['bench', () => import('./bench.ts')],
   ['bucket', () => import('./bucket.ts')],
@@ -16,7 +18,9 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
 // The program finds its own words where it looks for them.
 const [name] = process.argv.splice(2, 1);
 const run = programs.get(name);
-if (run === undefined) {
+if (name === '--version') {
+  console.log(installedVersion());
+} else if (run === undefined) {
   console.error(`openlake: the command is '${name ?? ''}': in a storage node expected one of ${[...programs.keys()].join(', ')}`);
   process.exitCode = 2;
 } else {

@@ -3,7 +3,7 @@ import { Type } from 'typebox';
 import { Condition } from './status.ts';
 
 /**
- * Another version than that of OpenLakeCluster, as the first release of the operator takes the first kind of a version for its own. If it were
+ * Another version than that of OpenLakeCluster, as 0.1.0 of the operator takes the first kind of a version for its own. If it were
  * this one, it would wait for another definition, and do nothing.
  */
 export const TENANT_VERSION = 'v1alpha2';

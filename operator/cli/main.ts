@@ -48,7 +48,7 @@ async function main(args: readonly string[]): Promise<number> {
     print(help);
     return 0;
   }
-  if (name === '--version' || name === '-v' || name === 'version') {
+  if (name === '--version' || name === '-v' || name === 'version' || (rest.length === 1 && rest[0] === '--version')) {
     print(installedVersion());
     return 0;
   }

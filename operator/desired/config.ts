@@ -22,7 +22,7 @@ import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
-import { namesOf, splitConfig } from './first-release.ts';
+import { namesOf, splitConfig } from './config-compatibility.ts';
 import { decodeSets } from './layout.ts';
 import { type PeerTlsSettings, peerTlsFiles, peerTlsTable } from './peer-tls.ts';
 import type { Platform } from './platform.ts';
@@ -71,7 +71,7 @@ export type RenderedConfigs = {
   readonly later: LaterPart;
 };
 
-/** Keys that were added after the first release, and the hash that a node reports when it has read them. */
+/** Keys that were added after 0.1.0, and the hash that a node reports when it has read them. */
 export type LaterPart = { readonly keys: readonly string[]; readonly hash: string };
 
 /** The size of a Secret, for which the API server has a limit. */
@@ -87,12 +87,12 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
   for (const member of input.members) {
     const split = splitConfig(nodeConfig(input, member));
     if (shared === undefined) {
-      shared = renderSharedPart(split.first);
+      shared = renderSharedPart(split.base);
       const keys = namesOf(split.later);
       if (keys.length > 0) files[LATER_FILE] = renderLaterKeys(split.later);
       later = { keys, hash: hashOfLaterKeys(files[LATER_FILE]) };
     }
-    const own = renderOwnPart(split.first);
+    const own = renderOwnPart(split.base);
     files[`${member.nodeName}.toml`] = own;
     hashes.set(member.nodeName, createHash('sha256').update(joinParts(own, shared)).digest('hex'));
   }
@@ -151,7 +151,7 @@ function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeCon
   return Object.keys(encryption).length === 0 ? {} : { encryption };
 }
 
-/** Only what differs from the defaults, as nodes of the first release know none of it. */
+/** Only what differs from the defaults, as nodes of 0.1.0 know none of it. */
 function logKeys(
   { accessLog, accessLogBucket, logDeliverySeconds }: ClusterSpec['service'],
   namespace: string,
@@ -163,13 +163,13 @@ function logKeys(
   };
 }
 
-/** Nodes of the first release take no such table without `domains`. */
+/** Nodes of 0.1.0 take no such table without `domains`. */
 function s3Table({ domains, websiteDomains }: ClusterSpec['service']): Pick<NodeConfig, 's3'> {
   if (domains === undefined && websiteDomains === undefined) return {};
   return { s3: { domains: [...(domains ?? [])], ...(websiteDomains === undefined ? {} : { website_domains: [...websiteDomains] }) } };
 }
 
-/** Only what differs from the defaults, as nodes of the first release know none of it. */
+/** Only what differs from the defaults, as nodes of 0.1.0 know none of it. */
 function networkTable({
   rdma,
   rdmaDevices,

@@ -159,7 +159,7 @@ function variables(given: NonNullable<ClusterSpec['pod']['env']>): { name: strin
  * The data plane answers the probes for liveness and readiness, on the S3 port: if only the control plane hangs, reads and writes go on.
  * The start has half an hour, as a node may have to replay a long log.
  *
- * Nodes of the first release have no readiness path there. They ignore the header and answer the liveness path.
+ * Nodes of 0.1.0 have no readiness path there. They ignore the header and answer the liveness path.
  */
 function probes(network: ClusterSpec['network']): Required<Pick<V1Container, 'startupProbe' | 'livenessProbe' | 'readinessProbe'>> {
   const started = { path: '/readyz', port: network.adminPort };

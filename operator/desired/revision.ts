@@ -13,7 +13,7 @@ import { imageOf } from './image.ts';
 /** The template that a pool's DaemonSet has now. */
 export type LastTemplate = {
   readonly revision: string;
-  /** What `describeFields` wrote. Undefined in a template of the first release, whose revision is kept. */
+  /** What `describeFields` wrote. Undefined in a template of 0.1.0, whose revision is kept. */
   readonly fields: string | undefined;
 };
 

@@ -53,7 +53,7 @@ export function readAppliedClusterId(files: Readonly<Record<string, string>>): s
   }
 }
 
-/** The first release knew neither this table nor that of TLS with clients, so they stand among the later keys. */
+/** 0.1.0 knew neither this table nor that of TLS with clients, so they stand among the later keys. */
 function readMasterKeys(files: Readonly<Record<string, string>>): readonly string[] | undefined {
   try {
     return (parse(files[LATER_FILE] ?? '') as Pick<NodeConfig, 'encryption'>).encryption?.keys;

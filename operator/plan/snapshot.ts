@@ -49,7 +49,7 @@ export type ObservedPod = {
   readonly pool: string;
   /** Revision of the template that it was made from. */
   readonly revision: string;
-  /** What it runs with (desired/revision.ts); empty if an operator of the first release made it. */
+  /** What it runs with (desired/revision.ts); empty if an operator of 0.1.0 made it. */
   readonly restartFields: string;
   readonly ready: boolean;
   /** When it became ready; undefined while it is not. */
@@ -161,7 +161,7 @@ export type Snapshot = {
   readonly appliedClusterId?: string | undefined;
   /** Hash of each node's configuration as it was applied last, by node name. */
   readonly appliedHashes?: ReadonlyMap<string, string> | undefined;
-  /** Hash of the keys in it that came after the first release; empty if there are none. */
+  /** Hash of the keys in it that came after 0.1.0; empty if there are none. */
   readonly appliedLaterHash?: string | undefined;
   /** New random secrets, for a cluster that has none. */
   readonly generated: ClusterSecrets & { readonly clusterId: string; readonly masterKey: string };

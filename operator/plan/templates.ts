@@ -6,7 +6,7 @@ import type { LastTemplate } from '../desired/revision.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /**
- * By pool. Operators of the first release did not write down what pods run with. Their template is known to be that of the resource only
+ * By pool. Operators of 0.1.0 did not write down what pods run with. Their template is known to be that of the resource only
  * if the resource was not changed since they looked at it.
  */
 export function lastTemplates(resource: OpenLakeCluster, { cluster, children }: Snapshot): ReadonlyMap<string, LastTemplate> {

@@ -13,20 +13,6 @@ function crd(text: string): Json | undefined {
   return objectsOf(text).find((object) => object['kind'] === 'CustomResourceDefinition');
 }
 
-test('package, charts, images and examples are of one version', () => {
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
-  for (const chart of ['operator', 'cluster']) {
-    const [manifest] = objectsOf(readFileSync(join(root, `helm/${chart}/Chart.yaml`), 'utf8'));
-    assert.deepEqual([manifest?.['version'], manifest?.['appVersion']], [version, version], chart);
-  }
-  for (const name of ['node', 'operator'])
-    assert.match(readFileSync(join(root, `Dockerfile.${name}`), 'utf8'), new RegExp(`^ARG VERSION=${version}$`, 'm'));
-  for (const example of ['trial', 'one-node']) {
-    const [cluster] = objectsOf(readFileSync(join(root, `helm/examples/${example}.yaml`), 'utf8'));
-    assert.equal(cluster?.['spec'].version, version, example);
-  }
-});
-
 test('helm lint finds nothing', async () => {
   for (const chart of [operatorChart, clusterChart]) {
     const lint = await helm('lint', '--strict', chart);

@@ -26,7 +26,7 @@ describe('mistakes', () => {
   });
 
   const mistakes = [
-    { name: 'a version that has no image', wrong: { version: '9.9.9' }, right: { version: '0.1.0' }, message: /node:9\.9\.9.*not found/ },
+    { name: 'a version that has no image', wrong: { version: '9.9.9' }, right: { version: '0.2.0' }, message: /node:9\.9\.9.*not found/ },
     {
       name: 'a user who may not read the drives',
       wrong: { pod: { runAsUser: 1000 } },

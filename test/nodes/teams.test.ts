@@ -13,7 +13,7 @@ import { isWhole, type Lake, sharedLake } from './lake.ts';
 import { waitUntil } from './wait.ts';
 
 const TEAMS = ['red', 'blue'] as const;
-const IMAGE = 'registry.example.com/openlake/node:0.1.0';
+const IMAGE = 'registry.example.com/openlake/node:0.2.0';
 
 /** Writes an object and reads it back, then tries the same with the bucket of the other team. Prints the outcomes. */
 const JOB = `

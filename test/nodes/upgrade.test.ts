@@ -7,13 +7,13 @@ test('an upgrade, node by node', async (context) => {
   const lake = await sharedLake();
   const [first] = lake.nodes;
   assert.ok(first !== undefined);
-  const image = 'registry.example.com/openlake/node:0.1.1';
+  const image = 'registry.example.com/openlake/node:0.2.1';
   const pushed = await lake.shell([`docker build -f Dockerfile.node -t ${image} .`, `docker push ${image}`]);
   assert.equal(pushed.code, 0, pushed.stderr);
   await using client = await lake.startClient(first);
   await client.goOn(200);
-  await lake.change({ version: '0.1.1', update: { minReadySeconds: 5 } });
-  const tookS = await lake.waitFor('the upgrade', (status, object) => isWhole(status, object) && status.version?.target === '0.1.1');
+  await lake.change({ version: '0.2.1', update: { minReadySeconds: 5 } });
+  const tookS = await lake.waitFor('the upgrade', (status, object) => isWhole(status, object) && status.version?.target === '0.2.1');
   await client.goOn(200);
   const requests = await client.end();
   context.diagnostic(`${tookS} s for four nodes, ${requests} requests`);

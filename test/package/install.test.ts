@@ -31,6 +31,7 @@ test('the package that npm makes of the checkout runs in an empty folder, with a
     [],
     'the package holds what only a checkout needs',
   );
+  assert.ok(content.includes('LICENSE'));
   const commands = [...(await user.run('npx', 'openlake', '--help')).matchAll(/^ {2}([a-z]+) /gm)].map(([, name = '']) => name);
   assert.ok(commands.includes('user'), commands.join());
   for (const name of commands) assert.match(await user.run('npx', 'openlake', name, '--help'), /\w/, `the package lacks ${name}`);

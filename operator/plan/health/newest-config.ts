@@ -12,7 +12,7 @@ export type NewestConfig = { readonly configHashes: ReadonlyMap<string, string>;
 /** The resource does not ask for this key: the operator adds it for a check that older nodes do not make. */
 const UNREQUESTED_KEY = 'log.access_log_namespace';
 
-/** Whether a node uses the newest configuration. Nodes of the first release neither read nor report the keys that were added later. */
+/** Whether a node uses the newest configuration. Nodes of 0.1.0 neither read nor report the keys that were added later. */
 export function usesNewest({ nodeName }: Pick<MemberStatus, 'nodeName'>, config: ConfigView, newest: NewestConfig): boolean {
   const isLaterRead = config.later === undefined || config.later.hash === newest.laterConfig.hash;
   return config.hash === newest.configHashes.get(nodeName) && isLaterRead;

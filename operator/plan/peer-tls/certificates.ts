@@ -9,9 +9,9 @@ import { peerName } from '../../../node/config/peer-tls.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName } from '../../desired/peer-tls.ts';
+import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { checkValidity } from './validity.ts';
 
 export type CertificatesPlan =
   | { readonly kind: 'off'; readonly finding: Finding }

@@ -3,12 +3,12 @@
  * for.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { certificateEnd } from '../certificate-validity.ts';
 import { yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { planCertificates } from './certificates.ts';
 import { checkLinks } from './links.ts';
 import { type PeerTlsPlan, planPeerTls } from './settings.ts';
-import { certificateEnd } from './validity.ts';
 
 /** The settings to apply; undefined where nodes must not start before a certificate is corrected. */
 export function changePeerTls(draft: Draft, resource: OpenLakeCluster): PeerTlsPlan | undefined {

@@ -112,7 +112,7 @@ function keysOf(answer: MemberFacts['answer']): string[] {
   return (answer?.config?.restartKeys ?? []).filter((key) => !/^(limits|log)\b/.test(key));
 }
 
-/** What changed for the pods to restart, by name of field. A pod of the first release does not say what it runs with; its template may. */
+/** What changed for the pods to restart, by name of field. A pod of 0.1.0 does not say what it runs with; its template may. */
 function causeOf(stale: readonly MemberFacts[], { templates, lastTemplates }: RolloutInput): string {
   const names = stale.flatMap(({ member, pod, answer }) => {
     const last = lastTemplates.get(member.pool);

@@ -7,10 +7,10 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { type S3TlsWish, s3TlsWish } from '../../desired/s3-wish.ts';
+import { certificateEnd } from '../certificate-validity.ts';
 import { type Finding, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { usesNewest } from '../health/newest-config.ts';
-import { certificateEnd } from '../peer-tls/validity.ts';
 import { findS3Certificate, type S3CertificatePlan } from './find-certificate.ts';
 import { ignoresS3Tls } from './ignored.ts';
 import { decideSource, requestCertificate } from './request-certificate.ts';

@@ -6,8 +6,8 @@
 import { certificatesOf, rewriteChain } from '../../../node/config/peer-certificates.ts';
 import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../../../node/config/server-certificate.ts';
 import type { S3TlsWish } from '../../desired/s3-wish.ts';
+import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
-import { checkValidity } from '../peer-tls/validity.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type S3CertificatePlan =

@@ -67,6 +67,6 @@ test('the revision stays while the fields stay, whoever chose it', () => {
   const fresh = chooseRevision(fields, undefined);
   assert.match(fresh, /^[0-9a-f]{16}$/);
   assert.equal(chooseRevision(fields, { revision: 'theirs', fields }), 'theirs');
-  assert.equal(chooseRevision(fields, { revision: 'of the first release', fields: undefined }), 'of the first release');
+  assert.equal(chooseRevision(fields, { revision: 'of 0.1.0', fields: undefined }), 'of 0.1.0');
   assert.notEqual(chooseRevision(fieldsOf({ version: '0.2.0' }), { revision: 'theirs', fields }), 'theirs');
 });

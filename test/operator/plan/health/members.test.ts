@@ -21,7 +21,7 @@ function describe(...warnings: readonly (readonly string[] | undefined)[]): Retu
       capacityBytes: 1,
       usedBytes: 0,
     } as const;
-    // Nodes of the first release do not report warnings.
+    // Nodes of 0.1.0 do not report warnings.
     return { ...drive, durabilityClass: 'fua', ...(texts === undefined ? {} : { warnings: [...texts] }) };
   });
   const info = {

@@ -1,4 +1,4 @@
-/** A new operator takes over a cluster from one of the first release. No pod restarts for that, and later changes restart pods as usual. */
+/** A new operator takes over a cluster from one of 0.1.0. No pod restarts for that, and later changes restart pods as usual. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { V1DaemonSet } from '@kubernetes/client-node';
@@ -7,9 +7,9 @@ import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedChild, Snapshot } from '../../../../operator/plan/snapshot.ts';
 import { runningSnapshot } from '../../sample-snapshot.ts';
-import { message, withSpec } from '../pass-views.ts';
+import { condition, message, withSpec } from '../pass-views.ts';
 
-/** The annotation of the first release: a hash of the whole pod, without the fields in it. */
+/** The annotation of 0.1.0: a hash of the whole pod, without the fields in it. */
 const OLD = '0123456789abcdef';
 const image = 'your-registry.invalid/openlake/node:0.1.0';
 
@@ -33,7 +33,7 @@ function written(snapshot: Snapshot, pass: Pass): Snapshot {
   return { ...snapshot, children: [{ kind: 'DaemonSet', name: 'sample-p0', uid: 'd', revision, restartFields, image }] };
 }
 
-test('pods of the first release go on, and are of the newest revision', () => {
+test('pods of 0.1.0 go on, and are of the newest revision', () => {
   const snapshot = takenOver();
   const pass = planPass(snapshot);
   assert.equal(templateOf(pass)?.[REVISION], OLD);
@@ -60,3 +60,23 @@ test('a resource that was changed while no operator looked is rolled out', () =>
   const unwritten = takenOver({ image: 'your-registry.invalid/openlake/node:0.0.9' });
   assert.equal(planPass(unwritten).status.rollout?.total, 4);
 });
+
+// spec.version is only the image tag, and images of either release may have been pushed under the tag 0.1.0.
+for (const reported of ['0.1.0', '0.2.0']) {
+  test(`spec.version 0.1.0 with nodes that report ${reported} keeps its image, restarts no pod, and is ready`, () => {
+    const snapshot = takenOver();
+    const answers = new Map(
+      [...snapshot.answers].map(([id, answer]) => [id, { ...answer, info: answer.info && { ...answer.info, version: reported } }]),
+    );
+    const { status, actions } = planPass({ ...snapshot, answers });
+    const images = actions.flatMap((action) =>
+      action.kind === 'apply' && action.object.kind === 'DaemonSet'
+        ? ((action.object as V1DaemonSet).spec?.template.spec?.containers.map((container) => container.image) ?? [])
+        : [],
+    );
+    assert.deepEqual(images, [image]);
+    assert.deepEqual(status.version, { target: '0.1.0', current: reported });
+    assert.equal(status.rollout, undefined);
+    assert.match(condition(status, 'Ready'), /^True /);
+  });
+}

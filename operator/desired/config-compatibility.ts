@@ -1,15 +1,15 @@
 /**
- * Separates the configuration keys that nodes of the first release know from those that were added later.
+ * Splits a node's configuration into the keys that 0.1.0 supports and the keys that were added later.
  *
- * A node refuses a configuration with unknown keys. So later keys go into a file of their own, which nodes of the first release don't read,
- * and of which later nodes use the keys that they know (node/config/later-keys.ts). That way an operator can be newer than its nodes.
+ * A node rejects a configuration with unknown keys, so later keys go into a separate file. 0.1.0 does not read that file, and newer nodes
+ * use the keys in it that they support (node/config/later-keys.ts). This lets the operator be newer than its nodes.
  */
 import type { NodeConfig } from '../../node/config/schema.ts';
 
 type Table = Readonly<Record<string, unknown>>;
 
-/** Tables with the keys that the first release has. Lists belong to it as a whole. Never add anything here: what is new is a later key. */
-const FIRST_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
+/** The keys of 0.1.0, by table; a list cannot be split. Never add anything here: every new key is a later key. */
+const BASE_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
   cluster: ['id', 'name', 'region', 'bootstrap'],
   layout: ['epoch', 'hash'],
   node: ['id', 'name', 'address'],
@@ -36,31 +36,31 @@ const FIRST_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
 
 export type SplitConfig = {
   /** What every node reads. */
-  readonly first: NodeConfig;
+  readonly base: NodeConfig;
   /** What only later nodes read. */
   readonly later: Table;
 };
 
 export function splitConfig(config: NodeConfig): SplitConfig {
-  const first: Record<string, unknown> = {};
+  const base: Record<string, unknown> = {};
   const later: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(config)) {
-    const keys = FIRST_KEYS[name];
+    const keys = BASE_KEYS[name];
     if (keys === undefined) later[name] = value;
-    else if (keys === 'list') first[name] = value;
+    else if (keys === 'list') base[name] = value;
     else {
       const entries = Object.entries(value as Table).filter(([, entry]) => entry !== undefined);
-      first[name] = Object.fromEntries(entries.filter(([key]) => keys.includes(key)));
+      base[name] = Object.fromEntries(entries.filter(([key]) => keys.includes(key)));
       const others = entries.filter(([key]) => !keys.includes(key));
       if (others.length > 0) later[name] = Object.fromEntries(others);
     }
   }
-  return { first: first as NodeConfig, later };
+  return { base: base as NodeConfig, later };
 }
 
 /** The names of the later keys, such as `s3.domains`. */
 export function namesOf(later: Table): string[] {
   return Object.entries(later).flatMap(([name, value]) =>
-    FIRST_KEYS[name] === undefined ? [name] : Object.keys(value as Table).map((key) => `${name}.${key}`),
+    BASE_KEYS[name] === undefined ? [name] : Object.keys(value as Table).map((key) => `${name}.${key}`),
   );
 }
