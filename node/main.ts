@@ -8,11 +8,8 @@
  * Exit codes: 0 after SIGTERM or SIGINT, 1 when the node cannot start or go on, 2 for wrong usage or configuration.
  */
 import { parseArgs } from 'node:util';
-import { prepareFabricEnvironment } from './config/fabric-environment.ts';
-import { installedVersion } from './config/installation.ts';
 import { keepLastGood, lastGoodPath } from './config/last-good.ts';
 import { ConfigError } from './config/load.ts';
-import { messageOf } from './config/message-of.ts';
 import { watchConfigFile } from './config/watch.ts';
 import { wallMs } from './engine/clock.ts';
 import { describeLosses } from './layout/losses.ts';
@@ -23,6 +20,9 @@ import { HostCluster } from './main/host-cluster.ts';
 import { createLog } from './main/log.ts';
 import { adjustOomScore } from './main/memory-shortage.ts';
 import { StorageNode } from './main/storage-node.ts';
+import { prepareFabricEnvironment } from './runtime/fabric-environment.ts';
+import { installedVersion } from './runtime/installation.ts';
+import { messageOf } from './text/message-of.ts';
 
 const USAGE = `Usage: openlake node --config FILE
        openlake node --check --config FILE [--config FILE ...]

@@ -1,7 +1,7 @@
 /** The operator's process: `node operator/main.ts`, in a pod or with --kubeconfig. */
 import { hostname } from 'node:os';
-import { installedVersion } from '../node/config/installation.ts';
-import { messageOf } from '../node/config/message-of.ts';
+import { installedVersion } from '../node/runtime/installation.ts';
+import { messageOf } from '../node/text/message-of.ts';
 import { operatorHelp } from './main/help.ts';
 import { runOperator } from './main/operator.ts';
 import { readOptions } from './main/options.ts';

@@ -7,7 +7,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { joinEndpoint } from '../config/check.ts';
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 
 export type NodeReply = {
   /** 0: there was none, and `text` says why. */

@@ -243,7 +243,7 @@ export const ConfigView = Type.Object(
 
 const Texts = Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } });
 
-/** What a host remembers of its cluster (node/config/host-record.ts). */
+/** What a host remembers of its cluster (node/config/host/record.ts). */
 const FormedView = Type.Object({ cluster: Type.String(), whole: Type.Boolean(), served: Type.Boolean(), settings: Texts });
 
 /**

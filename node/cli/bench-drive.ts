@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { messageOf } from '../config/message-of.ts';
 import { type DriveBenchReport, runDriveBench } from '../engine/bench.ts';
+import { messageOf } from '../text/message-of.ts';
 import { formatBytes, formatLatency, formatTable } from './bench-report.ts';
 import { numberOption, sizeOption } from './option-values.ts';
 

@@ -5,10 +5,10 @@
 
 import { lookup } from 'node:dns/promises';
 import { rootCertificates } from 'node:tls';
-import { prepareFabricEnvironment } from '../config/fabric-environment.ts';
-import { messageOf } from '../config/message-of.ts';
-import { readTextLossily } from '../config/text-file.ts';
 import { type BenchConfig, type BenchReport, runBench } from '../engine/bench.ts';
+import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextLossily } from '../text/text-file.ts';
 import { awsEnvironment } from './aws-environment.ts';
 import { benchDrive } from './bench-drive.ts';
 import { BENCH_HELP, type BenchRequest, parseBenchArguments } from './bench-options.ts';

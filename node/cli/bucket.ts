@@ -1,7 +1,7 @@
 /** `openlake bucket`: shows what buckets use, and sets their quotas, with nothing but an S3 endpoint and its keys. */
 
 import { parseArgs } from 'node:util';
-import { readInteger } from '../config/read-number.ts';
+import { readInteger } from '../text/number.ts';
 import { formatBytes } from './bench-report.ts';
 import { askAll, ENDPOINT_OPTIONS, oneName, runCommand } from './endpoint-command.ts';
 import { numberOption, sizeOption } from './option-values.ts';

@@ -5,7 +5,6 @@
  * Exit codes: 0 done and sound, 1 errors were found or it could not be done, 2 wrong usage.
  */
 import { parseArgs } from 'node:util';
-import { messageOf } from '../config/message-of.ts';
 import {
   identifyPlace,
   inspectDrive,
@@ -15,6 +14,7 @@ import {
   verifyDrive,
   wipePlace,
 } from '../engine/drive-tool.ts';
+import { messageOf } from '../text/message-of.ts';
 import { formatInspection, formatPlace, formatRebuilt, formatVerification } from './drive-report.ts';
 
 const HELP = `Usage: openlake drive ACTION PLACE [--json]

@@ -1,6 +1,7 @@
 /** What the commands have in common that need nothing but an S3 endpoint and its keys: some options, help, errors and exit codes. */
-import { messageOf } from '../config/message-of.ts';
+
 import { Turns } from '../engine/turns.ts';
+import { messageOf } from '../text/message-of.ts';
 
 export const FLAG = { type: 'boolean', default: false } as const;
 export const ENDPOINT_OPTIONS = { endpoint: { type: 'string' }, region: { type: 'string' }, json: FLAG } as const;

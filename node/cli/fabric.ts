@@ -5,11 +5,11 @@
  */
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { prepareFabricEnvironment } from '../config/fabric-environment.ts';
 import { loadNodeConfig } from '../config/load.ts';
-import { messageOf } from '../config/message-of.ts';
-import { withDevices } from '../config/rdma-names.ts';
 import { type FabricTools, loadAddon } from '../engine/addon.ts';
+import { withDevices } from '../rdma/device-names.ts';
+import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
+import { messageOf } from '../text/message-of.ts';
 import { type Machine, readMachine } from './fabric/devices.ts';
 import { CARDS, type Finding, judgeMachine, usableDevices, type Wishes } from './fabric/findings.ts';
 import { askOthers } from './fabric/others.ts';

@@ -8,7 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { loadNodeConfig } from '../config/load.ts';
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 
 /** Below the five seconds that the image gives the whole command. */
 const TIMEOUT_MS = 3000;

@@ -1,7 +1,7 @@
 /** Operations of IAM at an S3 endpoint, for commands. */
 import path from 'node:path';
-import { messageOf } from '../config/message-of.ts';
-import { parseXml, XmlElement } from '../s3/xml-reader.ts';
+import { parseXml, XmlElement } from '../s3/request/xml-reader.ts';
+import { messageOf } from '../text/message-of.ts';
 import { type S3Access, sendS3 } from './s3-request.ts';
 
 export type Words = Readonly<Record<string, string>>;

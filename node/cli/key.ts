@@ -1,9 +1,9 @@
 /** `openlake key`: shows, makes, replaces and ends the access keys of users, with nothing but an S3 endpoint and its keys. */
 
 import { parseArgs } from 'node:util';
-import { readDuration } from '../config/read-duration.ts';
-import { readDateTime } from '../config/read-time.ts';
-import type { XmlElement } from '../s3/xml-reader.ts';
+import type { XmlElement } from '../s3/request/xml-reader.ts';
+import { readDuration } from '../text/duration.ts';
+import { readDateTime } from '../text/time.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText, type Words } from './iam-client.ts';
 import { durationOption } from './option-values.ts';

@@ -1,7 +1,7 @@
 /** Reads the values of command-line options. Errors name option, value and expectation. */
-import { DURATION_FORMS, readDuration } from '../config/read-duration.ts';
-import { readWholeNumber } from '../config/read-number.ts';
-import { readSize, SIZE_FORMS } from '../config/read-size.ts';
+import { DURATION_FORMS, readDuration } from '../text/duration.ts';
+import { readWholeNumber } from '../text/number.ts';
+import { readSize, SIZE_FORMS } from '../text/size.ts';
 
 function refuse(option: string, text: string, expected: string): never {
   throw new Error(`${option} is '${text}': expected ${expected}`);

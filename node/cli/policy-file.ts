@@ -1,6 +1,6 @@
 /** Reads a policy from a file, in the form that IAM accepts. */
-import { messageOf } from '../config/message-of.ts';
-import { readTextFile } from '../config/text-file.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextFile } from '../text/text-file.ts';
 
 /** `-` is standard input. Throws an Error that names the file. */
 export function readPolicyFile(file: string): string {

@@ -3,10 +3,10 @@
 import http from 'node:http';
 import https from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { messageOf } from '../config/message-of.ts';
-import { type Signer, signedHeaders } from '../config/sign-request.ts';
-import { readTextLossily } from '../config/text-file.ts';
-import { parseXml } from '../s3/xml-reader.ts';
+import { type Signer, signedHeaders } from '../client/sign-request.ts';
+import { parseXml } from '../s3/request/xml-reader.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextLossily } from '../text/text-file.ts';
 import { awsEnvironment, type Environment } from './aws-environment.ts';
 
 const TIMEOUT_MS = 120_000;

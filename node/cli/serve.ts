@@ -15,13 +15,13 @@ import {
   DEFAULT_MAX_CONNECTIONS,
   DEFAULT_REGION,
 } from '../config/defaults.ts';
-import { messageOf } from '../config/message-of.ts';
 import { wallMs, within } from '../engine/clock.ts';
 import { type Engine, startEngine } from '../engine/engine.ts';
 import { createLog } from '../main/log.ts';
 import { s3Tables } from '../main/node-tables.ts';
 import { checkPortIsFree } from '../main/ports.ts';
 import { s3Router } from '../s3/router.ts';
+import { messageOf } from '../text/message-of.ts';
 import { awsEnvironment } from './aws-environment.ts';
 import { findKeys, type Keys } from './serve/keys.ts';
 import { readServeOptions, SERVE_HELP, type ServeOptions } from './serve/options.ts';

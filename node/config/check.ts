@@ -10,9 +10,9 @@
  */
 
 import { isIP } from 'node:net';
+import { readDuration } from '../text/duration.ts';
+import { readSize } from '../text/size.ts';
 import { expectedKey, shownKey } from './nearest-key.ts';
-import { readDuration } from './read-duration.ts';
-import { readSize } from './read-size.ts';
 
 /** One thing that is wrong: where, what was seen (undefined: nothing), what would be right. */
 export type Problem = { readonly path: string; readonly value: unknown; readonly expected: string };

@@ -11,8 +11,8 @@
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { readTextFile } from '../text/text-file.ts';
 import { LATER_FILE } from './later-keys.ts';
-import { readTextFile } from './text-file.ts';
 import { appendFile, appendLaterKeys, MAXIMUM_CONFIG_BYTES, parseToml } from './toml.ts';
 
 /** Of the shared part; no node can have this name. */

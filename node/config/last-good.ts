@@ -5,9 +5,9 @@
  */
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
+import { readTextFile } from '../text/text-file.ts';
 import type { NodeFiles } from './node-files.ts';
 import { stateFile } from './state-file.ts';
-import { readTextFile } from './text-file.ts';
 
 /** A configuration, three files of certificates, and what JSON adds. */
 const MAXIMUM_BYTES = 16 * 1024 * 1024;

@@ -4,14 +4,15 @@
  * Somebody who fixes a file wants the whole list, not the first entry of it. So every step that can run on what is there
  * does run, and each problem names the field, the value seen and what was expected.
  */
+
+import { messageOf } from '../text/message-of.ts';
 import { check, describeProblem, joinEndpoint, type Problem, Unshown } from './check.ts';
 import { DEFAULT_ADMIN_PORT, DEFAULT_PEER_PORT, DEFAULT_S3_PORT } from './defaults.ts';
 import { readConfigText } from './file.ts';
 import { configHash } from './hash.ts';
-import { expandHostFile, inShortForm, isHostFile } from './host-file.ts';
-import { changedSettings, type HostRecord, hostRecordPath, readHostRecord } from './host-record.ts';
+import { expandHostFile, inShortForm, isHostFile } from './host/file.ts';
+import { changedSettings, type HostRecord, hostRecordPath, readHostRecord } from './host/record.ts';
 import { addLaterKeys, hashOfLaterKeys, type LaterKeys } from './later-keys.ts';
-import { messageOf } from './message-of.ts';
 import { checkRules } from './rules.ts';
 import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 import { parseToml } from './toml.ts';

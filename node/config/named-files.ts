@@ -1,6 +1,6 @@
 /** Files that a configuration names, such as certificates: read once, so that whoever judges and whoever uses them see the same. */
-import { messageOf } from './message-of.ts';
-import { readTextLossily } from './text-file.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextLossily } from '../text/text-file.ts';
 
 /** What was found at a path. */
 export type NamedFile = { readonly text: string } | { readonly problem: string };

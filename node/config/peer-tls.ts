@@ -5,9 +5,15 @@
  * expired is no error of the configuration: the node starts, says so, and takes the renewed one when it comes.
  */
 import path from 'node:path';
+import {
+  firstCertificate,
+  judgeCertificates,
+  type PeerCertificates,
+  type PeerName,
+  rewriteCertificates,
+} from '../tls/peer-certificates.ts';
 import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
-import { firstCertificate, judgeCertificates, type PeerCertificates, type PeerName, rewriteCertificates } from './peer-certificates.ts';
 import type { NodeConfig, PeerTlsConfig } from './schema.ts';
 
 /** What the data plane is given; texts are PEM, written anew from what was read. */

@@ -4,11 +4,11 @@
  * That a certificate has expired is no error of the configuration: the node starts, says so, and takes the renewed one when it comes.
  */
 import path from 'node:path';
+import { firstCertificate } from '../tls/peer-certificates.ts';
+import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../tls/server-certificate.ts';
 import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
-import { firstCertificate } from './peer-certificates.ts';
 import type { NodeConfig } from './schema.ts';
-import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from './server-certificate.ts';
 
 /** What the data plane is given; texts are PEM, written anew from what was read. */
 export type S3Tls = ServerCertificate & {

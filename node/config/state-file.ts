@@ -4,7 +4,7 @@
  */
 
 import path from 'node:path';
-import { readWholeNumber } from './read-number.ts';
+import { readWholeNumber } from '../text/number.ts';
 
 /** The file of this kind that belongs to a configuration. */
 export function stateFile(configFile: string, kind: string): string {

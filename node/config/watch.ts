@@ -6,7 +6,7 @@
  */
 import { type FSWatcher, watch } from 'node:fs';
 import path from 'node:path';
-import { messageOf } from './message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 import { type NodeFiles, readNodeFiles } from './node-files.ts';
 
 const PERIOD_MS = 1000;

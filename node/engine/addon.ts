@@ -6,10 +6,10 @@
  */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dataPlaneFile, instructionsToLeaveOut } from '../config/installation.ts';
-import { messageOf } from '../config/message-of.ts';
 import type { PeerTls } from '../config/peer-tls.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
+import { dataPlaneFile, instructionsToLeaveOut } from '../runtime/installation.ts';
+import { messageOf } from '../text/message-of.ts';
 import type { AccessTerms, Decision, Permission } from './access-terms.ts';
 import type { BenchConfig, BenchReport, DriveBenchConfig, DriveBenchReport } from './bench-figures.ts';
 import type { Usage } from './bucket-usage.ts';

@@ -1,8 +1,8 @@
 /** Asks the data plane whether it can use certificates, before anything is done with them. It needs no running engine. */
 
-import { messageOf } from '../config/message-of.ts';
 import type { PeerTls } from '../config/peer-tls.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
+import { messageOf } from '../text/message-of.ts';
 import { loadAddon, type NativeModule } from './addon.ts';
 
 /** Why a node at this address could not link to others by these certificates; undefined when it could. */

@@ -5,7 +5,7 @@
  * `take` brings all of it: requests, ends of calls, notices. A heartbeat tells the data plane that this thread is awake.
  */
 
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 import {
   type AdminRequest,
   type EngineConfig,

@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { Type } from 'typebox';
 import type { TypedServer } from '../admin/routes/health.ts';
-import { messageOf } from '../config/message-of.ts';
-import { decodeText } from '../config/text-file.ts';
 import type { AdminRequest } from '../engine/addon.ts';
 import { monotonicMs } from '../engine/clock.ts';
-import { errorField, type XmlContent } from '../s3/xml.ts';
+import { messageOf } from '../text/message-of.ts';
+import { decodeText } from '../text/text-file.ts';
+import { errorField, type XmlContent } from '../xml/writer.ts';
 import { aboutLines } from './audit.ts';
 import { carryOut, type IamService, type Sender, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';

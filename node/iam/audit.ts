@@ -1,6 +1,6 @@
 /** What the access log tells of a request of IAM or STS: whom and what it was about. Names alone, so never a secret, a token or a document. */
 import { lineOf } from '../policy/statement.ts';
-import type { XmlContent, XmlValue } from '../s3/xml.ts';
+import type { XmlContent, XmlValue } from '../xml/writer.ts';
 import type { Form } from './parameters.ts';
 
 const PARAMETERS = [

@@ -1,5 +1,5 @@
 /** Carries out an operation of IAM or STS, by whichever port it came: finds who asks, judges that, and stores what has changed. */
-import { makeAccessKeys, randomLetters } from '../config/access-keys.ts';
+
 import { wallMs } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
 import type { ControlRequest } from '../engine/requests.ts';
@@ -9,7 +9,8 @@ import type { KeyUses, LastUse } from '../identity/key-uses.ts';
 import { makeTemporaryKeys, type Session } from '../identity/session-token.ts';
 import { IdentitiesFullError } from '../identity/store/capacity.ts';
 import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/web-tokens.ts';
-import type { XmlContent } from '../s3/xml.ts';
+import { makeAccessKeys, randomLetters } from '../names/access-keys.ts';
+import type { XmlContent } from '../xml/writer.ts';
 import { authorize } from './authorization.ts';
 import { refuseDuringUpgrade } from './documents.ts';
 import { IamError, type IamErrorCode } from './errors.ts';

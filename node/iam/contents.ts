@@ -13,7 +13,7 @@ import {
   type User,
 } from '../identity/identities.ts';
 import { withCurrentPrincipals } from '../identity/people.ts';
-import type { XmlContent } from '../s3/xml.ts';
+import type { XmlContent } from '../xml/writer.ts';
 import type { Context } from './operation.ts';
 
 /** `2026-01-31T12:00:00Z` */

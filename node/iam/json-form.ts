@@ -1,5 +1,5 @@
 /** Parameters and results of operations as JSON, in the shape in which the AWS CLI takes and shows them. */
-import type { XmlValue } from '../s3/xml.ts';
+import type { XmlValue } from '../xml/writer.ts';
 import { IamError } from './errors.ts';
 import type { Form } from './parameters.ts';
 

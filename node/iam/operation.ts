@@ -7,7 +7,7 @@ import type { Identities } from '../identity/identities.ts';
 import type { LastUse } from '../identity/key-uses.ts';
 import type { Session, TemporaryKeys } from '../identity/session-token.ts';
 import type { WebToken } from '../identity/web-tokens.ts';
-import type { XmlContent } from '../s3/xml.ts';
+import type { XmlContent } from '../xml/writer.ts';
 import type { Form, Parameter } from './parameters.ts';
 
 export type Caller =

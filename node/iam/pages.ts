@@ -1,6 +1,6 @@
 /** Lists in pages, as all lists of IAM have them. */
 import type { Entity } from '../identity/identities.ts';
-import type { XmlContent, XmlValue } from '../s3/xml.ts';
+import type { XmlContent, XmlValue } from '../xml/writer.ts';
 import { invalidValue } from './errors.ts';
 import { numberFrom, optional, type Parameter } from './parameters.ts';
 

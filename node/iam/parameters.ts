@@ -1,6 +1,7 @@
 /** What the parameters of operations may be, and how they are read from the form of a request. */
-import { readInteger } from '../config/read-number.ts';
+
 import type { Tag } from '../identity/identities.ts';
+import { readInteger } from '../text/number.ts';
 import { IamError, invalidValue } from './errors.ts';
 
 export type Form = ReadonlyMap<string, string>;

@@ -4,7 +4,7 @@
  */
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest, RequestHandler } from '../engine/requests.ts';
-import { buildDocument, errorField, type XmlContent } from '../s3/xml.ts';
+import { buildDocument, errorField, type XmlContent } from '../xml/writer.ts';
 import { aboutLines } from './audit.ts';
 import { carryOut, type IamService, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';

@@ -1,5 +1,5 @@
 /** The users that the operator makes for OpenLakeUser resources, and their permissions on buckets. */
-import { BUCKETS_POLICY, bucketArns, NAMESPACE_TAG, namesBucket } from '../config/namespace-protocol.ts';
+import { BUCKETS_POLICY, bucketArns, NAMESPACE_TAG, namesBucket } from '../names/namespace-protocol.ts';
 import { findById, type Identities, listEntities, type User, withPolicies } from './identities.ts';
 import type { IdentityStore } from './identity-store.ts';
 import { policyText } from './managed-policies.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { get, type RequestOptions } from 'node:https';
 import { decodeJwt } from 'jose';
-import type { ApiServer } from '../config/service-account.ts';
+import type { ApiServer } from '../runtime/service-account.ts';
 import { findPinned, isUnknownAuthority } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
 

@@ -3,8 +3,9 @@
  *
  * Headers name the key, and have its sealed form where one is to be opened. The reply has both, and the key itself as hex digits.
  */
-import { messageOf } from '../config/message-of.ts';
+
 import type { KmsConfig } from '../config/schema.ts';
+import { messageOf } from '../text/message-of.ts';
 import { KeyService } from './key-service.ts';
 import { KmsError } from './kms-error.ts';
 

@@ -1,9 +1,9 @@
 /** Requests to a Vault server (or OpenBao, which has the same API), with the token that the configuration gives or that a login brings. */
 import { existsSync } from 'node:fs';
-import { messageOf } from '../config/message-of.ts';
 import type { KmsConfig } from '../config/schema.ts';
-import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../config/service-account.ts';
-import { readTextFile } from '../config/text-file.ts';
+import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../runtime/service-account.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextFile } from '../text/text-file.ts';
 import { KmsError } from './kms-error.ts';
 import { postToVault, type VaultReply } from './vault-request.ts';
 

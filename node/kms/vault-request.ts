@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
-import { messageOf } from '../config/message-of.ts';
 import type { KmsConfig } from '../config/schema.ts';
-import { readTextLossily } from '../config/text-file.ts';
+import { messageOf } from '../text/message-of.ts';
+import { readTextLossily } from '../text/text-file.ts';
 import { KmsError } from './kms-error.ts';
 
 /** For the request with all its redirects. */

@@ -1,6 +1,6 @@
 /** `--check`: says what configuration files mean, and where files of different hosts disagree, without starting anything. */
 import { describeProblem } from '../config/check.ts';
-import { compareSettings, describeDifference, hostSettings } from '../config/host-settings.ts';
+import { compareSettings, describeDifference, hostSettings } from '../config/host/settings.ts';
 import { ConfigError, loadConfigFile, type ParseResult } from '../config/load.ts';
 import { readPeerTls } from '../config/peer-tls.ts';
 import { readS3Tls } from '../config/s3-tls.ts';

@@ -1,6 +1,5 @@
 /** Which API a control request is for: S3, or IAM with STS. */
 import type { KmsConfig, NodeConfig } from '../config/schema.ts';
-import { ownApiServer } from '../config/service-account.ts';
 import { every, wallMs } from '../engine/clock.ts';
 import type { Primitives } from '../engine/primitives.ts';
 import type { ControlRequest, RequestHandler } from '../engine/requests.ts';
@@ -12,7 +11,8 @@ import { providerKeys } from '../identity/provider-keys.ts';
 import { WebTokens } from '../identity/web-tokens.ts';
 import { KEY_METHOD, keyAnswers } from '../kms/answer-keys.ts';
 import { accountIdOf } from '../policy/account-id.ts';
-import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access-log-bucket.ts';
+import { ownApiServer } from '../runtime/service-account.ts';
+import { answerLogTarget, LOG_TARGET_METHOD } from '../s3/access/access-log-bucket.ts';
 import { s3Router } from '../s3/router.ts';
 import type { Log } from './log.ts';
 

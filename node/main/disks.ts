@@ -5,8 +5,8 @@
  */
 import { access, open, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { messageOf } from '../config/message-of.ts';
 import { within } from '../engine/clock.ts';
+import { messageOf } from '../text/message-of.ts';
 
 /** A device that hangs must not hold up the others. */
 const PATIENCE_MS = 10_000;

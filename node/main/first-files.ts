@@ -6,14 +6,14 @@
  * all the same, as far as they can be read there: whose node this is, and who may enter.
  */
 import { check, describeProblem, type Problem } from '../config/check.ts';
-import { isHostFile, soundHostParts } from '../config/host-file.ts';
-import type { HostRecord } from '../config/host-record.ts';
+import { isHostFile, soundHostParts } from '../config/host/file.ts';
+import type { HostRecord } from '../config/host/record.ts';
 import { lastGoodPath, readLastGood } from '../config/last-good.ts';
 import { ConfigError, loadHostRecord } from '../config/load.ts';
-import { messageOf } from '../config/message-of.ts';
 import { type NodeFiles, readNodeFiles } from '../config/node-files.ts';
 import { type NodeConfig, NodeConfigSchema } from '../config/schema.ts';
 import { parseToml } from '../config/toml.ts';
+import { messageOf } from '../text/message-of.ts';
 import { type GoodFiles, judgeFiles, type Verdict } from './judge-files.ts';
 
 export type FirstFiles = GoodFiles & {

@@ -11,8 +11,8 @@
  */
 import type { HostView } from '../admin/schemas.ts';
 import { describeProblem } from '../config/check.ts';
-import { changedSettings, type HostRecord, readHostRecord, writeHostRecord } from '../config/host-record.ts';
-import { fixedSettings, hostSettings } from '../config/host-settings.ts';
+import { changedSettings, type HostRecord, readHostRecord, writeHostRecord } from '../config/host/record.ts';
+import { fixedSettings, hostSettings } from '../config/host/settings.ts';
 import type { DriveConfig, NodeConfig } from '../config/schema.ts';
 import { every, within } from '../engine/clock.ts';
 import { type Disk, lookAtDisk } from './disks.ts';

@@ -1,8 +1,9 @@
 /** Runs the background work of the identity store while the node serves. */
-import { messageOf } from '../config/message-of.ts';
+
 import { every } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
 import { type IdentityStore, MAINTENANCE_INTERVAL_MS } from '../identity/identity-store.ts';
+import { messageOf } from '../text/message-of.ts';
 import type { Log } from './log.ts';
 
 export function maintainIdentities(identities: IdentityStore, isServing: () => boolean, log: Pick<Log, 'warn'>): void {

@@ -1,6 +1,6 @@
 /** Whether a node can use what stands in its files: all rules of the configuration and of its certificates, in one place for start and change. */
 import type { Problem } from '../config/check.ts';
-import type { HostRecord } from '../config/host-record.ts';
+import type { HostRecord } from '../config/host/record.ts';
 import { type ParseResult, parseNodeConfig } from '../config/load.ts';
 import type { NodeFiles } from '../config/node-files.ts';
 import { type PeerTlsResult, readPeerTls } from '../config/peer-tls.ts';

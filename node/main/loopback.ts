@@ -8,7 +8,7 @@
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
 import { joinEndpoint, splitEndpoint } from '../config/check.ts';
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 import type { Log } from './log.ts';
 import { checkPortIsFree } from './ports.ts';
 

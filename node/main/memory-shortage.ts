@@ -6,7 +6,7 @@
  * job that took the memory. With 0 it is judged by what it uses itself. To lower the number takes CAP_SYS_RESOURCE.
  */
 import { writeFileSync } from 'node:fs';
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 import type { Log } from './log.ts';
 
 /** Sets what is added for this process; undefined leaves it. The log says when that is not allowed. */

@@ -7,7 +7,7 @@ import type { Tables } from '../engine/tables.ts';
 import { accountIdOf } from '../policy/account-id.ts';
 import { ERROR_TEMPLATE } from '../s3/error-template.ts';
 import { s3ErrorTable } from '../s3/errors.ts';
-import { headerRules } from '../s3/header-rules.ts';
+import { headerRules } from '../s3/request/header-rules.ts';
 
 /** A batch delete of 1,000 keys of 1,024 bytes, each written as a reference like `&quot;`, has 6 MiB of XML. */
 const CONTROL_BODY_BYTES = 8 * 1024 * 1024;

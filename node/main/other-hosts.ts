@@ -3,8 +3,8 @@ import { askNode } from '../admin/ask-node.ts';
 import type { HostView } from '../admin/schemas.ts';
 import { HostView as HostViewSchema } from '../admin/schemas.ts';
 import { check, joinEndpoint } from '../config/check.ts';
-import { deriveSecrets } from '../config/host-secrets.ts';
-import { compareSettings, describeDifference, hostSettings } from '../config/host-settings.ts';
+import { deriveSecrets } from '../config/host/secrets.ts';
+import { compareSettings, describeDifference, hostSettings } from '../config/host/settings.ts';
 import type { NodeConfig } from '../config/schema.ts';
 
 const TIMEOUT_MS = 3_000;

@@ -7,7 +7,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { splitEndpoint } from '../config/check.ts';
-import { messageOf } from '../config/message-of.ts';
+import { messageOf } from '../text/message-of.ts';
 
 /** Rejects with what could not be served where and why. */
 export async function checkPortIsFree(purpose: string, endpoint: string): Promise<void> {

@@ -1,7 +1,7 @@
 /** The conditions of a statement: operators, keys and values. */
 
 import { isIP } from 'node:net';
-import { readDateTime } from '../config/read-time.ts';
+import { readDateTime } from '../text/time.ts';
 import { invalidSyntax, isObject, shown } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';

@@ -8,9 +8,6 @@ import { bucketLifecycle } from './operations/bucket-lifecycle.ts';
 import { bucketLogging } from './operations/bucket-logging.ts';
 import { bucketNamespace } from './operations/bucket-namespace.ts';
 import { bucketOwnershipControls } from './operations/bucket-ownership-controls.ts';
-import { bucketPolicy } from './operations/bucket-policy.ts';
-import { bucketQuota } from './operations/bucket-quota.ts';
-import { bucketSettings } from './operations/bucket-settings.ts';
 import { bucketWebsite } from './operations/bucket-website.ts';
 import { completeMultipartUpload } from './operations/complete-multipart-upload.ts';
 import { createBucket } from './operations/create-bucket.ts';
@@ -37,8 +34,11 @@ import { objectTagging } from './operations/object-tagging.ts';
 import { postObject } from './operations/post-object.ts';
 import { publicAccessBlock } from './operations/public-access-block.ts';
 import { putBucketCors } from './operations/put-bucket-cors.ts';
-import { putBucketTagging } from './operations/put-bucket-tagging.ts';
-import { putBucketVersioning } from './operations/put-bucket-versioning.ts';
+import { bucketPolicy } from './settings/policy.ts';
+import { bucketQuota } from './settings/quota.ts';
+import { putBucketTagging } from './settings/tagging.ts';
+import { bucketSettings } from './settings/unsupported.ts';
+import { putBucketVersioning } from './settings/versioning.ts';
 
 export const operations = [
   listBuckets,

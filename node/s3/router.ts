@@ -5,19 +5,19 @@
  */
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
-import { completeAuthorization } from './authorization.ts';
-import { checkBody } from './body.ts';
+import { buildErrorXml } from '../xml/writer.ts';
+import { completeAuthorization } from './access/authorization.ts';
+import { RESERVED_PREFIX, withoutReservedBuckets } from './access/reserved-buckets.ts';
 import { errorText, S3Error, s3ErrorTable, toS3Error } from './errors.ts';
-import { checkHeaders, type HeaderRule, headerRules } from './header-rules.ts';
 import { describeMissing } from './missing-operations.ts';
 import { protectSettings } from './namespace/protected-settings.ts';
 import type { ObjectRequest, Operation } from './operation.ts';
 import { type OperationName, operations } from './operations.ts';
-import { RESERVED_PREFIX, withoutReservedBuckets } from './reserved-buckets.ts';
+import { checkBody } from './request/body.ts';
+import { checkHeaders, type HeaderRule, headerRules } from './request/header-rules.ts';
+import { VERSION_PARAMETER } from './request/version-id.ts';
 import { findOperation } from './routes.ts';
 import type { S3Service } from './service.ts';
-import { VERSION_PARAMETER } from './version-id.ts';
-import { buildErrorXml } from './xml.ts';
 
 const byName: ReadonlyMap<OperationName, Operation> = new Map(operations.map((operation) => [operation.name, operation]));
 

@@ -4,7 +4,7 @@
 import type { Primitives } from '../engine/primitives.ts';
 import type { ControlReply } from '../engine/requests.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
-import { buildXml, type XmlValue } from './xml.ts';
+import { buildXml, type XmlValue } from '../xml/writer.ts';
 
 /** The engine, and what the configuration says. */
 export type S3Service = {

@@ -1,8 +1,9 @@
 /** What the cluster would refuse in an OpenLakeBucket that fits its schema, so that a file can be checked before a cluster runs. */
-import { bucketNameProblem } from '../../node/config/bucket-name.ts';
+
 import type { Problem } from '../../node/config/check.ts';
-import { readSize, SIZE_FORMS } from '../../node/config/read-size.ts';
-import { readDateTime } from '../../node/config/read-time.ts';
+import { bucketNameProblem } from '../../node/names/bucket-name.ts';
+import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
+import { readDateTime } from '../../node/text/time.ts';
 import type { BucketSpec } from './bucket.ts';
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];

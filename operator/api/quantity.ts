@@ -1,5 +1,5 @@
 /** Sizes in resources. */
-import { readSize } from '../../node/config/read-size.ts';
+import { readSize } from '../../node/text/size.ts';
 
 /** The forms that `readSize` accepts, as far as a schema can check them: 4096, 8Gi, 8GiB, 500G, 1.5 TB. */
 export const SIZE_PATTERN = '^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$';

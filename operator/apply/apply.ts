@@ -5,7 +5,7 @@
  * else stays as it is.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { DESIRED_HASH, FINALIZER } from '../api/annotations.ts';
 import { KIND } from '../api/cluster.ts';
 import { hashOf } from '../desired/hash.ts';

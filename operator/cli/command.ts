@@ -1,6 +1,6 @@
 /** What the commands of `openlake` share: options, help, and exit codes (0 done, 1 failed, 2 wrong usage). */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { LocalError } from '../local/local-error.ts';
 import { printable } from '../local/terminal-text.ts';
 

@@ -18,7 +18,7 @@ const folder = dirname(fileURLToPath(import.meta.url));
 const root = join(folder, '..', '..');
 const output = join(root, '.dist');
 const settings = join(folder, 'package.tsconfig.json');
-const OLDER_NODE = 'node/config/older-node.js';
+const OLDER_NODE = 'node/runtime/older-node.js';
 
 const compiler = findCompiler();
 if (compiler === undefined) {

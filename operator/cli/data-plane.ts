@@ -12,7 +12,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
-import { installationRoot, isPackage, ownDataPlane } from '../../node/config/installation.ts';
+import { installationRoot, isPackage, ownDataPlane } from '../../node/runtime/installation.ts';
 import { LocalError } from '../local/local-error.ts';
 
 const sources = path.join(installationRoot, 'native');

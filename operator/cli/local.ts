@@ -1,6 +1,6 @@
 /** `openlake local`: stops or starts one node of a local cluster, to try out a failure. */
 
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { parseSignal, sendOrder } from '../local/control.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readSecrets } from '../local/directory/secrets.ts';

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** The `openlake` command: runs the command that the arguments name, and turns errors into messages and exit codes. */
-import { installedVersion } from '../../node/config/installation.ts';
+import { installedVersion } from '../../node/runtime/installation.ts';
 import { LocalError } from '../local/local-error.ts';
 import { printable } from '../local/terminal-text.ts';
 import { type Command, print, UsageError } from './command.ts';

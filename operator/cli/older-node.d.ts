@@ -1,4 +1,4 @@
-/** Types for package.tsconfig.json: what node/config/older-node.ts adds to Node 20, and what the sources expect to be absent there. */
+/** Types for package.tsconfig.json: what node/runtime/older-node.ts adds to Node 20, and what the sources expect to be absent there. */
 import 'crypto';
 
 declare module 'crypto' {

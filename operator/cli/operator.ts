@@ -1,6 +1,6 @@
 /** `openlake operator`: runs the operator for the Kubernetes cluster of a kubeconfig. */
 
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { LocalError } from '../local/local-error.ts';
 import { operatorHelp } from '../main/help.ts';
 import { type Command, requireKubernetesClient } from './command.ts';

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
-import { applicationRoot, programFile } from '../../node/config/installation.ts';
+import { applicationRoot, programFile } from '../../node/runtime/installation.ts';
 import type { Command } from './command.ts';
 import { provideDataPlane } from './data-plane.ts';
 

@@ -1,6 +1,6 @@
 /** `openlake up`: runs a cluster as local processes. */
 import path from 'node:path';
-import { applicationRoot, installationRoot, programFile } from '../../node/config/installation.ts';
+import { applicationRoot, installationRoot, programFile } from '../../node/runtime/installation.ts';
 import { runInBackground } from '../local/background.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readState } from '../local/directory/state-file.ts';

@@ -16,7 +16,7 @@ import type {
   V1VolumeMount,
   V1VolumeProjection,
 } from '@kubernetes/client-node';
-import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/config/service-account.ts';
+import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../../node/runtime/service-account.ts';
 import { RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import type { ClusterSpec } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';

@@ -4,8 +4,9 @@
  * The files are in the same Secret as the configuration, so both change at the same moment, and no pod restarts for another volume. The
  * name of a file has a hash of its content. So the hash of its configuration, which a node reports, also says which certificate it uses.
  */
-import { certificatesOf, type PeerCertificates } from '../../node/config/peer-certificates.ts';
+
 import type { PeerTlsConfig } from '../../node/config/schema.ts';
+import { certificatesOf, type PeerCertificates } from '../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { hashOf } from './hash.ts';
 import { CONFIG_MOUNT } from './names.ts';

@@ -3,9 +3,10 @@
  *
  * As with TLS between nodes (peer-tls.ts), the files are in the Secret with the configuration and have a hash of their content in their name.
  */
-import { certificatesOf } from '../../node/config/peer-certificates.ts';
+
 import type { S3TlsConfig } from '../../node/config/schema.ts';
-import type { ServerCertificate } from '../../node/config/server-certificate.ts';
+import { certificatesOf } from '../../node/tls/peer-certificates.ts';
+import type { ServerCertificate } from '../../node/tls/server-certificate.ts';
 import { hashOf } from './hash.ts';
 import { CONFIG_MOUNT } from './names.ts';
 import { PEER_TLS_FILES } from './peer-tls.ts';

@@ -1,5 +1,5 @@
 /** Errors of requests to the API server, and which of them to retry, to report, or to answer by reading again. */
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 
 /** The API server answered with an error. */
 export class ApiError extends Error {

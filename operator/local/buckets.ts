@@ -3,7 +3,7 @@
  *
  * They are made when the cluster is ready, and only by a start with that file: from then on, buckets are changed by S3 tools.
  */
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { AdminTls } from '../observe/pinned-connection.ts';

@@ -1,6 +1,6 @@
 /** Stops the cluster of a data directory: its supervisor, which stops the nodes, or nodes whose supervisor is gone. */
 
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { lockHolder } from './directory/lock.ts';
 import type { DataPaths } from './directory/paths.ts';
 import { leftoverNodes } from './directory/running-nodes.ts';

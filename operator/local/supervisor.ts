@@ -1,7 +1,7 @@
 /** Runs the cluster of a data directory: starts its pods, reports what happens to them, and takes orders, until it is stopped. */
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { fetchSetHealth } from '../observe/admin-client.ts';
 import { isBootstrapped } from '../plan/health/sets.ts';
 import { makeBuckets } from './buckets.ts';

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { KubeConfig } from '@kubernetes/client-node';
-import { readTextFile } from '../../node/config/text-file.ts';
+import { readTextFile } from '../../node/text/text-file.ts';
 import { DEFAULT_HEALTH_ADDRESS } from './help.ts';
 
 export type OperatorOptions = {

@@ -2,7 +2,7 @@
 import http from 'node:http';
 import type { ConfigView, HealView, InfoView, SetsView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
-import { messageOf } from '../../node/config/message-of.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import { mergeSetViews, type SetHealth } from '../plan/health/sets.ts';
 import type { NodeView } from '../plan/snapshot.ts';

@@ -1,7 +1,7 @@
 /** Random secrets for a new cluster. */
 import { randomBytes } from 'node:crypto';
-import { makeAccessKeys } from '../../node/config/access-keys.ts';
 import { makeMasterKey } from '../../node/config/master-keys.ts';
+import { makeAccessKeys } from '../../node/names/access-keys.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 
 export type GeneratedSecrets = ClusterSecrets & { readonly clusterId: string };

@@ -7,7 +7,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import tls from 'node:tls';
-import { certificatesOf } from '../../node/config/peer-certificates.ts';
+import { certificatesOf } from '../../node/tls/peer-certificates.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
 
 export type AdminTls = {

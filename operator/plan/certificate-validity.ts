@@ -1,5 +1,5 @@
 /** Whether a certificate is valid now, and when it expires, in the words of the condition that tells of it. */
-import { firstCertificate } from '../../node/config/peer-certificates.ts';
+import { firstCertificate } from '../../node/tls/peer-certificates.ts';
 import { type Finding, no, yes } from './conditions.ts';
 
 /** Share of a certificate's lifetime. cert-manager renews when a third is left, so with less than this left renewal does not work. */

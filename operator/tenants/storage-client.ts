@@ -6,9 +6,9 @@
 import { createHash } from 'node:crypto';
 import http from 'node:http';
 import type { Socket } from 'node:net';
+import { type Signer, signedHeaders } from '../../node/client/sign-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
-import { messageOf } from '../../node/config/message-of.ts';
-import { type Signer, signedHeaders } from '../../node/config/sign-request.ts';
+import { messageOf } from '../../node/text/message-of.ts';
 import { type AdminTls, connectPinned } from '../observe/pinned-connection.ts';
 
 export type StorageAccess = {

@@ -28,7 +28,7 @@ test(`no source file is longer than ${MAXIMUM_LINES} lines`, () => {
 
 test('environment, exit, clock, chance and timers stand only at the edges', () => {
   const edge =
-    /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
+    /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
   const inner = code.filter((path) => /\.(ts|mjs)$/.test(path) && !edge.test(path));
   assert.deepEqual(
     violations(inner, /\bprocess\.(env|exit)\b|\bDate\.now\(|\bMath\.random\(|\bset(Timeout|Interval)\(|\bnew Date\(\)/),
@@ -36,7 +36,7 @@ test('environment, exit, clock, chance and timers stand only at the edges', () =
   );
 });
 
-test('only node/config/installation.ts finds files by its own place', () => {
+test('only node/runtime/installation.ts finds files by its own place', () => {
   // The addon's loader resolves nothing by it, and crd.ts generates files of the checkout.
   const others = code.filter(
     (path) => /^(node|operator)\/.*\.ts$/.test(path) && !/installation\.ts$|engine\/addon\.ts$|api\/crd\.ts$/.test(path),

@@ -10,7 +10,7 @@ pub struct Identity {
 }
 
 /// A header that asks for a missing feature. It is refused unless its value is harmless. The list for both planes is
-/// `node/s3/header-rules.ts`.
+/// `node/s3/request/header-rules.ts`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeaderRule {
     /// With `*` at its end: all headers that begin so.

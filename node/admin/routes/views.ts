@@ -1,9 +1,9 @@
 /** What this node is, sees and runs with, and the order to drain: for the operator, with a token. */
 
 import { masterKeysOf } from '../../config/master-keys.ts';
-import { readFrames } from '../../config/rdma-frames.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
+import { readFrames } from '../../rdma/frames.ts';
 import { HealPaces, hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';

@@ -1,7 +1,7 @@
 /** What the other nodes of a cluster say of their frames, for a node that has its configuration at hand. */
 import { askNode } from '../../admin/ask-node.ts';
-import type { Frames } from '../../config/rdma-frames.ts';
 import type { NodeConfig } from '../../config/schema.ts';
+import type { Frames } from '../../rdma/frames.ts';
 
 /** The RDMA interfaces of another node. */
 export type OtherNode = { readonly address: string; readonly frames: readonly Frames[] };

@@ -9,9 +9,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { makeAccessKeys } from '../../config/access-keys.ts';
-import { messageOf } from '../../config/message-of.ts';
-import { readTextFile } from '../../config/text-file.ts';
+import { makeAccessKeys } from '../../names/access-keys.ts';
+import { messageOf } from '../../text/message-of.ts';
+import { readTextFile } from '../../text/text-file.ts';
 import { type Environment } from '../aws-environment.ts';
 
 export type Keys = { readonly accessKey: string; readonly secretKey: string };

@@ -4,9 +4,9 @@ import { realpathSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
-import { bucketNameProblem } from '../../config/bucket-name.ts';
-import { messageOf } from '../../config/message-of.ts';
-import { readWholeNumber } from '../../config/read-number.ts';
+import { bucketNameProblem } from '../../names/bucket-name.ts';
+import { messageOf } from '../../text/message-of.ts';
+import { readWholeNumber } from '../../text/number.ts';
 
 export const SERVE_HELP = `Usage: openlake serve DIR [--port PORT] [--bucket NAME] [--read-only]
 

@@ -3,8 +3,9 @@
  *
  * AWS's keys never expire. Here they can, by the parameter and the element `Expiration`, which AWS's tools neither send nor show.
  */
-import { readTime } from '../../config/read-time.ts';
+
 import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
+import { readTime } from '../../text/time.ts';
 import { time } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';
 import { findKey, userOrCaller } from '../find.ts';

@@ -16,7 +16,7 @@ import {
 } from '../../identity/identities.ts';
 import { managedPolicies } from '../../identity/managed-policies.ts';
 import { policyById } from '../../identity/signers.ts';
-import type { XmlContent } from '../../s3/xml.ts';
+import type { XmlContent } from '../../xml/writer.ts';
 import { encodeDocument, groupContent, policyContent, roleContent, tagsContent, userContent, versionContent } from '../contents.ts';
 import { type Context, operation } from '../operation.ts';
 import { chained, chainedName, firstOf, pageFrom, pageParameters, sortedByName } from '../pages.ts';

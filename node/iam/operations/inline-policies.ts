@@ -1,6 +1,7 @@
 /** The operations on the policies that a user, a group or a role has for itself: the same four for each of them. */
-import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../config/namespace-protocol.ts';
+
 import { type Holder, type HolderKind, type User, withPolicies } from '../../identity/identities.ts';
+import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../names/namespace-protocol.ts';
 import { encodeDocument } from '../contents.ts';
 import { lengthOf, readPolicy } from '../documents.ts';
 import { IamError, limitExceeded } from '../errors.ts';

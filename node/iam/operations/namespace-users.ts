@@ -1,7 +1,8 @@
 /** An extension of IAM for the operator: the users of Kubernetes namespaces, without a request for each of them. */
-import { LOCKOUT_POLICY } from '../../config/namespace-protocol.ts';
+
 import { listEntities, type User } from '../../identity/identities.ts';
 import { isGranted, namespaceOf } from '../../identity/namespace-users.ts';
+import { LOCKOUT_POLICY } from '../../names/namespace-protocol.ts';
 import { operation } from '../operation.ts';
 import { pageFrom, pageParameters } from '../pages.ts';
 import { anyName, optional } from '../parameters.ts';

@@ -2,11 +2,11 @@
 import { EngineError } from '../../engine/errors.ts';
 import { revokeBucket } from '../../identity/namespace-users.ts';
 import { textOf } from '../../policy/statement.ts';
-import { PRIVATE_LIST } from '../access-control.ts';
-import { changeBucketAccess } from '../bucket-access.ts';
+import { PRIVATE_LIST } from '../access/acl.ts';
 import { S3Error, toS3Error } from '../errors.ts';
-import { LOGGING_SETTING } from '../logging-setting.ts';
 import type { S3Service } from '../service.ts';
+import { LOGGING_SETTING } from '../settings/logging.ts';
+import { changeBucketAccess } from '../settings/ownership.ts';
 import { INHERITED_AUTHORS } from './protected-settings.ts';
 import { AUTHORS_SETTING, NAMESPACE_SETTING, recordAuthors } from './setting-authors.ts';
 

@@ -4,18 +4,19 @@
  * The operator writes a namespace's bucket policy with the root user's credentials, so that policy can allow anything. The check is therefore
  * made where operations write: they get primitives that refuse the change.
  */
-import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../config/namespace-protocol.ts';
+
 import { isAllowed } from '../../engine/access.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
+import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../names/namespace-protocol.ts';
 import { textOf } from '../../policy/statement.ts';
-import { s3Arn } from '../authorization.ts';
-import { ACCESS_SETTING, parseAccess } from '../bucket-access.ts';
-import { ENCRYPTION_SETTING } from '../encryption-setting.ts';
+import { s3Arn } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
-import { LOCK_ENABLED, LOCK_SETTING } from '../lock-setting.ts';
-import { LOGGING_SETTING } from '../logging-setting.ts';
-import { PUBLIC_ACCESS_SETTING } from '../public-access.ts';
+import { ENCRYPTION_SETTING } from '../settings/encryption.ts';
+import { LOGGING_SETTING } from '../settings/logging.ts';
+import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
+import { ACCESS_SETTING, parseAccess } from '../settings/ownership.ts';
+import { PUBLIC_ACCESS_SETTING } from '../settings/public-access-block.ts';
 import {
   type Author,
   type Authors,

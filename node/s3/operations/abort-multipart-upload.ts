@@ -4,8 +4,8 @@ import type { Primitives, UploadPlace } from '../../engine/primitives.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import type { Operation } from '../operation.ts';
+import { uploadOf } from '../request/upload-id.ts';
 import { emptyReply, isoTime } from '../service.ts';
-import { uploadOf } from '../upload-id.ts';
 
 const BEGUN = 'x-amz-if-match-initiated-time';
 

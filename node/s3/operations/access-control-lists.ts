@@ -1,13 +1,13 @@
 /** Access control lists. Those of buckets can grant something to everybody where the bucket's ownership allows it; an object is its owner's. */
-import { accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access-control.ts';
-import { authorizeGrants, LIST_HEADERS, readAskedList } from '../asked-access-list.ts';
-import { changeBucketAccess, readBucketAccess, refuseBlockedList } from '../bucket-access.ts';
+import { accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access/acl.ts';
+import { authorizeGrants, LIST_HEADERS, readAskedList } from '../access/requested-acl.ts';
 import { S3Error } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
-import { isBlocked } from '../public-access.ts';
+import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
-import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { changeBucketAccess, readBucketAccess, refuseBlockedList } from '../settings/ownership.ts';
+import { isBlocked } from '../settings/public-access-block.ts';
 
 const selector = { name: 'acl', value: '' } as const;
 

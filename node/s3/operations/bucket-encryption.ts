@@ -1,10 +1,11 @@
 /** The three operations on how new objects of a bucket are encrypted. Objects that are there stay as they are. */
-import { ENCRYPTION_SETTING, encryptionContent, encryptionText } from '../encryption-setting.ts';
+
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { ENCRYPTION_SETTING, encryptionContent, encryptionText } from '../settings/encryption.ts';
 
 const ROOT = 'ServerSideEncryptionConfiguration';
 const selector = { name: 'encryption', value: '' } as const;

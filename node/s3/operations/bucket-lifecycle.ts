@@ -1,10 +1,10 @@
 /** The lifecycle rules of a bucket: what goes by itself, and when. The data plane carries them out (docs/operating/lifecycle.md). */
 import { S3Error } from '../errors.ts';
-import { rulesDocument, rulesText, TRANSITION_MINIMUM } from '../lifecycle-rules.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { documentReply, emptyReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { rulesDocument, rulesText, TRANSITION_MINIMUM } from '../settings/lifecycle.ts';
 
 const SETTING = 'lifecycle';
 const selector = { name: SETTING, value: '' } as const;

@@ -2,13 +2,13 @@
 import { isAllowed } from '../../engine/access.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
 import { LOG_DELIVERY } from '../../policy/principals.ts';
-import { firstDenial, s3Arn } from '../authorization.ts';
+import { firstDenial, s3Arn } from '../access/authorization.ts';
 import { S3Error, toS3Error } from '../errors.ts';
-import { LOGGING_SETTING, type LogTarget, loggingContent, loggingText, readLogTarget } from '../logging-setting.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
-import { PUBLIC_ACCESS_SETTING } from '../public-access.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { LOGGING_SETTING, type LogTarget, loggingContent, loggingText, readLogTarget } from '../settings/logging.ts';
+import { PUBLIC_ACCESS_SETTING } from '../settings/public-access-block.ts';
 
 const ROOT = 'BucketLoggingStatus';
 /** Like those of delivered objects. The right to write the prefix itself, as one object, is not enough. */

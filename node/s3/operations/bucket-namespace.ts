@@ -6,8 +6,8 @@ import { S3Error } from '../errors.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, xmlReply } from '../service.ts';
-import { parseDocument } from '../xml-documents.ts';
 import { afterCreation, makeBucket } from './create-bucket.ts';
 
 const ROOT = 'BucketNamespace';

@@ -1,10 +1,10 @@
 /** Who owns the objects of a bucket. Here that is always the bucket's owner; what changes is whether the bucket's ACL may grant something. */
-import { isPublic } from '../access-control.ts';
-import { changeBucketAccess, OWNERSHIPS, readBucketAccess } from '../bucket-access.ts';
+import { isPublic } from '../access/acl.ts';
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, xmlReply } from '../service.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { changeBucketAccess, OWNERSHIPS, readBucketAccess } from '../settings/ownership.ts';
 
 const ROOT = 'OwnershipControls';
 const selector = { name: 'ownershipControls', value: '' } as const;

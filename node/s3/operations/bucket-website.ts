@@ -1,10 +1,10 @@
 /** Buckets as websites: what visitors get. The data plane serves it to them (docs/operating/websites.md). */
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { documentReply, emptyReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { websiteDocument, websiteText } from '../website-configuration.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { websiteDocument, websiteText } from '../settings/website.ts';
 
 const SETTING = 'website';
 const selector = { name: SETTING, value: '' } as const;

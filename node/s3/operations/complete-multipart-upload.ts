@@ -2,19 +2,19 @@
 import { EngineError } from '../../engine/errors.ts';
 import type { ChecksumKind, ChecksumType } from '../../engine/list-page.ts';
 import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
-import { checksumElements, readCompletionChecksum, readPartChecksum } from '../checksum.ts';
-import { encryptionHeaders } from '../encryption-setting.ts';
+import { replaceUnprintable } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import { locationOf } from '../location.ts';
-import { lacksCustomerKey } from '../notes.ts';
-import { objectSize } from '../object-outcomes.ts';
+import { locationOf } from '../objects/location.ts';
+import { objectSize } from '../objects/outcomes.ts';
 import type { Operation } from '../operation.ts';
+import { checksumElements, readCompletionChecksum, readPartChecksum } from '../request/checksum.ts';
+import { lacksCustomerKey } from '../request/notes.ts';
+import { uploadOf } from '../request/upload-id.ts';
+import { versionHeader } from '../request/version-id.ts';
+import { parseDocument } from '../request/xml-documents.ts';
+import type { XmlElement } from '../request/xml-reader.ts';
 import { type S3Service, xmlReply } from '../service.ts';
-import { uploadOf } from '../upload-id.ts';
-import { versionHeader } from '../version-id.ts';
-import { replaceUnprintable } from '../xml.ts';
-import { parseDocument } from '../xml-documents.ts';
-import type { XmlElement } from '../xml-reader.ts';
+import { encryptionHeaders } from '../settings/encryption.ts';
 
 const PART_LIMIT = 10_000;
 

@@ -1,20 +1,20 @@
 /** CreateBucket: name rules, region, first tags, ACL, Object Lock, and what a bucket that is already there answers. */
 
-import { bucketNameProblem } from '../../config/bucket-name.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
-import { type AccessList, isPublic, PRIVATE_LIST } from '../access-control.ts';
-import { CREATOR_SETTING } from '../access-log-bucket.ts';
-import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../asked-access-list.ts';
-import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../bucket-access.ts';
+import { bucketNameProblem } from '../../names/bucket-name.ts';
+import { CREATOR_SETTING } from '../access/access-log-bucket.ts';
+import { type AccessList, isPublic, PRIVATE_LIST } from '../access/acl.ts';
+import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../access/requested-acl.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import { LOCK_ENABLED, LOCK_SETTING } from '../lock-setting.ts';
+import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
+import { XmlElement } from '../request/xml-reader.ts';
 import { emptyReply } from '../service.ts';
-import { buildTagSet, readTagSet } from '../tag-set.ts';
-import { parseDocument } from '../xml-documents.ts';
-import { XmlElement } from '../xml-reader.ts';
+import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
+import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../settings/ownership.ts';
 
 /** The region in which creating one's own bucket again succeeds; AWS kept this for compatibility. */
 const LENIENT_REGION = 'us-east-1';

@@ -1,10 +1,10 @@
 /** CreateMultipartUpload: remembers what the completed object will carry. */
 import { checksumKindHeaders } from '../../engine/list-page.ts';
-import { readUploadChecksum } from '../checksum.ts';
-import { repeatedKeyDigest } from '../encryption-setting.ts';
+import { replaceUnprintable } from '../../xml/writer.ts';
 import type { Operation } from '../operation.ts';
+import { readUploadChecksum } from '../request/checksum.ts';
 import { xmlReply } from '../service.ts';
-import { replaceUnprintable } from '../xml.ts';
+import { repeatedKeyDigest } from '../settings/encryption.ts';
 
 export const createMultipartUpload = {
   name: 'CreateMultipartUpload',

@@ -1,8 +1,9 @@
 /** GetBucketCors: the rules for pages of other sites, as they were put. */
-import { rulesDocument } from '../cross-origin-rules.ts';
+
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { documentReply } from '../service.ts';
+import { rulesDocument } from '../settings/cors.ts';
 
 export const getBucketCors = {
   name: 'GetBucketCors',

@@ -1,14 +1,14 @@
 /** GetObjectAttributes: what is known of an object and its parts, without its bytes. */
 import type { ObjectHead, ObjectParts } from '../../engine/primitives.ts';
-import { checksumElement, checksumElements } from '../checksum.ts';
+import type { XmlValue } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import { DEFAULT_STORAGE_CLASS, readCountText } from '../listing.ts';
-import { requireCustomerKey } from '../notes.ts';
+import { DEFAULT_STORAGE_CLASS, readCountText } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
+import { checksumElement, checksumElements } from '../request/checksum.ts';
+import { requireCustomerKey } from '../request/notes.ts';
+import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
 import { xmlReply } from '../service.ts';
-import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
-import type { XmlValue } from '../xml.ts';
 
 const ATTRIBUTES = ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'] as const;
 type Attribute = (typeof ATTRIBUTES)[number];

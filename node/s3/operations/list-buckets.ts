@@ -1,6 +1,7 @@
 /** ListBuckets: all buckets by name, in pages where the client asks for them. */
-import { decodeToken, encodeToken } from '../continuation-token.ts';
+
 import { invalidArgument } from '../invalid-argument.ts';
+import { decodeToken, encodeToken } from '../objects/continuation-token.ts';
 import type { Operation } from '../operation.ts';
 import { isoTime, xmlReply } from '../service.ts';
 

@@ -14,10 +14,10 @@ import {
   listPrefixes,
   placeBehind,
   readListParameters,
-} from '../listing.ts';
+} from '../objects/listing.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
+import { checkVersion } from '../request/version-id.ts';
 import { type S3Service, xmlReply } from '../service.ts';
-import { checkVersion } from '../version-id.ts';
 
 export const listObjectVersions = {
   name: 'ListObjectVersions',

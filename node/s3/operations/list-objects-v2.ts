@@ -1,6 +1,6 @@
 /** ListObjectsV2: keys and common prefixes in byte order, in pages that a token continues. */
-import { decodeToken, encodeToken } from '../continuation-token.ts';
-import { LIST_PARAMETERS, listContents, listPrefixes, placeBehind, readListParameters, readPage } from '../listing.ts';
+import { decodeToken, encodeToken } from '../objects/continuation-token.ts';
+import { LIST_PARAMETERS, listContents, listPrefixes, placeBehind, readListParameters, readPage } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
 import { xmlReply } from '../service.ts';
 

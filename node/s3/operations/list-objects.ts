@@ -1,5 +1,5 @@
 /** ListObjects, the first form: as the second, but continued by the last name itself. */
-import { LIST_PARAMETERS, listContents, listPrefixes, readListParameters, readPageBehind } from '../listing.ts';
+import { LIST_PARAMETERS, listContents, listPrefixes, readListParameters, readPageBehind } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
 import { xmlReply } from '../service.ts';
 

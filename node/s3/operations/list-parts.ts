@@ -1,12 +1,13 @@
 /** ListParts: the parts of an open upload, by number, in pages. */
-import { checksumElement, checksumKindElements } from '../checksum.ts';
-import { initiatorElement } from '../initiator.ts';
-import { DEFAULT_STORAGE_CLASS, readCount } from '../listing.ts';
-import { initiatorOf, lacksCustomerKey } from '../notes.ts';
+
+import { replaceUnprintable } from '../../xml/writer.ts';
+import { initiatorElement } from '../objects/initiator.ts';
+import { DEFAULT_STORAGE_CLASS, readCount } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
+import { checksumElement, checksumKindElements } from '../request/checksum.ts';
+import { initiatorOf, lacksCustomerKey } from '../request/notes.ts';
+import { uploadOf } from '../request/upload-id.ts';
 import { isoTime, xmlReply } from '../service.ts';
-import { uploadOf } from '../upload-id.ts';
-import { replaceUnprintable } from '../xml.ts';
 
 const PAGE_LIMIT = 1000;
 const HIGHEST_NUMBER = 10_000;

@@ -1,9 +1,9 @@
 /** Whether versions of a bucket can be locked, and for how long new ones are. Once they can, that stays. */
 import { S3Error } from '../errors.ts';
-import { LOCK_SETTING, lockDocument, lockText } from '../lock-setting.ts';
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { documentReply, emptyReply } from '../service.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { LOCK_SETTING, lockDocument, lockText } from '../settings/object-lock.ts';
 
 const selector = { name: 'object-lock', value: '' } as const;
 

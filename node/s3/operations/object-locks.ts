@@ -2,11 +2,11 @@
 import type { ObjectHead, ObjectPlace, Retention } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import { S3Error } from '../errors.ts';
-import { bypassesGovernance, LOCK_SETTING, readMode } from '../lock-setting.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
+import { VERSION_PARAMETER, versionOf } from '../request/version-id.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
-import { VERSION_PARAMETER, versionOf } from '../version-id.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { bypassesGovernance, LOCK_SETTING, readMode } from '../settings/object-lock.ts';
 
 const parameters = [VERSION_PARAMETER] as const;
 const retentionSelector = { name: 'retention', value: '' } as const;

@@ -2,13 +2,13 @@
 import { EngineError } from '../../engine/errors.ts';
 import type { ObjectHead, Tag } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
-import { requestTagFacts } from '../authorization.ts';
+import { requestTagFacts } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
+import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
+import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { documentReply, emptyReply, type S3Service } from '../service.ts';
-import { buildTagSet, readTagSet } from '../tag-set.ts';
-import { VERSION_PARAMETER, versionHeader, versionOf } from '../version-id.ts';
-import { parseDocument } from '../xml-documents.ts';
 
 const selector = { name: 'tagging', value: '' } as const;
 

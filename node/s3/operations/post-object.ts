@@ -7,13 +7,13 @@
  */
 import { wallMs } from '../../engine/clock.ts';
 import type { ControlReply } from '../../engine/requests.ts';
-import { locationOf } from '../location.ts';
+import { buildPostResponse } from '../../xml/writer.ts';
+import { judgeForm, readPolicy } from '../access/post-policy.ts';
+import { locationOf } from '../objects/location.ts';
+import { readTagSet } from '../objects/tag-set.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
-import { judgeForm, readPolicy } from '../post-policy.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply } from '../service.ts';
-import { readTagSet } from '../tag-set.ts';
-import { buildPostResponse } from '../xml.ts';
-import { parseDocument } from '../xml-documents.ts';
 
 const FIELD = 'field-';
 

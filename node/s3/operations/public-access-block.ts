@@ -1,10 +1,10 @@
 /** The three operations on S3's "Block Public Access" of a bucket. */
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
-import { PUBLIC_ACCESS_SETTING, publicAccessContent, publicAccessText } from '../public-access.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { PUBLIC_ACCESS_SETTING, publicAccessContent, publicAccessText } from '../settings/public-access-block.ts';
 
 const ROOT = 'PublicAccessBlockConfiguration';
 const selector = { name: 'publicAccessBlock', value: '' } as const;

@@ -1,8 +1,9 @@
 /** PutBucketCors: replaces the rules for pages of other sites. The data plane goes by them. */
-import { rulesText } from '../cross-origin-rules.ts';
+
 import type { Operation } from '../operation.ts';
+import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply } from '../service.ts';
-import { parseDocument } from '../xml-documents.ts';
+import { rulesText } from '../settings/cors.ts';
 
 export const putBucketCors = {
   name: 'PutBucketCors',

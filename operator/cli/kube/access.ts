@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
-import { messageOf } from '../../../node/config/message-of.ts';
-import { readTextFile } from '../../../node/config/text-file.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
+import { readTextFile } from '../../../node/text/text-file.ts';
 import { createClient, type KubeClient } from '../../kube/client.ts';
 import { LocalError } from '../../local/local-error.ts';
 

@@ -4,7 +4,7 @@
  * The API server checks the resource in a dry run. Then it is planned as the operator does it, with placeholders for secrets.
  */
 import type { KubernetesObject, V1Node } from '@kubernetes/client-node';
-import { messageOf } from '../../../node/config/message-of.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
 import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
 import type { ClusterStatus } from '../../api/status.ts';

@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { KubernetesObject, V1Pod } from '@kubernetes/client-node';
 import { stringify } from 'yaml';
-import { messageOf } from '../../../node/config/message-of.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 import { type Resource, resourcePath, resources } from '../../kube/resources.ts';
 import { explainSystemError } from '../../local/local-error.ts';
 import type { Access } from './access.ts';

@@ -1,6 +1,6 @@
 /** `kubectl openlake status`: describes clusters by the status of their resources and their latest warnings. */
 import type { CoreV1Event } from '@kubernetes/client-node';
-import { messageOf } from '../../../node/config/message-of.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
 import { LocalError } from '../../local/local-error.ts';

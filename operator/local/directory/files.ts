@@ -1,7 +1,7 @@
 /** Reads and writes small files of the data directory. They may be damaged, as people edit and copy them. */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
-import { messageOf } from '../../../node/config/message-of.ts';
-import { readTextLossily } from '../../../node/config/text-file.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
+import { readTextLossily } from '../../../node/text/text-file.ts';
 import { LocalError } from '../local-error.ts';
 
 /** The content of a file. `reason` says what is wrong with it, and never shows any of the content. */

@@ -8,9 +8,9 @@
 import path from 'node:path';
 import type { V1Container, V1DaemonSet, V1PodSpec } from '@kubernetes/client-node';
 import { describeProblem } from '../../../node/config/check.ts';
-import { programFile } from '../../../node/config/installation.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
+import { programFile } from '../../../node/runtime/installation.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { type HttpProbe, httpProbe } from '../process/probe.ts';
 

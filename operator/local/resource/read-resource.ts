@@ -1,7 +1,7 @@
 /** Reads an OpenLakeCluster from a YAML file, and checks it. */
 import { describeProblem, type Problem } from '../../../node/config/check.ts';
-import { messageOf } from '../../../node/config/message-of.ts';
-import { readTextFile } from '../../../node/config/text-file.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
+import { readTextFile } from '../../../node/text/text-file.ts';
 import { KIND, type OpenLakeCluster } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { LocalError } from '../local-error.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { messageOf } from '../../../node/config/message-of.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';

@@ -1,7 +1,7 @@
 /** Folders that take the place of Secrets on this machine, DIR/secrets/NAME, with a file for each key. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { readTextLossily } from '../../../node/config/text-file.ts';
+import { readTextLossily } from '../../../node/text/text-file.ts';
 import type { ObservedSecret } from '../../plan/snapshot.ts';
 import type { DataPaths } from '../directory/paths.ts';
 

@@ -4,8 +4,9 @@
  * Every pass checks them, before any node gets them. So a renewed certificate reaches the nodes by itself, and one that cannot be used
  * never does. No message shows a key.
  */
-import { judgeCertificates, type PeerCertificates, type PeerName, rewriteCertificates } from '../../../node/config/peer-certificates.ts';
+
 import { peerName } from '../../../node/config/peer-tls.ts';
+import { judgeCertificates, type PeerCertificates, type PeerName, rewriteCertificates } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName } from '../../desired/peer-tls.ts';

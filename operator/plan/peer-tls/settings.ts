@@ -12,7 +12,7 @@
  *
  * What was applied last is read from the nodes' own Secret, so an operator that restarts goes on where the last one stopped.
  */
-import { certificatesOf, firstCertificate, issuersOf } from '../../../node/config/peer-certificates.ts';
+import { certificatesOf, firstCertificate, issuersOf } from '../../../node/tls/peer-certificates.ts';
 import type { ConditionType } from '../../api/reasons.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import type { PeerTlsSpec } from '../../api/tls.ts';

@@ -3,8 +3,8 @@
  *
  * Every pass checks it, so a renewed certificate reaches the nodes by itself, and one that cannot be used never does. No message shows a key.
  */
-import { certificatesOf, rewriteChain } from '../../../node/config/peer-certificates.ts';
-import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../../../node/config/server-certificate.ts';
+import { certificatesOf, rewriteChain } from '../../../node/tls/peer-certificates.ts';
+import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../../../node/tls/server-certificate.ts';
 import type { S3TlsWish } from '../../desired/s3-wish.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';

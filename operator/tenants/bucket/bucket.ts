@@ -4,7 +4,7 @@
  * A bucket belongs to a namespace. One that is there already and belongs to none can only be taken by a resource in the namespace of the
  * cluster, whose people have the owner's keys anyway.
  */
-import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../node/config/namespace-protocol.ts';
+import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { GROUP } from '../../api/cluster.ts';
 import { no, yes } from '../../plan/conditions.ts';

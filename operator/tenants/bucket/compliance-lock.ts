@@ -4,7 +4,7 @@
  * Its users get no permission to set a retention from `spec.buckets`, so only two ways are left: the default retention of the resource, and a
  * bucket policy that grants the permission.
  */
-import { bucketArns } from '../../../node/config/namespace-protocol.ts';
+import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { elementsOf } from '../storage-client.ts';
 

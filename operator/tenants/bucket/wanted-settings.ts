@@ -3,7 +3,7 @@
  *
  * What it does not name is not here, and stays as it is. An empty value names a setting too: the bucket is to have none.
  */
-import { readSize } from '../../../node/config/read-size.ts';
+import { readSize } from '../../../node/text/size.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
 import { type XmlContent, xmlElement } from './xml.ts';

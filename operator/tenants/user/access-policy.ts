@@ -1,5 +1,5 @@
 /** The policy that lets a user use buckets, in AWS's language. Pure. */
-import { bucketArns } from '../../../node/config/namespace-protocol.ts';
+import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import type { ACCESS_LEVELS } from '../../api/user.ts';
 
 type Access = (typeof ACCESS_LEVELS)[number];

@@ -1,5 +1,5 @@
 /** The policies that a resource gives its user, in the cluster. Others that the user has are left alone. */
-import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/config/namespace-protocol.ts';
+import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
 import { elementsOf, type StorageClient, StorageRefusal } from '../storage-client.ts';
 import { accessPolicy, type BucketAccess } from './access-policy.ts';
 

@@ -1,5 +1,5 @@
 /** Revokes all permissions on a bucket from the users of other namespaces. They may be left from an earlier bucket of the name. */
-import { BUCKETS_POLICY, namesBucket } from '../../../node/config/namespace-protocol.ts';
+import { BUCKETS_POLICY, namesBucket } from '../../../node/names/namespace-protocol.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { listAll, readPolicy, removePolicy } from './grants.ts';
 import { listNamespaceUsers, type NamespaceUser } from './namespace-users.ts';

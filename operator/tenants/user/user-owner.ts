@@ -1,5 +1,5 @@
 /** Which namespace a user belongs to. A tag of his says so; his name may be cut short. */
-import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
+import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import { elementsOf, type StorageClient } from '../storage-client.ts';
 import { isMissing } from './grants.ts';
 

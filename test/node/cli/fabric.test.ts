@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { type Machine, readMachine } from '../../../node/cli/fabric/devices.ts';
 import { judgeMachine } from '../../../node/cli/fabric/findings.ts';
 import { askOthers } from '../../../node/cli/fabric/others.ts';
-import { readFrames } from '../../../node/config/rdma-frames.ts';
+import { readFrames } from '../../../node/rdma/frames.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 
 const tools = { release: '1.17', interfaces: [{ provider: 'verbs;ofi_rxm', domain: 'mlx5_0' }] };

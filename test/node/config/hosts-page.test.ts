@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { HostFileSchema } from '../../../node/config/host-schema.ts';
+import { HostFileSchema } from '../../../node/config/host/schema.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 
 const page = readFileSync(new URL('../../../docs/operating/hosts.md', import.meta.url), 'utf8');

@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { test } from 'node:test';
-import { judgeCertificates, type Mistake, type PeerCertificates, rewriteCertificates } from '../../../node/config/peer-certificates.ts';
 import { whyNoLinks } from '../../../node/engine/certificate-trial.ts';
+import { judgeCertificates, type Mistake, type PeerCertificates, rewriteCertificates } from '../../../node/tls/peer-certificates.ts';
 import {
   address,
   basicConstraints,

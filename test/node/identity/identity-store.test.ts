@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { BUCKETS_POLICY } from '../../../node/config/namespace-protocol.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { findNamed, type User, withEntity } from '../../../node/identity/identities.ts';
@@ -11,6 +10,7 @@ import { KeyUses } from '../../../node/identity/key-uses.ts';
 import { managedPolicies, policyText } from '../../../node/identity/managed-policies.ts';
 import { revokeBucket } from '../../../node/identity/namespace-users.ts';
 import { IdentitiesFullError } from '../../../node/identity/store/capacity.ts';
+import { BUCKETS_POLICY } from '../../../node/names/namespace-protocol.ts';
 import { memoryPrimitives } from '../s3/memory-primitives.ts';
 import {
   type Buckets,

@@ -1,11 +1,11 @@
 /** Identity stores over one memory, with the cost of what they do, and ways to look at what they have stored. */
 import { setImmediate } from 'node:timers/promises';
-import { makeAccessKeys, randomLetters } from '../../../node/config/access-keys.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { entitiesOf, findNamed, type Group, type Identities, KINDS, type User, withEntity } from '../../../node/identity/identities.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { policyText } from '../../../node/identity/managed-policies.ts';
 import { recordsOf, signerOf, signerText } from '../../../node/identity/signers.ts';
+import { makeAccessKeys, randomLetters } from '../../../node/names/access-keys.ts';
 import type { MemoryBucket } from '../s3/memory-primitives.ts';
 
 export type Buckets = Map<string, MemoryBucket>;

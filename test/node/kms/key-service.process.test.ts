@@ -6,11 +6,11 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VAULT_TOKEN_FILE } from '../../../node/config/service-account.ts';
 import { keyAnswers } from '../../../node/kms/answer-keys.ts';
 import { KEPT_MS, KeyService } from '../../../node/kms/key-service.ts';
 import { KmsError } from '../../../node/kms/kms-error.ts';
 import { VaultClient } from '../../../node/kms/vault-client.ts';
+import { VAULT_TOKEN_FILE } from '../../../node/runtime/service-account.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
 import { noVault, ROOT_TOKEN, startVault } from './vault-server.ts';
 

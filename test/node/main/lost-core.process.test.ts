@@ -8,7 +8,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { dataPlaneFile } from '../../../node/config/installation.ts';
+import { dataPlaneFile } from '../../../node/runtime/installation.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../engine/node-process.ts';
 
 /** Tells at each SIGUSR2 that a core died. The second time the process believes to have run for an hour. */

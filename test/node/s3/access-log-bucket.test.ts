@@ -1,7 +1,7 @@
 /** Which bucket receives the cluster's access log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { answerLogTarget } from '../../../node/s3/access-log-bucket.ts';
+import { answerLogTarget } from '../../../node/s3/access/access-log-bucket.ts';
 import { memoryPrimitives } from './memory-primitives.ts';
 import { controlRequest, memoryRouter } from './s3-fixture.ts';
 

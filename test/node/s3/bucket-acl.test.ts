@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
-import { type AccessList, accessControlPolicy, GROUPS, type Grant, PERMISSIONS } from '../../../node/s3/access-control.ts';
-import { readAskedList } from '../../../node/s3/asked-access-list.ts';
-import { accessText, type BucketAccess, changeBucketAccess, OWNERSHIPS, parseAccess } from '../../../node/s3/bucket-access.ts';
-import { buildXml } from '../../../node/s3/xml.ts';
+import { type AccessList, accessControlPolicy, GROUPS, type Grant, PERMISSIONS } from '../../../node/s3/access/acl.ts';
+import { readAskedList } from '../../../node/s3/access/requested-acl.ts';
+import { accessText, type BucketAccess, changeBucketAccess, OWNERSHIPS, parseAccess } from '../../../node/s3/settings/ownership.ts';
+import { buildXml } from '../../../node/xml/writer.ts';
 import { emptyBucket, type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
-import { websiteDocument, websiteText } from '../../../node/s3/website-configuration.ts';
-import { buildXml } from '../../../node/s3/xml.ts';
-import { parseXml } from '../../../node/s3/xml-reader.ts';
+import { parseXml } from '../../../node/s3/request/xml-reader.ts';
+import { websiteDocument, websiteText } from '../../../node/s3/settings/website.ts';
+import { buildXml } from '../../../node/xml/writer.ts';
 import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
 

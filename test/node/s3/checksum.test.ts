@@ -1,7 +1,7 @@
 /** Names and types of S3's checksums. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checksumElements, readChecksumHeader, readUploadChecksum } from '../../../node/s3/checksum.ts';
+import { checksumElements, readChecksumHeader, readUploadChecksum } from '../../../node/s3/request/checksum.ts';
 
 const headers = (algorithm: string, type?: string): ReadonlyMap<string, string> =>
   new Map([['x-amz-checksum-algorithm', algorithm], ...(type === undefined ? [] : [['x-amz-checksum-type', type] as const])]);

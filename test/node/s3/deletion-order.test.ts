@@ -1,7 +1,7 @@
 /** The order in which DeleteObjects deletes the entries of one key. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deletionBatches } from '../../../node/s3/deletion-order.ts';
+import { deletionBatches } from '../../../node/s3/objects/deletion-order.ts';
 
 const batches = (versions: readonly (string | undefined)[], concurrency = 2): unknown =>
   deletionBatches(versions, (version) => version, concurrency);

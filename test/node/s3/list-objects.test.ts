@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeToken, encodeToken } from '../../../node/s3/continuation-token.ts';
-import { listContents } from '../../../node/s3/listing.ts';
+import { decodeToken, encodeToken } from '../../../node/s3/objects/continuation-token.ts';
+import { listContents } from '../../../node/s3/objects/listing.ts';
 import { s3Router } from '../../../node/s3/router.ts';
 import { compareBytes, emptyBucket, listNames, memoryPrimitives, storedObject, versionsByList } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';

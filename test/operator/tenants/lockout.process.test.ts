@@ -1,7 +1,7 @@
 /** Users without a resource, and namespaces that a cluster does not allow, on a real node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
+import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { listNamespaceUsers } from '../../../operator/tenants/user/namespace-users.ts';
 import { revokeBucket } from '../../../operator/tenants/user/revoke-bucket.ts';

@@ -1,11 +1,11 @@
 /** What a sweep costs in a cluster of a company's size, and how it continues after failures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NAMESPACE_TAG } from '../../../node/config/namespace-protocol.ts';
 import type { Context } from '../../../node/iam/operation.ts';
 import { listNamespaceUsers } from '../../../node/iam/operations/namespace-users.ts';
 import { nobody, withEntity } from '../../../node/identity/identities.ts';
-import { buildXml } from '../../../node/s3/xml.ts';
+import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
+import { buildXml } from '../../../node/xml/writer.ts';
 import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
 import { type StorageClient, StorageRefusal } from '../../../operator/tenants/storage-client.ts';

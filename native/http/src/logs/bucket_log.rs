@@ -6,7 +6,7 @@
 //! prefix TEXT         what names of its objects begin with
 //! names WORD          `simple`; or with folders by date: of the requests (`event`), or of the delivery (`delivery`)
 //! ```
-//! `%25` stands for a percent sign. `node/s3/logging-setting.ts` writes this text.
+//! `%25` stands for a percent sign. `node/s3/settings/logging.ts` writes this text.
 
 use crate::date::iso_date;
 use openlake_policy::unescaped;

@@ -17,7 +17,7 @@ use crate::{ControlReply, ControlRequest, NoReply};
 use bytes::{Bytes, BytesMut};
 use openlake_object::{Body, HeldMemory, StoreError};
 
-/// What the control plane says to logs alone (`node/s3/object-outcomes.ts`, `node/iam/audit.ts`).
+/// What the control plane says to logs alone (`node/s3/objects/outcomes.ts`, `node/iam/audit.ts`).
 const OBJECTS: &str = "openlake-objects";
 const ABOUT: &str = "openlake-about";
 const SIZE: &str = "openlake-object-size";

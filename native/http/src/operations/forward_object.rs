@@ -1,5 +1,5 @@
 //! Operations on objects and multipart uploads that the control plane answers, with the part that needs the data plane: customer-provided
-//! keys (SSE-C), the caller's identity and lifecycle rules. The control plane gets the results as notes (`node/s3/notes.ts`).
+//! keys (SSE-C), the caller's identity and lifecycle rules. The control plane gets the results as notes (`node/s3/request/notes.ts`).
 
 use crate::access::initiator::{initiator, upload_of};
 use crate::errors::{Failure, code};

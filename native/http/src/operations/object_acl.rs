@@ -8,7 +8,7 @@ use crate::state::ServerState;
 /// Canned ACLs that S3 calls public, and the other ones that grant something.
 const PUBLIC: [&str; 3] = ["public-read", "public-read-write", "authenticated-read"];
 const NOT_PUBLIC: [&str; 2] = ["aws-exec-read", "bucket-owner-read"];
-/// A bucket has this setting unless its ownership is BucketOwnerEnforced (`node/s3/bucket-access.ts`).
+/// A bucket has this setting unless its ownership is BucketOwnerEnforced (`node/s3/settings/ownership.ts`).
 const ACL_SETTING: &str = "acl";
 
 /// Fails if the request's headers grant permissions on an object.

@@ -1,6 +1,6 @@
 //! Judges requests that a browser makes for the page of another site (CORS), by the rules of their bucket.
 //!
-//! The control plane writes the rules as text, one word and value a line (`node/s3/cross-origin-rules.ts`). Each rule begins with the line
+//! The control plane writes the rules as text, one word and value a line (`node/s3/settings/cors.ts`). Each rule begins with the line
 //! `rule`. Lines with other words than these are for the control plane alone.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! The tags in the header `x-amz-tagging`: `KEY=VALUE&KEY=VALUE`, encoded as a query. `node/s3/tag-set.ts` has the same rules for documents.
+//! The tags in the header `x-amz-tagging`: `KEY=VALUE&KEY=VALUE`, encoded as a query. `node/s3/objects/tag-set.ts` has the same rules for documents.
 
 use crate::errors::{Failure, code};
 use crate::message::fields::Fields;

@@ -1,6 +1,6 @@
 //! What the visitor of a website gets for a path: an object, or another address.
 //!
-//! The control plane writes the configuration of a bucket as text, one word and value a line (`node/s3/website-configuration.ts`). In values,
+//! The control plane writes the configuration of a bucket as text, one word and value a line (`node/s3/settings/website.ts`). In values,
 //! `%`, line feeds and carriage returns are escaped.
 //!
 //! ```text

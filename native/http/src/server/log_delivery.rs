@@ -89,7 +89,7 @@ impl From<StoreError> for Undelivered {
     }
 }
 
-/// The id of the bucket that may receive the cluster's access log. The control plane decides (`node/s3/access-log-bucket.ts`).
+/// The id of the bucket that may receive the cluster's access log. The control plane decides (`node/s3/access/access-log-bucket.ts`).
 async fn target_of_access_log<O: Objects>(state: &ServerState<O>, place: &LogPlace) -> Result<u64, Undelivered> {
     let question = ControlRequest {
         request_id: state.new_request_id(),

@@ -158,7 +158,7 @@ fn name_of(object: &NamedObject) -> String {
     format!("{}/{}", object.bucket, object.key)
 }
 
-/// The line for one key of DeleteObjects, from what the control plane reported (`node/s3/object-outcomes.ts`).
+/// The line for one key of DeleteObjects, from what the control plane reported (`node/s3/objects/outcomes.ts`).
 fn deleted(outcome: &str, bucket: &str, request: &SlowRequest) -> Line {
     let mut words = outcome.splitn(4, ' ');
     let [status, error, version, key] = [(); 4].map(|()| words.next().unwrap_or_default());

@@ -1,6 +1,6 @@
 //! The lifecycle rules of a bucket: what each says, and what is due by them.
 //!
-//! The control plane writes them as text, one word and value a line (`node/s3/lifecycle-rules.ts`). Each rule begins with the line `rule`.
+//! The control plane writes them as text, one word and value a line (`node/s3/settings/lifecycle.ts`). Each rule begins with the line `rule`.
 //!
 //! ```text
 //! rule

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
-import { judgeCertificates } from '../../../../node/config/peer-certificates.ts';
+import { judgeCertificates } from '../../../../node/tls/peer-certificates.ts';
 import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import type { PeerTlsSpec } from '../../../../operator/api/tls.ts';
 import { hashOf } from '../../../../operator/desired/hash.ts';

@@ -1,0 +1,195 @@
+/**
+ * Turns the short form of a node's file (host-schema.ts) into the long one, which is then checked like any other.
+ *
+ * Every host computes the same from the same `[[nodes]]`, in whatever order they stand, without asking anybody. What the short form
+ * cannot say gets a value here that is safe: no blank disk is taken for a new cluster, or in place of a lost one, by this file alone.
+ */
+
+import { createHash } from 'node:crypto';
+import { totalmem } from 'node:os';
+import path from 'node:path';
+import { layoutHash } from '../../layout/hash.ts';
+import { layoutNodes } from '../../layout/uneven.ts';
+import { readWholeNumber } from '../../text/number.ts';
+import { check, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
+import { DEFAULT_MEMORY_BYTES, DEFAULT_WEIGHT, MINIMUM_MEMORY_BYTES } from '../defaults.ts';
+import type { NodeConfig } from '../schema.ts';
+import { adminPort, checkHostRules } from './rules.ts';
+import { type HostFile, HostFileSchema } from './schema.ts';
+import { deriveSecrets } from './secrets.ts';
+
+type Table = Readonly<Record<string, unknown>>;
+
+export type ExpandedFile =
+  | { readonly kind: 'ok'; readonly document: Table; readonly warnings: readonly string[] }
+  | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
+
+/** One of these at the top makes a file a short one; the long form has only tables there. */
+const MARKS = ['self_id', 'data_dirs', 'data_dir', 's3_addr', 'rpc_addr', 'set_drive_count', 'replication', 'default_parity_count'];
+
+/** Other names of keys. */
+const ALIASES = { data_dir: 'data_dirs', replication: 'set_drive_count' } as const;
+
+/** Known from other programs' files; nothing changes without them. */
+const MEANINGLESS: Readonly<Record<string, string>> = {
+  s3_port: 'the port of s3_addr counts',
+  kv_slab: 'there is no mode "kv"',
+  rdma: 'nodes find their RDMA devices automatically',
+};
+
+const LONG_NAMES: readonly (readonly [RegExp, string])[] = [
+  [/\bs3_tls\.certificate_file\b/g, 's3_tls.cert_path'],
+  [/\bs3_tls\.key_file\b/g, 's3_tls.key_path'],
+  [/\bdrives(\[\d+\])(\.path)?/g, 'data_dirs$1'],
+  [/\blisten\.s3\b/g, 's3_addr'],
+  [/\blisten\.peer\b/g, 'rpc_addr'],
+];
+
+/** The data plane's budget where nobody says: this part of the machine's memory, but not more than the limit. */
+const MEMORY_SHARE = 1 / 32;
+const MEMORY_LIMIT_BYTES = 4 * 1024 ** 3;
+
+/** Whether a parsed file has the short form. */
+export function isHostFile(document: Table): boolean {
+  return MARKS.some((key) => document[key] !== undefined);
+}
+
+/** The long form; `cluster` is the id that the cluster has since it was formed. */
+export function expandHostFile(document: Table, cluster?: string): ExpandedFile {
+  const { given, warnings, problems } = normalize(document);
+  const checked = check(HostFileSchema, given);
+  problems.push(...checked.problems);
+  if (problems.length > 0) return { kind: 'invalid', problems };
+  const file = checked.value as HostFile;
+  problems.push(...checkHostRules(file));
+  if (problems.length > 0) return { kind: 'invalid', problems };
+  if (file.rpc_tls !== undefined && file.nodes.length === 1) warnings.push('rpc_tls is ignored: there is no other node to talk to');
+  if (file.s3_tls?.client_ca !== undefined) warnings.push('s3_tls.client_ca is ignored: clients prove themselves by signatures');
+  for (const folder of file.data_dirs.filter((place) => /[,;:]\s*\.{0,2}\/|\s\/|\{\d+\.{2,3}\d+\}|\*/.test(place))) {
+    warnings.push(
+      `data_dirs has the single folder ${JSON.stringify(folder)}: for several disks, write a list such as ["/data/disk0", "/data/disk1"]`,
+    );
+  }
+  return { kind: 'ok', document: longForm(file, cluster), warnings };
+}
+
+/** A problem of the long form in the words of the short one, as far as it has others. */
+export function inShortForm({ path: place, value, expected }: Problem): Problem {
+  return { path: translate(place), value, expected: translate(expected) };
+}
+
+function translate(text: string): string {
+  return LONG_NAMES.reduce((done, [long, short]) => done.replaceAll(long, short), text);
+}
+
+/** Of a file in which something is wrong: whose it is, and who may enter, as far as that can be told. */
+export function soundHostParts(document: Table): Partial<Pick<NodeConfig, 'credentials'>> & { readonly node?: { readonly id: number } } {
+  const { value, problems } = check(HostFileSchema, normalize(document).given);
+  const { self_id: id, credentials } = value as Partial<HostFile>;
+  const isSound = (key: string): boolean => !problems.some(({ path: place }) => place.split(/[.[]/, 1)[0] === key);
+  return {
+    ...(id !== undefined && isSound('self_id') ? { node: { id } } : {}),
+    ...(credentials !== undefined && isSound('credentials') ? { credentials } : {}),
+  };
+}
+
+/** Other spellings in their usual one, and keys without a meaning taken away. */
+function normalize(document: Table): { readonly given: Table; readonly warnings: string[]; readonly problems: Problem[] } {
+  const given: Record<string, unknown> = { ...document };
+  const warnings: string[] = [];
+  const problems: Problem[] = [];
+  for (const [alias, key] of Object.entries(ALIASES)) {
+    if (given[alias] === undefined) continue;
+    if (given[key] !== undefined)
+      problems.push({ path: alias, value: new Unshown(''), expected: `either ${alias} or ${key}, which mean the same` });
+    given[key] = given[alias];
+    delete given[alias];
+  }
+  if (typeof given['data_dirs'] === 'string') given['data_dirs'] = [given['data_dirs']];
+  const self = process.env['OPENLAKE_SELF_ID'];
+  if (self !== undefined) given['self_id'] = readWholeNumber(self) ?? self;
+  for (const [key, reason] of Object.entries(MEANINGLESS)) {
+    if (given[key] !== undefined) warnings.push(`${key} is ignored: ${reason}`);
+    delete given[key];
+  }
+  const pool = given['memory_pool'];
+  const unused = typeof pool === 'object' && pool !== null ? Object.keys(pool).filter((key) => key !== 'size_bytes') : [];
+  if (unused.length > 0) warnings.push('memory_pool is ignored but for its size_bytes');
+  return { given, warnings, problems };
+}
+
+function longForm(file: HostFile, cluster: string | undefined): Table {
+  const { self_id: id, set_drive_count: size, default_parity_count: parity, nodes } = file;
+  const drives = nodes.map((node) => ({ id: node.id, drives: node.disk_count }));
+  const sets = layoutNodes({ pool: 'hosts', nodes: drives, data: size - parity, parity, weight: DEFAULT_WEIGHT });
+  const s3Port = splitEndpoint(file.s3_addr)?.port;
+  const members = nodes.map((node) => {
+    const place = splitEndpoint(node.rpc_addr);
+    const s3_port = node.id === id ? s3Port : (node.s3_port ?? s3Port);
+    return { id: node.id, address: place?.address, s3_port, peer_port: place?.port, admin_port: adminPort(node, nodes) };
+  });
+  const self = members.find((member) => member.id === id);
+  const listen = {
+    s3: file.s3_addr,
+    peer: file.rpc_addr,
+    admin: joinEndpoint(splitEndpoint(file.rpc_addr)?.address ?? '', self?.admin_port ?? 0),
+  };
+  const { region, cluster: named, s3, encryption, limits, log } = file;
+  return {
+    cluster: { id: cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
+    layout: { epoch: 1, hash: layoutHash({ epoch: 1, sets }) },
+    node: { id, name: `node-${id}`, address: self?.address },
+    listen,
+    secrets: secretsOf(file),
+    credentials: file.credentials,
+    drives: file.data_dirs.map((folder) => ({
+      path: path.resolve(folder),
+      mount_check: 'directory',
+      adopt_blank: file.adopt_blank ?? false,
+      ...(file.capacity_bytes === undefined ? {} : { capacity_bytes: file.capacity_bytes }),
+    })),
+    nodes: members.toSorted((left, right) => left.id - right.id),
+    sets,
+    io: ioOf(file),
+    ...peerTlsOf(file),
+    ...s3TlsOf(file),
+    ...Object.fromEntries(Object.entries({ s3, encryption, limits, log }).filter(([, table]) => table !== undefined)),
+  };
+}
+
+/**
+ * From what is the same in all files, and different for two clusters that somebody confuses: a disk of the one is refused by the other.
+ * No secret: the id stands in logs and answers.
+ */
+function clusterId(file: HostFile): string {
+  const nodes = file.nodes.toSorted((left, right) => left.id - right.id).map((node) => [node.id, node.rpc_addr, node.disk_count]);
+  const facts = ['openlake-hosts-1', file.region, file.set_drive_count, file.default_parity_count, file.credentials[0]?.access_key, nodes];
+  return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 32);
+}
+
+/** Of the two first credentials: so they can be exchanged one for the other without a stop. */
+function secretsOf({ credentials, secrets }: HostFile): Table {
+  const derived = credentials.slice(0, 2).map(deriveSecrets);
+  return { peer_secrets: derived.map(({ peerSecret }) => peerSecret), admin_token: derived[0]?.adminToken, ...secrets };
+}
+
+function ioOf({ io, memory_pool: pool }: HostFile): unknown {
+  if (io !== undefined && (typeof io !== 'object' || io === null)) return io;
+  const share = Math.min(MEMORY_LIMIT_BYTES, Math.max(DEFAULT_MEMORY_BYTES, Math.floor(totalmem() * MEMORY_SHARE)));
+  const memory_bytes = pool?.size_bytes === undefined ? share : Math.max(MINIMUM_MEMORY_BYTES, pool.size_bytes);
+  return { memory_bytes, ...io };
+}
+
+function s3TlsOf({ s3_tls: tls }: HostFile): Table {
+  if (tls === undefined) return {};
+  const files = { certificate_file: path.resolve(tls.cert_path), key_file: path.resolve(tls.key_path) };
+  return { s3_tls: { mode: tls.mode ?? 'require', ...files } };
+}
+
+function peerTlsOf({ rpc_tls: tls, peer_tls: given, nodes }: HostFile): Table {
+  if (given !== undefined) return { peer_tls: given };
+  if (tls === undefined || nodes.length === 1) return {};
+  const files = { certificate_file: tls.cert_path, key_file: tls.key_path, ca_file: tls.client_ca ?? '' };
+  const absolute = Object.entries(files).map(([key, file]) => [key, path.resolve(file)]);
+  return { peer_tls: { mode: 'require', ...Object.fromEntries(absolute) } };
+}

@@ -1,0 +1,78 @@
+/**
+ * What a host remembers of its cluster: a small file beside the configuration, written when the cluster is formed.
+ *
+ * A short file says how a cluster is to look, not whether there is one already. Without this memory, disks that all failed to mount
+ * would look like a new cluster, and a changed file like another layout of the old one. It lies outside of the disks, since it has to be
+ * there when they are not: in the folder that systemd names (StateDirectory=), else in that of the configuration.
+ */
+import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { Type } from 'typebox';
+import { messageOf } from '../../text/message-of.ts';
+import { readTextFile } from '../../text/text-file.ts';
+import { check, describeProblem, type Problem } from '../check.ts';
+import type { NodeConfig } from '../schema.ts';
+import { stateFile } from '../state-file.ts';
+import { compareSettings, fixedSettings, hostSettings } from './settings.ts';
+
+const MAXIMUM_BYTES = 1024 * 1024;
+
+const HostRecordSchema = Type.Object({
+  /** 32 hex digits; stays when addresses and credentials change, from which it was made. */
+  cluster: Type.String({ pattern: '^[0-9a-f]{32}$' }),
+  /** Every disk of every host took part at least once: a blank one is a lost one, on whatever host. */
+  whole: Type.Boolean(),
+  /** Every disk of this host did. */
+  served: Type.Boolean({ default: false }),
+  /** What can never change (fixedSettings). */
+  settings: Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } }),
+});
+
+export type HostRecord = Type.Static<typeof HostRecordSchema>;
+
+/** Where the record of a configuration file lies. */
+export function hostRecordPath(file: string): string {
+  return stateFile(file, 'cluster');
+}
+
+/** Undefined where there is none; throws where there is one that cannot be read. */
+export function readHostRecord(file: string): HostRecord | undefined {
+  const place = hostRecordPath(file);
+  if (!existsSync(place)) return undefined;
+  const { value, problems } = check(HostRecordSchema, JSON.parse(readTextFile(place, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true })));
+  if (problems.length > 0) throw new Error(problems.map(describeProblem).join('; '));
+  return value as HostRecord;
+}
+
+/** Where a configuration describes another cluster than the one that was formed. */
+export function changedSettings(config: NodeConfig, record: HostRecord): Problem[] {
+  const problems = compareSettings(fixedSettings(hostSettings(config)), record.settings).map(({ key, here, there }): Problem => {
+    if (there === undefined)
+      return { path: key, value: here, expected: 'no such node: a cluster that was formed takes no further hosts yet' };
+    return { path: key, value: here, expected: `${there}, with which the cluster was formed` };
+  });
+  const { id } = config.cluster;
+  if (id !== record.cluster)
+    problems.push({ path: 'cluster.id', value: id, expected: `${record.cluster}, the id of the cluster that was formed` });
+  return problems;
+}
+
+/** Replaces the record; it is durable when this returns. */
+export function writeHostRecord(file: string, record: HostRecord): void {
+  const place = hostRecordPath(file);
+  const beside = `${place}.new`;
+  try {
+    writeFileSync(beside, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
+    renameSync(beside, place);
+    const folder = openSync(path.dirname(place), 'r');
+    fsyncSync(folder);
+    closeSync(folder);
+  } catch (error) {
+    const reason = messageOf(error);
+    throw new Error(
+      `Cannot write ${place}, in which this host remembers its cluster (${reason}); make its folder writable, or name another one ` +
+        'in STATE_DIRECTORY, as StateDirectory= of a systemd unit does',
+      { cause: error },
+    );
+  }
+}

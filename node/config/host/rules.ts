@@ -1,0 +1,109 @@
+/**
+ * Rules of the short form that no single key can tell (host-schema.ts), in the words of that form.
+ *
+ * Each rule is a named function from a file whose keys are all well formed to problems.
+ */
+import { type Problem, splitEndpoint, Unshown } from '../check.ts';
+import type { HostFile, HostFileNode } from './schema.ts';
+
+type Rule = (file: HostFile) => Problem[];
+
+const rules: readonly Rule[] = [
+  parityIsBelowSetSize,
+  nodesAreDistinct,
+  disksFillSets,
+  selfIsListed,
+  selfIsWhereItIsListed,
+  adminPortIsFree,
+  foldersAreThere,
+  tlsIsWhole,
+];
+
+/** Every rule that this file breaks; it must have passed its schema. */
+export function checkHostRules(file: HostFile): Problem[] {
+  return rules.flatMap((rule) => rule(file));
+}
+
+/**
+ * The admin port of a node: the one after that of rpc_addr, or a thousand further on if nodes of one address have their ports next to
+ * each other. Every host has to find the same one.
+ */
+export function adminPort(node: HostFileNode, nodes: readonly HostFileNode[]): number {
+  if (node.admin_port !== undefined) return node.admin_port;
+  const taken = new Set(nodes.map(({ rpc_addr }) => rpc_addr));
+  const areNeighbours = nodes.some(({ rpc_addr }) => taken.has(rpc_addr.replace(/\d+$/, (port) => String(Number(port) + 1))));
+  const port = splitEndpoint(node.rpc_addr)?.port ?? 0;
+  const step = areNeighbours ? 1000 : 1;
+  return port + step > 65535 ? port - step : port + step;
+}
+
+function parityIsBelowSetSize({ set_drive_count: size, default_parity_count: parity }: HostFile): Problem[] {
+  if (parity < size) return [];
+  return [{ path: 'default_parity_count', value: parity, expected: `fewer than set_drive_count, ${size}: the others hold data` }];
+}
+
+function nodesAreDistinct({ nodes }: HostFile): Problem[] {
+  return nodes.flatMap((node, index): Problem[] => {
+    const before = nodes.slice(0, index);
+    const sameId = before.findIndex((other) => other.id === node.id);
+    const samePlace = before.findIndex((other) => other.rpc_addr === node.rpc_addr);
+    return [
+      ...(sameId < 0 ? [] : [{ path: `nodes[${index}].id`, value: node.id, expected: `an id that nodes[${sameId}] does not have` }]),
+      ...(samePlace < 0
+        ? []
+        : [{ path: `nodes[${index}].rpc_addr`, value: node.rpc_addr, expected: `an address that nodes[${samePlace}] does not have` }]),
+    ];
+  });
+}
+
+function disksFillSets({ nodes, set_drive_count: size }: HostFile): Problem[] {
+  const disks = nodes.reduce((sum, node) => sum + node.disk_count, 0);
+  if (disks % size === 0) return [];
+  const fitting = Array.from({ length: 15 }, (_, index) => index + 2).filter((candidate) => disks % candidate === 0);
+  const choice = fitting.length === 0 ? 'no number from 2 to 16 does' : fitting.join(' or ');
+  return [{ path: 'set_drive_count', value: size, expected: `a number that divides the ${disks} disks of all [[nodes]]: ${choice}` }];
+}
+
+function selfIsListed({ self_id: id, nodes }: HostFile): Problem[] {
+  if (nodes.some((node) => node.id === id)) return [];
+  return [{ path: 'self_id', value: id, expected: `an id listed in [[nodes]] (${nodes.map((node) => node.id).join(', ')})` }];
+}
+
+/** A file that was copied from another host, and changed in part, shows here. */
+function selfIsWhereItIsListed({ self_id: id, nodes, rpc_addr }: HostFile): Problem[] {
+  const listed = nodes.find((node) => node.id === id);
+  const own = splitEndpoint(rpc_addr);
+  const place = splitEndpoint(listed?.rpc_addr ?? '');
+  if (listed === undefined || own === undefined || place === undefined) return [];
+  const isEverywhere = own.address === '0.0.0.0' || own.address === '::';
+  if (own.port === place.port && (isEverywhere || own.address === place.address)) return [];
+  const other = nodes.find((node) => node.rpc_addr === rpc_addr);
+  const hint = other === undefined ? ' (0.0.0.0 for all addresses of the host)' : `; this is the address of node ${other.id}`;
+  return [{ path: 'rpc_addr', value: rpc_addr, expected: `the one that [[nodes]] has for node ${id}, ${listed.rpc_addr}${hint}` }];
+}
+
+function adminPortIsFree({ self_id: id, nodes, s3_addr }: HostFile): Problem[] {
+  const index = nodes.findIndex((node) => node.id === id);
+  const node = nodes[index];
+  if (node === undefined) return [];
+  const port = adminPort(node, nodes);
+  if (port !== splitEndpoint(s3_addr)?.port && port !== splitEndpoint(node.rpc_addr)?.port) return [];
+  return [{ path: `nodes[${index}].admin_port`, value: port, expected: 'another port than those of s3_addr and rpc_addr, in all files' }];
+}
+
+function foldersAreThere({ self_id: id, nodes, data_dirs: folders }: HostFile): Problem[] {
+  const count = nodes.find((node) => node.id === id)?.disk_count;
+  if (count === undefined || count === folders.length) return [];
+  const expected = `${count}, the disk_count of node ${id} in [[nodes]]`;
+  return [{ path: 'data_dirs', value: new Unshown(` has ${folders.length} folders`), expected }];
+}
+
+function tlsIsWhole({ rpc_tls: tls, peer_tls: given, nodes }: HostFile): Problem[] {
+  if (tls === undefined || nodes.length === 1) return [];
+  if (given !== undefined)
+    return [{ path: 'rpc_tls', value: new Unshown(''), expected: 'either rpc_tls or peer_tls, which mean the same' }];
+  if (tls.client_ca !== undefined) return [];
+  return [
+    { path: 'rpc_tls.client_ca', value: undefined, expected: 'the file of the authorities that issue the certificates of all nodes' },
+  ];
+}

@@ -1,0 +1,85 @@
+/**
+ * The short form of a node's file: what somebody writes by hand for each host of a cluster that no operator runs.
+ *
+ *     self_id  data_dirs  s3_addr  rpc_addr  set_drive_count  default_parity_count  region      [[credentials]]  [[nodes]]
+ *
+ * Layout, cluster id, secrets between nodes and ports that it does not name follow from these (host-file.ts). Tables of the long form
+ * that say nothing of these may stand beside them. Files of the OpenLake project that first had this form are taken as they are: keys
+ * that mean nothing here are known, too, so that a warning can name them.
+ */
+import { Type } from 'typebox';
+import { MAXIMUM_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
+import { Credential, Endpoint, Port, Region } from '../schema.ts';
+
+const closed = { additionalProperties: false } as const;
+
+const HostId = Type.Integer({ minimum: 0, maximum: 65535 });
+const DiskCount = Type.Integer({ minimum: 1, maximum: 64, default: 1 });
+/** Relative ones start from the folder that the process runs in. */
+const Place = Type.String({ minLength: 1, maxLength: 4096, expected: 'a path' });
+/** Checked where it ends up. */
+const Passed = Type.Optional(Type.Unknown());
+
+const HostNode = Type.Object(
+  {
+    id: HostId,
+    rpc_addr: Endpoint,
+    disk_count: DiskCount,
+    /** Absent: as on this host, and the port after that of rpc_addr. */
+    s3_port: Type.Optional(Port),
+    admin_port: Type.Optional(Port),
+  },
+  closed,
+);
+
+/** Neither lines nor bare letters: somebody may have pasted the key itself. */
+const KeyPlace = Type.String({
+  pattern: '^(/[^\\n]*|[^\\n]*\\.[^\\n]*)$',
+  maxLength: 4096,
+  expected: 'the path of a file, with a "/" in front or an ending',
+  sensitive: true,
+});
+const RpcTls = Type.Object({ cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place) }, closed);
+
+/** `client_ca` is known, but clients prove themselves by signatures. */
+const S3Tls = Type.Object(
+  { cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place), mode: Type.Optional(Type.Enum(['require', 'accept'])) },
+  closed,
+);
+
+export const HostFileSchema = Type.Object(
+  {
+    /** OPENLAKE_SELF_ID in the environment wins over it, so that all hosts can have the same file. */
+    self_id: HostId,
+    /** A disk is known by its place in this list. */
+    data_dirs: Type.Array(Place, { minItems: 1, maxItems: 64, expected: 'the folder of each disk' }),
+    s3_addr: Endpoint,
+    rpc_addr: Endpoint,
+    set_drive_count: Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE }),
+    default_parity_count: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
+    region: Region,
+    credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
+    nodes: Type.Array(HostNode, { minItems: 1, maxItems: 128 }),
+    /** Of each disk; absent: all there is. */
+    capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
+    /** A blank plain folder replaces a lost disk. A blank filesystem that is mounted there does so without being told. */
+    adopt_blank: Type.Optional(Type.Boolean()),
+    mode: Type.Optional(Type.Enum(['storage'], { expected: '"storage": there is no mode "kv" here, keys and values are objects' })),
+    transport: Type.Optional(Type.Enum(['h2'], { expected: '"h2" or no such key: nodes choose between TCP and RDMA automatically' })),
+    rpc_tls: Type.Optional(RpcTls),
+    s3_tls: Type.Optional(S3Tls),
+    memory_pool: Type.Optional(Type.Object({ size_bytes: Type.Optional(Type.Integer({ minimum: 0, unit: 'bytes' })) })),
+    cluster: Type.Optional(Type.Object({ id: Passed, name: Passed }, closed)),
+    s3: Passed,
+    secrets: Type.Optional(Type.Object({ peer_secrets: Passed, admin_token: Passed }, { ...closed, sensitive: true })),
+    peer_tls: Passed,
+    encryption: Type.Optional(Type.Object({ keys: Passed, kms: Passed }, { ...closed, sensitive: true })),
+    io: Passed,
+    limits: Passed,
+    log: Passed,
+  },
+  closed,
+);
+
+export type HostFile = Type.Static<typeof HostFileSchema>;
+export type HostFileNode = HostFile['nodes'][number];

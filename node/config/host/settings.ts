@@ -1,0 +1,71 @@
+/**
+ * What the hosts of a cluster without an operator must agree on, in the words of their files (host-schema.ts).
+ *
+ * A flat list of texts serves three comparisons: with another host, with another file, and with what the cluster was formed with.
+ * Secrets stand in it as fingerprints.
+ */
+import { joinEndpoint } from '../check.ts';
+import { masterKeysOf, writeMasterKey } from '../master-keys.ts';
+import type { NodeConfig } from '../schema.ts';
+import { fingerprint } from './secrets.ts';
+
+export type HostSettings = Readonly<Record<string, string>>;
+
+export type Difference = { readonly key: string; readonly here: string | undefined; readonly there: string | undefined };
+
+/** Compared, but never shown. */
+const SECRET_KEYS = ['credentials', 'secrets.peer_secrets', 'encryption.keys'];
+/** Follow from the others; worth a word only where those are equal. */
+const CONSEQUENCES = ['layout', 'secrets.peer_secrets'];
+
+/** The settings of a configuration that was made from a short file. */
+export function hostSettings(config: NodeConfig): HostSettings {
+  const [set] = config.sets;
+  const [first] = config.credentials;
+  if (set === undefined || first === undefined) return {};
+  const disks = Map.groupBy(
+    config.sets.flatMap((one) => one.slots),
+    (slot) => slot.node,
+  );
+  const keys = masterKeysOf(config.encryption?.keys);
+  const nodes = config.nodes.toSorted((left, right) => left.id - right.id);
+  return {
+    region: config.cluster.region,
+    set_drive_count: String(set.slots.length),
+    default_parity_count: String(set.parity),
+    ...Object.fromEntries(nodes.map(({ id }) => [diskCountKey(id), String(disks.get(id)?.length ?? 0)])),
+    ...Object.fromEntries(nodes.map(({ id, address, peer_port }) => [`rpc_addr of node ${id}`, joinEndpoint(address, peer_port)])),
+    layout: config.layout.hash.slice(0, 16),
+    peer_tls: config.peer_tls?.mode ?? 'none',
+    credentials: fingerprint(
+      config.credentials.flatMap((credential) => [credential.access_key, credential.secret_key]),
+      first,
+    ),
+    'secrets.peer_secrets': fingerprint(config.secrets.peer_secrets, first),
+    ...(keys.length === 0 ? {} : { 'encryption.keys': fingerprint(keys.map(writeMasterKey), first) }),
+  };
+}
+
+/** Those that can never change once the cluster holds data. */
+export function fixedSettings(settings: HostSettings): HostSettings {
+  const fixed = /^(region|set_drive_count|default_parity_count|disk_count of node \d+|layout)$/;
+  return Object.fromEntries(Object.entries(settings).filter(([key]) => fixed.test(key)));
+}
+
+/** Every key with another value there, or none. */
+export function compareSettings(here: HostSettings, there: HostSettings): Difference[] {
+  const keys = [...new Set([...Object.keys(here), ...Object.keys(there)])];
+  const found = keys.filter((key) => here[key] !== there[key]);
+  const causes = found.filter((key) => !CONSEQUENCES.includes(key));
+  return (causes.length > 0 ? causes : found).map((key) => ({ key, here: here[key], there: there[key] }));
+}
+
+/** `default_parity_count = 1 there, 2 here`. */
+export function describeDifference({ key, here, there }: Difference): string {
+  if (SECRET_KEYS.includes(key)) return `other ${key} there than here (compared by their hash)`;
+  return `${key} = ${there ?? 'not set'} there, ${here ?? 'not set'} here`;
+}
+
+function diskCountKey(id: number): string {
+  return `disk_count of node ${id}`;
+}

@@ -1,0 +1,50 @@
+/**
+ * Where this installation's own files lie. Two layouts, told apart by this very file's name:
+ *
+ *     checkout, image      node/runtime/installation.ts          Node runs the TypeScript as it stands
+ *     installed package    .dist/node/runtime/installation.js    Node strips no types below node_modules
+ *
+ * package.json, crds/ and the sources of native/ lie at the root in both.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const own = fileURLToPath(import.meta.url);
+
+/** True in an installed package. */
+export const isPackage: boolean = own.endsWith('.js');
+
+/** Holds node/ and operator/ as this Node can run them. */
+export const applicationRoot: string = join(own, '..', '..', '..');
+
+/** Holds package.json, crds/ and native/. */
+export const installationRoot: string = isPackage ? join(applicationRoot, '..') : applicationRoot;
+
+/** The path under which a program can be run here, for the path of its source. */
+export function programFile(source: string): string {
+  return isPackage ? source.replace(/\.ts$/, '.js') : source;
+}
+
+/** The data plane that came with this installation. A package names the platform that it was packed on. */
+export const ownDataPlane: string = isPackage
+  ? join(applicationRoot, 'native', `${process.platform}-${process.arch}.node`)
+  : join(installationRoot, 'native', 'openlake.node');
+
+/** The data plane to load: whoever starts this process may name one that was built for this machine. */
+export function dataPlaneFile(): string {
+  return process.env['OPENLAKE_DATA_PLANE'] ?? ownDataPlane;
+}
+
+/**
+ * Instructions that the data plane leaves out although the processor has them, as `sha` or `sha,avx512`: tests and benchmarks see so what
+ * other processors get.
+ */
+export function instructionsToLeaveOut(): string {
+  return process.env['OPENLAKE_WITHOUT_INSTRUCTIONS'] ?? '';
+}
+
+export function installedVersion(): string {
+  const manifest = JSON.parse(readFileSync(join(installationRoot, 'package.json'), 'utf8')) as { readonly version: string };
+  return manifest.version;
+}

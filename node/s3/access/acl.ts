@@ -1,0 +1,61 @@
+/**
+ * Access control lists (ACLs) as S3 has them: grants of permissions. Grantees here are the owner and S3's two groups of everybody.
+ *
+ * Only buckets have a list that grants something to others. An object is always the owner's.
+ */
+
+import type { XmlValue } from '../../xml/writer.ts';
+import type { S3Service } from '../service.ts';
+
+type Owner = S3Service['owner'];
+
+export const PERMISSIONS = ['FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP'] as const;
+export type Permission = (typeof PERMISSIONS)[number];
+/** All clients, and all that sign. */
+export const GROUPS = ['AllUsers', 'AuthenticatedUsers'] as const;
+export type Group = (typeof GROUPS)[number];
+export type Grant = { readonly grantee: 'owner' | Group; readonly permission: Permission };
+export type AccessList = readonly Grant[];
+
+/** What stands in front of the name of a group where S3 names it. */
+export const GROUP_PREFIX = 'http://acs.amazonaws.com/groups/global/';
+
+/** The list of objects, and of buckets where nobody made another one. */
+export const PRIVATE_LIST: AccessList = [{ grantee: 'owner', permission: 'FULL_CONTROL' }];
+
+const granting = (grantee: Group, ...permissions: readonly Permission[]): AccessList => [
+  ...PRIVATE_LIST,
+  ...permissions.map((permission) => ({ grantee, permission })),
+];
+
+/** S3's canned lists by name, as a bucket has them; undefined: they are for services that only AWS has. */
+export const CANNED_LISTS: ReadonlyMap<string, AccessList | undefined> = new Map([
+  ['private', PRIVATE_LIST],
+  ['public-read', granting('AllUsers', 'READ')],
+  ['public-read-write', granting('AllUsers', 'READ', 'WRITE')],
+  ['authenticated-read', granting('AuthenticatedUsers', 'READ')],
+  // These two are about objects. S3 ignores them for buckets.
+  ['bucket-owner-read', PRIVATE_LIST],
+  ['bucket-owner-full-control', PRIVATE_LIST],
+  ['aws-exec-read', undefined],
+  ['log-delivery-write', undefined],
+]);
+
+/** Why a list for an object is refused: `The list ...` */
+export const NO_OBJECT_ACLS = 'would give an object an ACL of its own, which is not possible here; use a bucket policy instead.';
+
+/** Whether others than the owner get something. Both groups are what S3 calls public. */
+export function isPublic(list: AccessList): boolean {
+  return list.some(({ grantee }) => grantee !== 'owner');
+}
+
+/** The content of the document `AccessControlPolicy`. */
+export function accessControlPolicy(owner: Owner, list: AccessList): { readonly [name: string]: XmlValue } {
+  const person = { ID: owner.id, DisplayName: owner.displayName };
+  const grants = list.map(({ grantee, permission }) => {
+    const [type, who] = grantee === 'owner' ? ['CanonicalUser', person] : ['Group', { URI: GROUP_PREFIX + grantee }];
+    const attributes = { '@xmlns:xsi': 'http://www.w3.org/2001/XMLSchema-instance', '@xsi:type': type };
+    return { Grantee: { ...attributes, ...who }, Permission: permission };
+  });
+  return { Owner: person, AccessControlList: { Grant: grants } };
+}

@@ -1,0 +1,105 @@
+/**
+ * Headers that ask for what is not there. Both planes refuse them by this one list: dropping such a header would break a promise. All other
+ * headers are accepted, those that nobody knows too: they change nothing, or belong to an operation that reads them.
+ */
+import { accountIdOf } from '../../policy/account-id.ts';
+import { CANNED_LISTS, NO_OBJECT_ACLS } from '../access/acl.ts';
+import { S3Error, type S3ErrorCode } from '../errors.ts';
+import { invalidArgument } from '../invalid-argument.ts';
+
+export type HeaderRule = {
+  /** In lower case. With `*` at its end it means every header that begins so. */
+  readonly name: string;
+  /** Values that ask for no more than there is. `*` at the end as in names. */
+  readonly harmless: readonly string[];
+  readonly code: S3ErrorCode;
+  /** The end of the sentence "The header NAME with the value VALUE ...". */
+  readonly reason: string;
+};
+
+function missing(name: string, ...harmless: readonly string[]): HeaderRule {
+  return { name, harmless, code: 'NotImplemented', reason: 'is not implemented here.' };
+}
+
+/**
+ * S3's storage classes, but for GLACIER and DEEP_ARCHIVE: clients do not even try to read what a list shows as archived, and would leave
+ * such objects behind when they fetch a bucket.
+ */
+const STORAGE_CLASSES = [
+  'STANDARD',
+  'REDUCED_REDUNDANCY',
+  'STANDARD_IA',
+  'ONEZONE_IA',
+  'INTELLIGENT_TIERING',
+  'GLACIER_IR',
+  'EXPRESS_ONEZONE',
+  'OUTPOSTS',
+  'SNOW',
+  'FSX_OPENZFS',
+  'FSX_ONTAP',
+  'AWS_BACKUP_WARM',
+  'AWS_BACKUP_LOW_COST_WARM',
+] as const;
+
+/** Lists for objects. Operations on buckets read these headers themselves. */
+function grants(name: string, ...harmless: readonly string[]): HeaderRule {
+  return { name, harmless, code: 'AccessControlListNotSupported', reason: NO_OBJECT_ACLS };
+}
+
+/** A guard: the request is only meant for a bucket of this owner, who is named by his account or his id. */
+function ownedBy(name: string, ownerId: string): HeaderRule {
+  const account = accountIdOf(ownerId);
+  return {
+    name,
+    harmless: [account, ownerId],
+    code: 'AccessDenied',
+    reason: `names another owner than that of all buckets here, "${account}".`,
+  };
+}
+
+/** The rules for a cluster whose owner has this id. */
+export function headerRules(ownerId: string): readonly HeaderRule[] {
+  return [
+    missing('x-amz-write-offset-bytes'),
+    // Dell's form of S3 over RDMA. What it uploads is not in the body, and would be stored as an empty object.
+    missing('x-rdma-info'),
+    // Conditions of DeleteObject and AbortMultipartUpload, which check them.
+    missing('x-amz-if-match-*'),
+    {
+      name: 'x-amz-storage-class',
+      harmless: ['', ...STORAGE_CLASSES],
+      code: 'InvalidStorageClass',
+      reason: `names no storage class that objects can have here, expected ${STORAGE_CLASSES.slice(0, 6).join(', ')}.`,
+    },
+    {
+      name: 'x-amz-website-redirect-location',
+      harmless: ['', '/*', 'http://*', 'https://*'],
+      code: 'InvalidRedirectLocation',
+      reason: "must begin with '/', 'http://' or 'https://'.",
+    },
+    grants('x-amz-acl', 'private', 'bucket-owner-full-control'),
+    grants('x-amz-grant-*'),
+    ownedBy('x-amz-expected-bucket-owner', ownerId),
+    ownedBy('x-amz-source-expected-bucket-owner', ownerId),
+  ];
+}
+
+/** All values that a header can have in S3. */
+const VALUES: ReadonlyMap<string, readonly string[]> = new Map([['x-amz-acl', [...CANNED_LISTS.keys()]]]);
+
+/** Throws the error of the first rule that a header breaks. `own` are those that the operation reads itself. */
+export function checkHeaders(headers: ReadonlyMap<string, string>, rules: readonly HeaderRule[], own: readonly string[] = []): void {
+  for (const [header, value] of headers) {
+    if (own.includes(header)) continue;
+    const rule = rules.find(({ name }) => fits(name, header));
+    if (rule === undefined || rule.harmless.some((known) => fits(known, value))) continue;
+    if (VALUES.get(header)?.includes(value) === false) throw invalidArgument(header, value, `Invalid ${header} header: ${value}`);
+    const detail = `The header ${header} with the value "${value}" ${rule.reason}`;
+    throw new S3Error(rule.code, undefined, { Header: header, Detail: detail });
+  }
+}
+
+/** Whether a text is what a rule names. */
+function fits(known: string, text: string): boolean {
+  return known.endsWith('*') ? text.startsWith(known.slice(0, -1)) : text === known;
+}

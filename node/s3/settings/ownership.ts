@@ -1,0 +1,113 @@
+/**
+ * Who owns the objects of a bucket, and its access control list: both are one setting, as S3 allows a list that grants something to others
+ * only under some kinds of ownership.
+ *
+ * The data plane judges requests by the statements in the text (`native/policy`). Lines before them are for this file.
+ */
+import { EngineError } from '../../engine/errors.ts';
+import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
+import { encodeStatements, type Statement } from '../../policy/statement.ts';
+import { type AccessList, GROUPS, type Grant, type Group, isPublic, PERMISSIONS, type Permission, PRIVATE_LIST } from '../access/acl.ts';
+import { S3Error } from '../errors.ts';
+import { isBlocked } from './public-access-block.ts';
+
+export const OWNERSHIPS = ['BucketOwnerEnforced', 'BucketOwnerPreferred', 'ObjectWriter'] as const;
+/** `none`: it was deleted. ACLs are allowed then. */
+type Ownership = (typeof OWNERSHIPS)[number] | 'none';
+export type BucketAccess = { readonly ownership: Ownership; readonly list: AccessList };
+
+/** Of a bucket that has no such setting. With this ownership, S3 says, ACLs are disabled. */
+export const DEFAULT_ACCESS: BucketAccess = { ownership: 'BucketOwnerEnforced', list: PRIVATE_LIST };
+
+export const ACCESS_SETTING = 'acl';
+/** Each attempt fails only because another change was made. */
+const ATTEMPTS = 10;
+
+export async function readBucketAccess(bucket: string, primitives: Primitives): Promise<BucketAccess> {
+  return parseAccess((await readSetting(bucket, primitives))?.text);
+}
+
+async function readSetting(bucket: string, primitives: Primitives): Promise<BucketSettings | undefined> {
+  const found = await primitives.readBucketSettings(bucket, ACCESS_SETTING);
+  // A served folder has no settings, and says so for any name.
+  if (found === undefined) await primitives.headBucket(bucket);
+  return found;
+}
+
+/** Replaces ownership and list by what `change` makes of them, whoever else changes them at the same time. */
+export async function changeBucketAccess(
+  bucket: string,
+  primitives: Primitives,
+  change: (current: BucketAccess) => BucketAccess | Promise<BucketAccess>,
+): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    const found = await readSetting(bucket, primitives);
+    const text = accessText(bucket, await change(parseAccess(found?.text)));
+    if (text === found?.text) return;
+    const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
+    try {
+      await primitives.writeBucketSettings(bucket, ACCESS_SETTING, text, unchanged);
+      return;
+    } catch (error) {
+      const isLate = error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict');
+      if (!isLate) throw error;
+    }
+  }
+  throw new S3Error('OperationAborted', 'Others keep changing ownership or ACL of this bucket. Nothing was changed; try again.');
+}
+
+/** Throws AccessDenied for a list that the bucket's settings block. */
+export async function refuseBlockedList(bucket: string, primitives: Primitives, list: AccessList): Promise<void> {
+  if (!isPublic(list) || !(await isBlocked(bucket, 'block-acls', primitives))) return;
+  const reason = 'because public access control lists (ACLs) are blocked by the BlockPublicAcls block public access setting.';
+  throw new S3Error('AccessDenied', `Not authorized to perform: s3:PutBucketAcl on resource: "arn:aws:s3:::${bucket}" ${reason}`);
+}
+
+/** What a permission for the bucket allows, by AWS's table "Mapping of ACL permissions and access policy permissions". */
+const ACTIONS: Readonly<Record<Exclude<Permission, 'FULL_CONTROL'>, readonly string[]>> = {
+  READ: ['s3:listbucket', 's3:listbucketversions', 's3:listbucketmultipartuploads'],
+  WRITE: ['s3:putobject'],
+  READ_ACP: ['s3:getbucketacl'],
+  WRITE_ACP: ['s3:putbucketacl'],
+};
+const CONDITIONS: Readonly<Record<Group, Statement['conditions']>> = {
+  AllUsers: [],
+  // Only requests with a signature have a principal.
+  AuthenticatedUsers: [{ operator: 'StringNotEquals', key: 'aws:PrincipalType', values: ['Anonymous'] }],
+};
+
+/** The setting; undefined for the default. */
+export function accessText(bucket: string, { ownership, list }: BucketAccess): string | undefined {
+  if (ownership === 'BucketOwnerEnforced') return undefined;
+  const grants = list.map(({ grantee, permission }) => `grant ${grantee} ${permission}\n`);
+  // The owner may do everything anyway.
+  const statements = GROUPS.flatMap((group) => statementsFor(bucket, group, list));
+  return [`ownership ${ownership}\n`, ...grants, encodeStatements(statements)].join('');
+}
+
+function statementsFor(bucket: string, group: Group, list: AccessList): readonly Statement[] {
+  const has = (permission: Permission): boolean => list.some((grant) => grant.grantee === group && grant.permission === permission);
+  return PERMISSIONS.flatMap((permission): readonly Statement[] => {
+    if (permission === 'FULL_CONTROL' || !(has(permission) || has('FULL_CONTROL'))) return [];
+    const resource = `arn:aws:s3:::${bucket}${permission === 'WRITE' ? '/*' : ''}`;
+    return [
+      {
+        effect: 'allow',
+        who: { isNot: false, values: ['*'] },
+        actions: { isNot: false, values: ACTIONS[permission] },
+        resources: { isNot: false, values: [resource] },
+        conditions: CONDITIONS[group],
+      },
+    ];
+  });
+}
+
+/** What a setting says. */
+export function parseAccess(text: string | undefined): BucketAccess {
+  if (text === undefined) return DEFAULT_ACCESS;
+  const lines = text.split('\n');
+  const grantees = ['owner', ...GROUPS] as const;
+  const known: AccessList = grantees.flatMap((grantee) => PERMISSIONS.map((permission) => ({ grantee, permission })));
+  const list = lines.flatMap((line): readonly Grant[] => known.filter((grant) => line === `grant ${grant.grantee} ${grant.permission}`));
+  return { ownership: OWNERSHIPS.find((ownership) => lines.includes(`ownership ${ownership}`)) ?? 'none', list };
+}

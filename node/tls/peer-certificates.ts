@@ -1,0 +1,211 @@
+/**
+ * What makes a certificate, its key and the authorities fit for links between nodes, as far as one can tell without another node. Pure.
+ *
+ * The node judges its files by it, and the operator the Secret that those are made of: nothing reaches a node that it would refuse. What is
+ * used afterwards is not the text but what was read in it, written anew: two readers of one text may see different things. That a
+ * certificate has expired is not looked at here, since that is for a clock.
+ */
+import { type KeyObject, X509Certificate } from 'node:crypto';
+import { messageOf } from '../text/message-of.ts';
+import { allowsLinks, describeKey, followChain, KEYS, PURPOSES } from './certificate-chain.ts';
+import { type CertificateFields, certificateFields } from './certificate-fields.ts';
+import { isForName, isHostName } from './certificate-names.ts';
+import { expectedKey, readPeerKey, writePeerKey } from './peer-key.ts';
+import { pemBlocks, toPem } from './pem.ts';
+
+/** Texts in PEM. */
+export type PeerCertificates = {
+  /** That of the node, then those between it and the authority. */
+  readonly certificate: string;
+  readonly key: string;
+  /** Certificates of all authorities that are trusted. */
+  readonly authority: string;
+};
+
+/** What a certificate must be for. */
+export type PeerName = { readonly kind: 'name'; readonly name: string } | { readonly kind: 'address'; readonly address: string };
+
+export type Mistake = { readonly part: keyof PeerCertificates; readonly expected: string };
+
+export type JudgeOptions = {
+  /** It must be for all of them. */
+  readonly names: readonly PeerName[];
+  /** What the reader calls the parts. */
+  readonly titles: Readonly<Record<keyof PeerCertificates, string>>;
+};
+
+type Rule = (parts: PeerCertificates, options: JudgeOptions) => Mistake[];
+
+const LABELS = ['CERTIFICATE', 'X509 CERTIFICATE'];
+/** Both are sent in a handshake, which has room for 64 KiB of each. */
+const MOST_BYTES = 48 * 1024;
+
+/** Certificates first: what is said of the key and the issuer needs them. */
+const rules: readonly (readonly Rule[])[] = [
+  [certificateIsReadable, authoritiesAreReadable, keyIsReadable],
+  [certificateIsUnderstood, authoritiesAreUnderstood],
+  [keyIsOfTheCertificate, authorityIssuedIt, certificateIsForTheNames, certificateMayBeUsed],
+];
+
+/** Everything that is wrong with the parts. */
+export function judgeCertificates(parts: PeerCertificates, options: JudgeOptions): Mistake[] {
+  for (const group of rules) {
+    const mistakes = group.flatMap((rule) => apply(rule, { parts, options }));
+    if (mistakes.length > 0) return mistakes;
+  }
+  return [];
+}
+
+/** A rule may stumble over what nobody ever made before. */
+function apply(rule: Rule, { parts, options }: { readonly parts: PeerCertificates; readonly options: JudgeOptions }): Mistake[] {
+  try {
+    return rule(parts, options);
+  } catch (error) {
+    return mistake(
+      rule === keyIsReadable ? 'key' : 'certificate',
+      `what every node can read; this is damaged or unusual: ${messageOf(error)}`,
+    );
+  }
+}
+
+/** Parts that were judged, in the one form that every reader understands alike. */
+export function rewriteCertificates({ certificate, key, authority }: PeerCertificates): PeerCertificates {
+  return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)), authority: rewriteChain(authority) };
+}
+
+/** The certificates of a text that was judged, in that form. */
+export function rewriteChain(text: string): string {
+  return certificatesOf(text)
+    .map(({ raw }) => toPem({ label: 'CERTIFICATE', der: raw }))
+    .join('');
+}
+
+/** The certificates of a text. Throws where one cannot be read. */
+export function certificatesOf(text: string): readonly X509Certificate[] {
+  return pemBlocks(text, LABELS).map(({ der }) => new X509Certificate(der));
+}
+
+/** The certificate of a node, from a text that was judged. */
+export function firstCertificate(text: string): X509Certificate {
+  const [first] = certificatesOf(text);
+  if (first === undefined) throw new Error('No certificate: the rules let none through');
+  return first;
+}
+
+function certificateIsReadable(parts: PeerCertificates): Mistake[] {
+  return unreadableCertificates(parts, 'certificate', 'a certificate in PEM, then those between it and the authority');
+}
+
+function authoritiesAreReadable(parts: PeerCertificates): Mistake[] {
+  const mistakes = unreadableCertificates(parts, 'authority', 'certificates of authorities in PEM');
+  if (mistakes.length > 0) return mistakes;
+  const other = certificatesOf(parts.authority).find((certificate) => !certificate.ca);
+  if (other === undefined) return [];
+  return mistake('authority', `certificates of authorities only; that of ${oneLine(other.subject)} may not issue any`);
+}
+
+function unreadableCertificates(parts: PeerCertificates, part: keyof PeerCertificates, expected: string): Mistake[] {
+  try {
+    return certificatesOf(parts[part]).length > 0 ? [] : mistake(part, expected);
+  } catch (error) {
+    return mistake(part, `${expected} (${messageOf(error)})`);
+  }
+}
+
+function keyIsReadable(parts: PeerCertificates): Mistake[] {
+  let key: KeyObject;
+  try {
+    key = readPeerKey(parts.key);
+  } catch {
+    return mistake('key', 'a private key in PEM, without a passphrase');
+  }
+  const expected = expectedKey(key);
+  return expected === undefined ? [] : mistake('key', expected);
+}
+
+function certificateIsUnderstood({ certificate }: PeerCertificates): Mistake[] {
+  const certificates = certificatesOf(certificate);
+  const own = certificates[0] as X509Certificate;
+  let fields: CertificateFields;
+  try {
+    fields = certificateFields(own);
+  } catch (error) {
+    return mistake('certificate', `a certificate that every node can read; this one ${messageOf(error)}`);
+  }
+  if (fields.isAuthority) return mistake('certificate', 'the certificate of a node first; this one is of an authority (CA:TRUE)');
+  if (!KEYS.includes(fields.keyAlgorithm))
+    return mistake(
+      'certificate',
+      `a certificate for a key of Ed25519, P-256, P-384 or RSA in its usual form; this one has ${describeKey(own)}`,
+    );
+  const bytes = certificates.reduce((sum, { raw }) => sum + raw.length, 0);
+  return bytes > MOST_BYTES ? mistake('certificate', `at most ${MOST_BYTES} bytes of certificates; there are ${bytes}`) : [];
+}
+
+function authoritiesAreUnderstood({ authority }: PeerCertificates): Mistake[] {
+  let subjectBytes = 0;
+  for (const certificate of certificatesOf(authority)) {
+    try {
+      subjectBytes += certificateFields(certificate, 'authority').subject.length;
+    } catch (error) {
+      const subject = oneLine(certificate.subject);
+      return mistake('authority', `certificates of authorities that every node can read; that of ${subject} ${messageOf(error)}`);
+    }
+  }
+  return subjectBytes > MOST_BYTES ? mistake('authority', 'fewer authorities: those of this cluster') : [];
+}
+
+function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
+  if (firstCertificate(parts.certificate).checkPrivateKey(readPeerKey(parts.key))) return [];
+  return mistake('key', `the key of the first certificate in ${titles.certificate}; replace both together`);
+}
+
+/** The authorities of `authority` at which the chain in `certificate` ends. */
+export function issuersOf(parts: Pick<PeerCertificates, 'certificate' | 'authority'>): readonly X509Certificate[] {
+  return chainOf(parts).issuers;
+}
+
+function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate' | 'authority'>): ReturnType<typeof followChain> {
+  const [own, ...between] = certificatesOf(certificate);
+  try {
+    if (own !== undefined) return followChain(own, { between, authorities: certificatesOf(authority) });
+  } catch {
+    // Nodes may have been told of one that would not be taken today.
+  }
+  return { issuers: [], refusals: [] };
+}
+
+function authorityIssuedIt(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
+  const { issuers, refusals } = chainOf(parts);
+  if (issuers.length > 0) return [];
+  const expected = `a certificate that an authority of ${titles.authority} issued`;
+  if (refusals[0] !== undefined) return mistake('certificate', `${expected} in a way that other nodes believe; this one ${refusals[0]}`);
+  return mistake('certificate', `${expected}; this one is by ${oneLine(firstCertificate(parts.certificate).issuer)}`);
+}
+
+function certificateIsForTheNames(parts: PeerCertificates, { names }: JudgeOptions): Mistake[] {
+  const certificate = firstCertificate(parts.certificate);
+  const fields = certificateFields(certificate);
+  const isFor = (wanted: PeerName): boolean =>
+    wanted.kind === 'address' ? certificate.checkIP(wanted.address) !== undefined : isForName(fields, wanted.name);
+  const missing = names.find((wanted) => !isFor(wanted));
+  if (missing === undefined) return [];
+  if (missing.kind === 'name' && !isHostName(missing.name))
+    return mistake('certificate', `a certificate for the name ${missing.name}, which none can be for: its last part may not be a number`);
+  const wanted = missing.kind === 'address' ? `the address of this node, ${missing.address}` : `the name ${missing.name}`;
+  return mistake('certificate', `a certificate for ${wanted}; its subject alternative names: ${certificate.subjectAltName ?? 'none'}`);
+}
+
+function certificateMayBeUsed(parts: PeerCertificates): Mistake[] {
+  if (allowsLinks(certificateFields(firstCertificate(parts.certificate)))) return [];
+  return mistake('certificate', `a certificate whose extended key usage holds ${Object.keys(PURPOSES).join(' and ')}, or is absent`);
+}
+
+function mistake(part: keyof PeerCertificates, expected: string): Mistake[] {
+  return [{ part, expected }];
+}
+
+/** Distinguished names come with one line a part. */
+function oneLine(name: string): string {
+  return name.replaceAll('\n', ', ');
+}

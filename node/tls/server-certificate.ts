@@ -1,0 +1,63 @@
+/**
+ * What makes a certificate and its key fit for a server, as far as one can tell without its clients. Pure.
+ *
+ * The node judges the files of `[s3_tls]` by it, and the operator the Secret that those are made of. What is used afterwards is written anew
+ * from what was read, as two readers of one text may see different things.
+ */
+import type { KeyObject, X509Certificate } from 'node:crypto';
+import { messageOf } from '../text/message-of.ts';
+import { PURPOSES } from './certificate-chain.ts';
+import { certificatesOf, firstCertificate, rewriteChain } from './peer-certificates.ts';
+import { expectedKey, readPeerKey, writePeerKey } from './peer-key.ts';
+
+/** Texts in PEM. */
+export type ServerCertificate = {
+  /** That of the server, then those between it and the authority. */
+  readonly certificate: string;
+  readonly key: string;
+};
+
+export type ServerMistake = { readonly part: keyof ServerCertificate; readonly expected: string };
+
+const ANY_PURPOSE = '2.5.29.37.0';
+
+/** Everything that is wrong with the parts. `title`: what the reader calls the certificate. */
+export function judgeServerCertificate({ certificate, key }: ServerCertificate, title: string): readonly ServerMistake[] {
+  const mistakes: ServerMistake[] = [];
+  const own = firstOf(certificate);
+  if (typeof own === 'string') mistakes.push({ part: 'certificate', expected: own });
+  const readKey = keyOf(key);
+  if (typeof readKey === 'string') mistakes.push({ part: 'key', expected: readKey });
+  if (typeof own === 'string' || typeof readKey === 'string') return mistakes;
+  if (!own.checkPrivateKey(readKey))
+    mistakes.push({ part: 'key', expected: `the key of the first certificate in ${title}; replace both together` });
+  // TypeScript's types say that it is always there.
+  const purposes = own.keyUsage as readonly string[] | undefined;
+  if (purposes !== undefined && !purposes.includes(PURPOSES.serverAuth) && !purposes.includes(ANY_PURPOSE))
+    mistakes.push({ part: 'certificate', expected: 'a certificate whose extended key usage holds serverAuth, or is absent' });
+  return mistakes;
+}
+
+/** Parts that were judged, in the one form that every reader understands alike. */
+export function rewriteServerCertificate({ certificate, key }: ServerCertificate): ServerCertificate {
+  return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)) };
+}
+
+/** The certificate of the server, or what was expected instead. */
+function firstOf(text: string): X509Certificate | string {
+  const expected = 'a certificate in PEM, then those between it and the authority';
+  try {
+    return certificatesOf(text).length > 0 ? firstCertificate(text) : expected;
+  } catch (error) {
+    return `${expected} (${messageOf(error)})`;
+  }
+}
+
+function keyOf(text: string): KeyObject | string {
+  try {
+    const key = readPeerKey(text);
+    return expectedKey(key) ?? key;
+  } catch {
+    return 'a private key in PEM, without a passphrase';
+  }
+}
