@@ -4,7 +4,7 @@
  *
  *     kubectl exec POD -- openlake drive repair /dev/nvme0n1
  */
-import { installedVersion } from '../config/installation.ts';
+import { installedVersion } from '../runtime/installation.ts';
 
 const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Map([
   ['bench', () => import('./bench.ts')],
