@@ -71,6 +71,7 @@ pub use openlake_peer::Signer;
 pub use read::client_window::{ClientWindow, Piece};
 pub use set::bucket_view::{Access, BucketView, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
+pub use set::degraded_reads::DegradedReads;
 pub use set::placement::place;
 pub use set::slots::{Slots, TouchedListener};
 pub use store::change_metadata::MetadataChange;

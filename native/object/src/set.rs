@@ -5,6 +5,7 @@ pub(crate) mod bucket_view;
 pub(crate) mod clocks;
 pub(crate) mod cluster_version;
 pub(crate) mod coordinator;
+pub(crate) mod degraded_reads;
 pub(crate) mod hints;
 pub(crate) mod keeping;
 pub(crate) mod kept_version;

@@ -4,8 +4,9 @@ mod support;
 
 use bytes::Bytes;
 use openlake_io::Runtime;
-use openlake_object::{BucketView, Condition, PutTarget, Store};
+use openlake_object::{BucketView, Condition, DegradedReads, PutTarget, Store};
 use openlake_peer::{Port, SharedPort, Urgency};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 use support::body::{TestBody, collect, pattern};
@@ -94,4 +95,72 @@ fn who_waits_for_its_turn_at_the_port_takes_no_slot_for_late() {
         assert!(took > 2 * usual, "it did not wait: {took:?}, {usual:?} without turns");
         assert_eq!(paced_calls, calls);
     });
+}
+
+/// The counters of a new coordinator after `fault` and one GET.
+fn counted_after(fault: impl AsyncFnOnce(&Rc<World>, &Store, BucketView, &[u8]) + 'static) -> DegradedReads {
+    let counted = Rc::new(Cell::new(DegradedReads::default()));
+    let result = counted.clone();
+    run(async move |runtime| {
+        let (world, store, bucket, bytes) = cluster(&runtime).await;
+        fault(&world, &store, bucket, &bytes).await;
+        let reader = world.store(1);
+        get(&world, &reader, bucket, &bytes).await;
+        result.set(reader.degraded_reads());
+    });
+    counted.get()
+}
+
+/// Blocks of one slot.
+const BLOCKS: u64 = BYTES as u64 / (256 << 10);
+
+#[test]
+fn a_healthy_set_has_no_degraded_reads() {
+    assert_eq!(counted_after(async |_, _, _, _| {}), DegradedReads::default());
+}
+
+#[test]
+fn a_slow_drive_counts_as_hedged_reads() {
+    let counted = counted_after(async |world, _, _, _| world.slow_down(1, Duration::from_millis(400)));
+    assert!(counted.hedged > 0, "{counted:?}");
+    let others = (counted.failed, counted.repairs, counted.damaged_blocks);
+    assert_eq!((others, counted.reconstructed_blocks), ((0, 0, 0), BLOCKS));
+}
+
+#[test]
+fn an_unavailable_drive_counts_as_one_failed_read_and_reconstructed_blocks() {
+    let expected = DegradedReads {
+        failed: 1,
+        reconstructed_blocks: BLOCKS,
+        ..DegradedReads::default()
+    };
+    assert_eq!(counted_after(async |world, _, _, _| world.set_down(1, true)), expected);
+}
+
+#[test]
+fn each_damaged_block_is_counted_once() {
+    let expected = DegradedReads {
+        damaged_blocks: BLOCKS,
+        reconstructed_blocks: BLOCKS,
+        ..DegradedReads::default()
+    };
+    let counted = counted_after(async |world, _, _, _| world.drive(1, |drive| drive.damage_blocks = true));
+    assert_eq!(counted, expected);
+}
+
+#[test]
+fn a_version_in_doubt_counts_as_a_read_repair() {
+    let counted = counted_after(async |world, store, bucket, bytes| {
+        // Two of four drives accept the write: enough to decode it, too few to commit it.
+        world.refuse_objects(&[2, 3]);
+        let target = PutTarget {
+            bucket,
+            key: KEY,
+            condition: Condition::None,
+        };
+        let written = store.put(target, &mut TestBody::new(bytes, 256 << 10, [2; 16])).await;
+        assert!(written.is_err());
+        world.refuse_objects(&[]);
+    });
+    assert_eq!((counted.repairs, counted.hedged, counted.failed, counted.damaged_blocks), (1, 0, 0, 0));
 }

@@ -83,7 +83,11 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
             None if all_asked => break gather.judge(),
             Some(_) if all_asked && gather.is_idle() => break gather.judge(),
             // One more slot for each that is late.
-            None => all_asked = gather.ask_more(gather.pending().max(1)) == 0,
+            None => {
+                let hedged = gather.ask_more(gather.pending().max(1));
+                operation.count_degraded(|reads| reads.hedged += hedged as u64);
+                all_asked = hedged == 0;
+            }
             // A slot does not tell, or all that were asked left it open.
             Some(is_good) if !all_asked && (!is_good || gather.is_idle()) => {
                 gather.ask_more(usize::MAX);
@@ -136,6 +140,7 @@ async fn conclude(operation: &Rc<Operation>, gather: Gather, finding: Finding, n
         }
         Finding::InDoubt(found) if is_on(Mutation::NoWriteBack) && need.is_met_by(&found) => Ok(Some(located(found, gather.shards))),
         Finding::InDoubt(_) => {
+            operation.count_degraded(|reads| reads.repairs += 1);
             let shards = gather.shards;
             Ok(resolve(operation).await?.map(|located| Located { shards, ..located }))
         }

@@ -83,6 +83,9 @@ impl Version {
     }
 
     fn send_for_span(&self, span: &mut Span, slot: u8) {
+        if span.late != 0 {
+            self.operation.count_degraded(|reads| reads.hedged += 1);
+        }
         span.asked |= bit(slot);
         span.in_flight |= bit(slot);
         let first = self.first_missing(slot, &span.stripes);

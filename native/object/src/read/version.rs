@@ -45,7 +45,8 @@ pub(crate) enum ReadError {
     Failed(StoreError),
 }
 
-/// Requests for one stripe, and what they brought.
+/// Requests for one stripe, and their results.
+#[derive(Default)]
 struct Stripe {
     index: u64,
     have: Vec<Option<Bytes>>,
@@ -53,6 +54,7 @@ struct Stripe {
     /// Slots that took too long. They may still answer.
     late: SlotMask,
     in_flight: SlotMask,
+    damaged: SlotMask,
     /// Created with the first request.
     pending: Option<Fetches>,
     gone: bool,
@@ -158,31 +160,30 @@ impl Version {
         let mut stripe = Stripe {
             index,
             have,
-            asked: 0,
-            late: 0,
-            in_flight: 0,
-            pending: None,
-            gone: false,
+            ..Stripe::default()
         };
         for (slot, shard) in self.shards.iter().chain(ahead) {
             let offset = index
                 .checked_sub(u64::from(shard.first))
                 .and_then(|offset| usize::try_from(offset).ok());
-            if let Some(Some(block)) = offset.and_then(|offset| shard.blocks.get(offset)) {
-                self.keep(&mut stripe, *slot, block);
+            if let Some(block) = offset.and_then(|offset| shard.blocks.get(offset)) {
+                self.keep(&mut stripe, *slot, block.as_ref());
             }
         }
         stripe
     }
 
     /// Keeps a block if its length and checksum are right. Drives of this process have verified the checksum in the same memory.
-    fn keep(&self, stripe: &mut Stripe, slot: u8, block: &Block) {
+    fn keep(&self, stripe: &mut Stripe, slot: u8, block: Option<&Block>) {
         let expected = self.geometry.block_length(usize::from(slot), stripe.index);
-        let intact = || block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum;
-        let sound = block.bytes.len() as u64 == expected && intact();
-        if let Some(held) = stripe.have.get_mut(usize::from(slot))
-            && sound
-        {
+        let intact = |block: &Block| block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum;
+        let Some(block) = block.filter(|block| block.bytes.len() as u64 == expected && intact(block)) else {
+            // A damaged block is requested a second time, but counted once.
+            let is_new = stripe.damaged & bit(slot) == 0;
+            stripe.damaged |= bit(slot);
+            return self.operation.count_degraded(|reads| reads.damaged_blocks += u64::from(is_new));
+        };
+        if let Some(held) = stripe.have.get_mut(usize::from(slot)) {
             *held = Some(block.bytes.clone());
             stripe.asked |= bit(slot);
         }
@@ -193,8 +194,8 @@ impl Version {
         stripe.late &= !bit(slot);
         match result {
             Ok(Answer::Blocks(shard)) if shard.write_id == self.head.write_id => {
-                if let Some(Some(block)) = shard.blocks.first() {
-                    self.keep(stripe, slot, block);
+                if let Some(block) = shard.blocks.first() {
+                    self.keep(stripe, slot, block.as_ref());
                 }
             }
             Ok(Answer::Gone) => stripe.gone |= self.holders & bit(slot) != 0,
@@ -234,6 +235,9 @@ impl Version {
     }
 
     fn send(&self, stripe: &mut Stripe, slot: u8) {
+        if stripe.late != 0 {
+            self.operation.count_degraded(|reads| reads.hedged += 1);
+        }
         stripe.asked |= bit(slot);
         stripe.in_flight |= bit(slot);
         let pending = stripe.pending.get_or_insert_default();
@@ -285,6 +289,7 @@ impl Version {
                 blocks.push((slot, bytes.clone()));
                 continue;
             }
+            self.operation.count_degraded(|reads| reads.reconstructed_blocks += 1);
             // Reconstruction writes every byte.
             let length = self.geometry.block_span(stripe.index) as usize;
             let mut bytes = AlignedBuffer::with_stale_capacity(length);

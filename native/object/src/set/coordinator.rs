@@ -6,6 +6,7 @@ use crate::error::StoreError;
 use crate::set::ballots::Ballots;
 use crate::set::bucket_view::BucketView;
 use crate::set::cluster_version::RecordedVersion;
+use crate::set::degraded_reads::DegradedReads;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
 use crate::set::slot_health::SlotHealth;
@@ -74,7 +75,7 @@ pub(crate) struct Coordinator {
     pub client_requests: Cell<u64>,
     /// Bytes that a drive sends with a head, by which reads ask for turns: nobody knows them before they come.
     pub first_blocks: RunningMean,
-    /// Encrypt objects.
+    pub degraded_reads: RefCell<DegradedReads>,
     pub keys: WrappingKeys,
     node: u32,
     boot: u32,
@@ -97,6 +98,7 @@ impl Coordinator {
             keep_budget: BodyBudget::new(KEEP_BYTES),
             client_requests: Cell::default(),
             first_blocks: RunningMean::default(),
+            degraded_reads: RefCell::default(),
             keys: WrappingKeys::new(runtime, options.keys),
             node: options.node,
             boot: options.boot,

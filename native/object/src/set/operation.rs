@@ -4,6 +4,7 @@ use crate::body::stripe::{BLOCK_SHIFT, WHOLE_BELOW_BYTES};
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, Terms};
 use crate::set::coordinator::Coordinator;
+use crate::set::degraded_reads::DegradedReads;
 use crate::set::keeping::Keeping;
 use crate::set::placement;
 use crate::set::quorum::Quorum;
@@ -70,13 +71,8 @@ impl Operation {
         };
         let quorum = Quorum::new(set.data, set.parity);
         if set.slots.len() != quorum.slots() || quorum.slots() > 64 || set.data == 0 {
-            let text = format!(
-                "erasure set {} of {}+{} has {} slots",
-                set.id,
-                set.data,
-                set.parity,
-                set.slots.len()
-            );
+            let SetLayout { id, data, parity, .. } = set;
+            let text = format!("erasure set {id} of {data}+{parity} has {} slots", set.slots.len());
             return Err(StoreError::Unavailable(text));
         }
         let terms = terms.filter(|terms| terms.fence.bucket != RESERVED_BUCKET);
@@ -112,6 +108,12 @@ impl Operation {
     pub fn note_healing(&self) {
         self.urgency.set(Urgency::Healing);
     }
+    /// Updates the counters of degraded reads, unless this is a healing operation.
+    pub fn count_degraded(&self, update: impl FnOnce(&mut DegradedReads)) {
+        if self.urgency() != Urgency::Healing {
+            update(&mut self.coordinator.degraded_reads.borrow_mut());
+        }
+    }
     pub fn set(&self) -> &SetLayout {
         // The constructor checked the position.
         &self.layout.sets[self.position]
@@ -130,7 +132,6 @@ impl Operation {
             manifest,
         }
     }
-    /// All slot numbers.
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8
     }
@@ -155,7 +156,6 @@ impl Operation {
     pub fn extend(&self, time: Duration) {
         self.deadline.set(self.deadline.get().max(self.coordinator.after(time)));
     }
-    /// Time left.
     pub fn remaining(&self) -> Duration {
         Duration::from_nanos(self.deadline.get().0.saturating_sub(self.coordinator.runtime.now().0))
     }
@@ -180,13 +180,8 @@ impl Operation {
     /// Tells slots that the version at `ballot` is committed.
     pub fn send_committed(&self, ballot: Ballot, slots: SlotMask) {
         for slot in self.slots().filter(|slot| slots & bit(*slot) != 0) {
-            self.coordinator.slots.send(
-                self.slot_id(slot),
-                Request::MarkCommitted {
-                    key: self.key.clone(),
-                    ballot,
-                },
-            );
+            let (id, key) = (self.slot_id(slot), self.key.clone());
+            self.coordinator.slots.send(id, Request::MarkCommitted { key, ballot });
         }
     }
     /// A version is committed on `holders`: keeps hints for the slots that missed it.
@@ -199,7 +194,6 @@ impl Operation {
     pub fn note_refused(&self) {
         self.refused.set(true);
     }
-    /// Whether a slot refused.
     pub fn was_refused(&self) -> bool {
         self.refused.get()
     }
@@ -270,7 +264,7 @@ impl Operation {
             _ => share.min(left),
         };
         if limit.is_zero() {
-            self.note(slot, Silence::Other("the operation's time was up".to_owned()));
+            self.note_failure(slot, request, Silence::Other("the operation's time was up".to_owned()));
             return Err(CallError::Timeout);
         }
         let id = self.slot_id(slot);
@@ -281,7 +275,7 @@ impl Operation {
                 if !(waits && *error == CallError::Timeout) {
                     coordinator.slot_health.mark_down(id);
                 }
-                self.note(slot, Silence::Other(describe(error, limit)));
+                self.note_failure(slot, request, Silence::Other(describe(error, limit)));
             }
         }
         result
@@ -291,14 +285,14 @@ impl Operation {
     fn hear(&self, slot: u8, request: &Request, answer: &Answer) {
         let (coordinator, id) = (&self.coordinator, self.slot_id(slot));
         coordinator.slot_health.mark_up(id);
-        if *answer == Answer::Full && carries_bytes(request) {
+        if *answer == Answer::Full && matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_))) {
             coordinator.slot_health.mark_full(id);
         }
         if is_backfilling(answer) {
             coordinator.slot_health.mark_backfilling(id);
         }
         if answer.is_no_answer() {
-            self.note(slot, Silence::Answer(answer.clone()));
+            self.note_failure(slot, request, Silence::Answer(answer.clone()));
         }
     }
 
@@ -340,7 +334,10 @@ impl Operation {
         !self.remaining().is_zero()
     }
 
-    fn note(&self, slot: u8, reason: Silence) {
+    fn note_failure(&self, slot: u8, request: &Request, reason: Silence) {
+        if matches!(request, Request::Read { .. } | Request::Blocks { .. }) && !matches!(reason, Silence::Answer(Answer::Behind)) {
+            self.count_degraded(|reads| reads.failed += 1);
+        }
         let mut reasons = self.reasons.borrow_mut();
         match reasons.iter_mut().find(|(known, _)| *known == slot) {
             Some((_, earlier)) => *earlier = reason,
@@ -370,11 +367,6 @@ impl Operation {
         }
         text
     }
-}
-
-/// Whether a request carries object bytes in its record.
-fn carries_bytes(request: &Request) -> bool {
-    matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_)))
 }
 
 /// Whether the answering drive is being backfilled.

@@ -1,4 +1,4 @@
-//! What buckets use, and may use.
+//! Statistics: usage and quotas of buckets, and counters of degraded reads.
 
 use crate::bucket::listing::BucketQuery;
 use crate::bucket::quota::{Admission, Amount};
@@ -7,6 +7,7 @@ use crate::error::StoreError;
 use crate::multipart::open_parts::open_part_bytes;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::coordinator::Coordinator;
+use crate::set::degraded_reads::DegradedReads;
 use crate::store::{Pending, PutTarget, Store};
 use crate::write::condition::Condition;
 use futures_util::future::{LocalBoxFuture, join_all};
@@ -44,6 +45,10 @@ impl Store {
             let named = buckets.into_iter().map(|(name, view, _)| (name, view));
             Ok(self.report(named.collect()).await)
         })
+    }
+    /// This core's counters of degraded reads.
+    pub fn degraded_reads(&self) -> DegradedReads {
+        *self.coordinator.degraded_reads.borrow()
     }
     /// Of one bucket.
     pub fn report_bucket<'a>(&'a self, bucket: &'a str) -> Pending<'a, (Vec<BucketReport>, usize)> {
