@@ -31,7 +31,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ["The drive's own records", '../acceptor/own_records'],
   ['Record of a bucket', '../../../object/src/bucket/record'],
   ['Setting of a bucket', '../../../object/src/bucket/settings'],
-  ['Metadata of an object', '../../../object/src/body/metadata'],
+  ['Metadata of an object', '../../../object/src/metadata'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
   ['Key of a copy of a record', '../../../object/src/bucket/copies/place'],
   ['Copy of a record', '../../../object/src/bucket/copies/copy'],

@@ -5,8 +5,8 @@ use crate::queue::{Deleted, Failure, Found, Payload};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
-    AskedLock, BucketQuery, BucketView, CompletePart, Condition, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata, ObjectInfo, PartRange,
-    PutTarget, StoreError, TOLD_OF_ENCRYPTION, VersionId, Versioning,
+    AskedLock, BucketQuery, BucketView, CompletePart, Condition, ENCRYPTION_REPLY_HEADERS, INITIATOR, LEGAL_HOLD, METADATA_BYTES, Metadata,
+    ObjectInfo, PartRange, PutTarget, StoreError, VersionId, Versioning,
 };
 
 /// How a call ends.
@@ -198,7 +198,7 @@ pub async fn create_upload(
         .map_err(failure)?;
     metadata.pairs.extend(sealing.into_iter().flat_map(|sealing| sealing.pairs));
     let told = |name: &str| Some((name.to_owned(), metadata.get(name)?.to_owned()));
-    let encryption = TOLD_OF_ENCRYPTION.into_iter().filter_map(told).collect();
+    let encryption = ENCRYPTION_REPLY_HEADERS.into_iter().filter_map(told).collect();
     let upload = serving.storage.create_upload(bucket, &key, metadata).await;
     upload.map(|upload| Payload::Upload(upload, encryption)).map_err(failure)
 }

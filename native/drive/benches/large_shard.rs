@@ -133,7 +133,7 @@ async fn store(runtime: &Runtime, drive: &Drive, key: &Key, write_id: WriteId, l
             data: 1,
             parity: 0,
             block_shift: BLOCK_SHIFT,
-            whole: true,
+            replicated: true,
             manifest: false,
         },
         slot: 0,

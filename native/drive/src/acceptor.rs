@@ -4,7 +4,7 @@ pub mod accept;
 pub mod collect;
 pub mod contention_queue;
 pub mod fill;
-pub mod floors;
+pub mod min_ballots;
 pub mod own_records;
 pub mod payload;
 pub mod prepare;
@@ -46,7 +46,7 @@ pub(crate) struct Acceptor {
     /// The bound's clock as it is durable.
     durable_bound: Cell<u64>,
     /// The drive's floor as it was last made durable for a barrier or a collection.
-    raised_floor: Cell<Ballot>,
+    raised_min_ballot: Cell<Ballot>,
     /// Promises for keys without a row.
     promises: RefCell<Table<Key, Ballot>>,
     highest_promise: Cell<Ballot>,
@@ -81,7 +81,7 @@ impl Acceptor {
             marks: marks.clone(),
             state: Cell::default(),
             durable_bound: Cell::new(0),
-            raised_floor: Cell::default(),
+            raised_min_ballot: Cell::default(),
             promises: RefCell::default(),
             highest_promise: Cell::default(),
             highest_record: Cell::default(),
@@ -99,7 +99,7 @@ impl Acceptor {
     pub fn begin(&self, state: AcceptorState) {
         self.state.set(state);
         self.durable_bound.set(state.bound_clock);
-        self.highest_promise.set(state.drive_floor);
+        self.highest_promise.set(state.drive_min_ballot);
     }
     /// Promises for keys that have no row.
     pub fn promises(&self) -> usize {

@@ -80,7 +80,7 @@ impl Capacity {
     pub fn is_short(&self) -> bool {
         let supply = self.supply();
         let space = self.volume.space();
-        let is_short = space.reachable_free_segments() <= space.kept_from_bulk(supply) * 2;
+        let is_short = space.reachable_free_segments() <= space.withheld_from_bulk(supply) * 2;
         self.is_eager.get() || self.waiting.get() > 0 || is_short
     }
     /// Whether a request waits for space.

@@ -8,13 +8,13 @@
 //! for anything else, so a start can go back to the one before. Only where a checkpoint finds no space, the older one is given up for it.
 
 pub mod freeze;
-pub mod kept;
 pub mod reclaim;
+pub mod retained;
 pub mod write;
 
 use crate::acceptor::Acceptor;
 use crate::capacity::Capacity;
-use crate::checkpoint::kept::{Kept, RootBase};
+use crate::checkpoint::retained::{Retained, RootBase};
 use crate::device::io::DriveIo;
 use crate::device::roots::Roots;
 use crate::format::Root;
@@ -39,7 +39,7 @@ pub(crate) const LOG_BYTES_BETWEEN: u64 = 256 << 20;
 /// After a failed checkpoint.
 const PAUSE: Duration = Duration::from_secs(1);
 /// Checkpoints that a start may go back to.
-pub(crate) const KEPT: usize = 2;
+pub(crate) const RETAINED: usize = 2;
 
 /// Makes checkpoints, and knows those that a start may go back to.
 pub(crate) struct Checkpoints {
@@ -57,7 +57,7 @@ pub(crate) struct Checkpoints {
     number: Cell<u64>,
     running: Cell<bool>,
     /// Oldest first.
-    kept: RefCell<VecDeque<Kept>>,
+    retained: RefCell<VecDeque<Retained>>,
     /// `None` while no root may be written: the index is being rebuilt.
     base: RefCell<Option<RootBase>>,
     /// Log segments, and their generations, in which nothing lived when the checkpoint was made that the start began with.
@@ -89,7 +89,7 @@ impl Checkpoints {
             roots,
             number: Cell::new(0),
             running: Cell::new(false),
-            kept: RefCell::default(),
+            retained: RefCell::default(),
             base: RefCell::default(),
             emptied: RefCell::default(),
             to_free: RefCell::default(),
@@ -100,7 +100,7 @@ impl Checkpoints {
     pub fn begin(&self, base: RootBase, number: u64, runs: Vec<Rc<Run>>, manifest: Option<Rc<ExtentSet>>) {
         self.number.set(number);
         *self.base.borrow_mut() = Some(base);
-        self.kept.borrow_mut().push_back(Kept {
+        self.retained.borrow_mut().push_back(Retained {
             _runs: runs,
             _manifest: manifest,
             retired: Vec::new(),
@@ -109,7 +109,7 @@ impl Checkpoints {
     /// Forgets everything: another checkpoint is tried, or none is left.
     pub fn forget(&self) {
         *self.base.borrow_mut() = None;
-        self.kept.borrow_mut().clear();
+        self.retained.borrow_mut().clear();
         self.emptied.borrow_mut().clear();
     }
     /// Log segments that the checkpoint of this start says nothing lives in, with their generations.
@@ -129,7 +129,7 @@ impl Checkpoints {
             if ends() || self.health.failure().is_some() {
                 return;
             }
-            if self.index.tell_damage() {
+            if self.index.report_damage() {
                 self.write_root(false).await.ok();
             }
             let Some(result) = self.checkpoint_while_open().await else { return };
@@ -173,7 +173,7 @@ impl Checkpoints {
         result.map_err(write::in_words)
     }
     fn segments_wait(&self) -> bool {
-        self.kept.borrow().iter().any(|kept| !kept.retired.is_empty())
+        self.retained.borrow().iter().any(|retained| !retained.retired.is_empty())
     }
     /// Writes a root for the newest checkpoint, with what is durable now.
     pub async fn write_root(&self, clean: bool) -> io::Result<()> {

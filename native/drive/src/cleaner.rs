@@ -129,7 +129,7 @@ impl Cleaner {
     fn must_wait(&self) -> bool {
         let supply = self.capacity.supply();
         let space = self.volume.space();
-        space.reachable_free_segments() <= space.kept_from_bulk(supply) && space.has_retired()
+        space.reachable_free_segments() <= space.withheld_from_bulk(supply) && space.has_retired()
     }
     /// Retires segments that nothing lives in; how many.
     fn retire_empty(&self) -> usize {

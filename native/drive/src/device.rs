@@ -5,7 +5,7 @@ pub mod directory;
 pub mod foreign_marks;
 pub mod io;
 pub mod location;
-pub mod neighbours;
+pub mod neighbors;
 pub mod opening;
 pub mod options;
 pub mod ownership;

@@ -242,7 +242,7 @@ impl Drive {
                     from,
                     limit,
                 } => queries.list((bucket, space), (prefix, delimiter), from, limit).await,
-                Request::Barrier { floor } => acceptor.barrier(floor).await,
+                Request::Barrier { min_ballot } => acceptor.barrier(min_ballot).await,
                 Request::NextSpace { after } => queries.next_space(after).await,
                 Request::HealScan {
                     bucket,

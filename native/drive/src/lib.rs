@@ -61,10 +61,10 @@ mod versions;
 mod volume;
 
 pub use acceptor::fill::Filling;
-pub use device::neighbours::{Neighbour, shared_storage};
+pub use device::neighbors::{Neighbor, shared_storage};
 pub use device::options::{Adoption, DriveOptions, MountCheck, Tuning};
 pub use device::places::{Placement, place_drives};
-pub use drive::healing::WorkBeside;
+pub use drive::healing::BackgroundWork;
 pub use drive::{Drive, DriveStatus};
 pub use format::Identity;
 pub use health::latency::{LATENCY_BUCKETS, LatencySnapshot, latency_bound_us};

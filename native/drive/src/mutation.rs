@@ -55,7 +55,7 @@ pub enum Mutation {
     /// What a backfilling drive lacks counts as absent.
     BlankCounts,
     /// A blank drive is adopted without a floor, and the floors of the other drives are not raised for it.
-    BlankWithoutFloor,
+    BlankWithoutMinBallot,
     /// Heal reads without a barrier before them.
     HealWithoutBarrier,
     /// The healer looks at the other drives before the blank one is adopted.
@@ -71,7 +71,7 @@ pub enum Mutation {
     /// A segment of the log is given back although by its word alone what lies behind another one's end is no part of the log.
     EndForgotten,
     /// A reader uses a bucket's setting that its writer left behind before it was in force.
-    SettingNotInForce,
+    SettingNotApplied,
     /// A node that starts serves requests for buckets that were deleted before.
     DeletedForgotten,
     /// A drive does not tell of manifests that were replaced, so that their parts stay until a sweep finds them.
@@ -89,7 +89,7 @@ pub enum Mutation {
     /// Whoever removes an older version only reads which one is the newest.
     RemovalOnRead,
     /// A version is kept without another look whether it is still the newest.
-    KeptUnasked,
+    PreservedUnchecked,
 }
 
 impl Mutation {
@@ -120,7 +120,7 @@ impl Mutation {
         Mutation::BackwardMerge,
         Mutation::ForgottenComplete,
         Mutation::BlankCounts,
-        Mutation::BlankWithoutFloor,
+        Mutation::BlankWithoutMinBallot,
         Mutation::HealWithoutBarrier,
         Mutation::HealBeforeAdoption,
         Mutation::HealByForce,
@@ -128,7 +128,7 @@ impl Mutation {
         Mutation::ServeUnasked,
         Mutation::HeldFromStage,
         Mutation::EndForgotten,
-        Mutation::SettingNotInForce,
+        Mutation::SettingNotApplied,
         Mutation::DeletedForgotten,
         Mutation::PartsForgotten,
         Mutation::PartsOfUnfinished,
@@ -137,7 +137,7 @@ impl Mutation {
         Mutation::LostTurn,
         Mutation::WindowKept,
         Mutation::RemovalOnRead,
-        Mutation::KeptUnasked,
+        Mutation::PreservedUnchecked,
     ];
     /// Those of a single drive.
     pub const OF_DRIVE: [Mutation; 20] = [

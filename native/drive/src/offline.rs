@@ -17,7 +17,7 @@ use crate::offline::verify::{Verification, verify as verify_core};
 use crate::parts::Parts;
 use crate::protocol::Ballot;
 use crate::recovery::manifests::read_manifest;
-use crate::recovery::open::{judge, recovered};
+use crate::recovery::open::{evaluate, recovered};
 use crate::recovery::recover::RecoveredDrive;
 use crate::space::SegmentClass;
 use futures_util::future::LocalBoxFuture;
@@ -35,7 +35,7 @@ pub struct Inspection {
     pub state: DriveState,
     /// Boot number of the node that used it last.
     pub boot: u32,
-    pub drive_floor: Ballot,
+    pub drive_min_ballot: Ballot,
     /// For ballots up to this one a missing record is unknown.
     pub backfilling: Option<Ballot>,
     pub segment_bytes: u32,
@@ -113,9 +113,9 @@ pub fn inspect<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFuture<'a, R
         let runs = index.runs();
         Ok(Inspection {
             identity: parts.ownership.identity().clone(),
-            state: judge(&found),
+            state: evaluate(&found),
             boot: found.log.state.boot,
-            drive_floor: found.log.state.drive_floor,
+            drive_min_ballot: found.log.state.drive_min_ballot,
             backfilling: found.log.state.backfilling,
             segment_bytes: geometry.segment_bytes,
             segments: geometry.segments,

@@ -98,7 +98,7 @@ impl Ownership {
             return Answer::Failed(UNADMITTED.to_owned());
         }
         let refusal = || Answer::Refuse {
-            floor: known.round.get(),
+            min_ballot: known.round.get(),
             committed: None,
             backfilling: None,
         };

@@ -81,7 +81,7 @@ impl Parts {
         let reader = Rc::new(ShardReader::new(runtime, below, (salt, options.cache_bytes), &repairs));
         let rows = (&log, &index, &capacity);
         let marks = Rc::new(Marks::new(runtime, below, rows, &reader));
-        let queues = !tuning.without_turns.unwrap_or(false);
+        let queues = !tuning.without_contention_queue.unwrap_or(false);
         let acceptor = Rc::new(Acceptor::new(runtime, below, rows, (&reader, &marks), queues));
         let parts = Rc::new(Parts {
             runtime: runtime.clone(),

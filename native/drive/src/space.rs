@@ -20,6 +20,6 @@ pub(crate) use extent_set::{ExtentRegistry, ExtentSet};
 pub(crate) use image::{BitmapImage, SpaceImage};
 pub(crate) use leases::{Lease, Leases};
 pub(crate) use ledger::Ledger;
-pub(crate) use rules::{KEPT_FROM_INDEX, KEPT_FROM_LOG, KEPT_FROM_MERGES, packed_percent, reserve_segments};
+pub(crate) use rules::{WITHHELD_FROM_INDEX, WITHHELD_FROM_LOG, WITHHELD_FROM_MERGES, packed_percent, reserve_segments};
 pub(crate) use segment::{Segment, SegmentClass};
 pub(crate) use shares::{ShardStart, decode_shares, encode_shares};

@@ -11,4 +11,4 @@ pub(crate) use entry::Entry;
 pub use replaced_manifests::ReplacedManifest;
 pub(crate) use replaced_manifests::ReplacedManifests;
 pub(crate) use retired::RetiredVersions;
-pub(crate) use row::{CLOCK_LIMIT_MS, Row, Verdict, clock_allows, may_promise};
+pub(crate) use row::{AcceptDecision, CLOCK_LIMIT_MS, Row, clock_allows, may_promise};

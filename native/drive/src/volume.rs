@@ -131,12 +131,12 @@ impl Volume {
         self.take_back(true);
         self.space_mut().allocate(bytes, supply)
     }
-    /// Takes bulk space for what the drive keeps of its own: from the reserve if need be, but for `kept_segments`. `Full`: there is none.
-    pub async fn allocate_own(self: &Rc<Volume>, bytes: u64, kept_segments: u32) -> Result<Vec<Extent>, Answer> {
+    /// Takes bulk space for what the drive keeps of its own: from the reserve if need be, but for `withheld_segments`. `Full`: there is none.
+    pub async fn allocate_own(self: &Rc<Volume>, bytes: u64, withheld_segments: u32) -> Result<Vec<Extent>, Answer> {
         loop {
             for all in [false, true] {
                 self.take_back(all && !self.io.may_grow());
-                let found = self.space_mut().allocate_own(bytes, kept_segments);
+                let found = self.space_mut().allocate_own(bytes, withheld_segments);
                 if let Some(extents) = found {
                     return Ok(extents);
                 }

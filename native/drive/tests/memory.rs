@@ -64,7 +64,7 @@ fn request(number: u64, ballot: Ballot) -> (Key, Record) {
             data: 1,
             parity: 0,
             block_shift: 16,
-            whole: true,
+            replicated: true,
             manifest: false,
         },
         slot: 0,

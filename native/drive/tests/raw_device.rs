@@ -98,7 +98,7 @@ fn record(runtime: &Runtime, number: u32, size: u64, shard: Shard) -> Record {
             data: 1,
             parity: 0,
             block_shift: 16,
-            whole: true,
+            replicated: true,
             manifest: false,
         },
         slot: 2,

@@ -204,7 +204,7 @@ impl Objects for Store {
         self.signer_record(unreserved(name)?).await
     }
     async fn bucket_setting(&self, bucket: &str, name: &'static str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
-        Store::recall_bucket_settings(self, unreserved(bucket)?, name, current).await
+        Store::cached_bucket_settings(self, unreserved(bucket)?, name, current).await
     }
     async fn signer_record(&self, name: &str) -> Result<BucketView, StoreError> {
         match self.known_bucket(name) {
@@ -213,7 +213,7 @@ impl Objects for Store {
         }
     }
     async fn signer_text(&self, name: &str, current: bool) -> Result<Option<Rc<str>>, StoreError> {
-        Store::recall_bucket_settings(self, name, SIGNER_SETTING, current).await
+        Store::cached_bucket_settings(self, name, SIGNER_SETTING, current).await
     }
     fn bucket_changes(&self) -> u64 {
         Store::bucket_changes(self)

@@ -5,7 +5,7 @@ mod links;
 use crate::data_core;
 use crate::node::Node;
 use crate::node::drive_record::DriveRecord;
-use openlake_drive::{DriveState, DriveStatus, Neighbour, shared_storage};
+use openlake_drive::{DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::Device;
 use openlake_http::{Latency, ServerCounters, WindowCounters};
 use openlake_io::BufferMemory;
@@ -191,8 +191,8 @@ fn report_drives(
     mut drives: BTreeMap<u32, DriveStatus>,
     mut healing: BTreeMap<SlotId, HealStatus>,
 ) -> Vec<DriveReport> {
-    let neighbours: Vec<_> = records.iter().filter_map(|record| neighbour(record, &drives)).collect();
-    let warnings: Vec<_> = records.iter().map(|record| warnings(record, &drives, &neighbours)).collect();
+    let neighbors: Vec<_> = records.iter().filter_map(|record| neighbor(record, &drives)).collect();
+    let warnings: Vec<_> = records.iter().map(|record| warnings(record, &drives, &neighbors)).collect();
     let report = |(record, warnings): (DriveRecord, Vec<String>)| {
         let status = drives.remove(&record.index);
         let (state, reason) = match (&record.result, status.as_ref().map(|status| &status.state)) {
@@ -218,8 +218,8 @@ fn report_drives(
 }
 
 /// What the warnings of other drives need to know of an open one.
-fn neighbour<'a>(record: &'a DriveRecord, drives: &'a BTreeMap<u32, DriveStatus>) -> Option<Neighbour<'a>> {
-    drives.get(&record.index).map(|status| Neighbour {
+fn neighbor<'a>(record: &'a DriveRecord, drives: &'a BTreeMap<u32, DriveStatus>) -> Option<Neighbor<'a>> {
+    drives.get(&record.index).map(|status| Neighbor {
         path: &record.path,
         storage: &status.storage,
         mount_check: record.mount_check,
@@ -227,11 +227,11 @@ fn neighbour<'a>(record: &'a DriveRecord, drives: &'a BTreeMap<u32, DriveStatus>
 }
 
 /// Warnings about a drive's place, by itself and beside the node's other drives.
-fn warnings(record: &DriveRecord, drives: &BTreeMap<u32, DriveStatus>, neighbours: &[Neighbour<'_>]) -> Vec<String> {
+fn warnings(record: &DriveRecord, drives: &BTreeMap<u32, DriveStatus>, neighbors: &[Neighbor<'_>]) -> Vec<String> {
     let Some(status) = drives.get(&record.index) else {
         return Vec::new();
     };
-    let this = neighbours.iter().find(|neighbour| neighbour.path == record.path);
-    let shared = this.map(|this| shared_storage(this, neighbours));
+    let this = neighbors.iter().find(|neighbor| neighbor.path == record.path);
+    let shared = this.map(|this| shared_storage(this, neighbors));
     status.warnings.iter().cloned().chain(shared.into_iter().flatten()).collect()
 }

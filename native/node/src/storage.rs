@@ -107,7 +107,7 @@ impl Storage {
     /// `in_force`: fails while a change of the setting is half done.
     pub async fn read_bucket_settings(&self, bucket: &str, name: &str, in_force: bool) -> Result<Option<BucketSettings>, StoreError> {
         match self {
-            Storage::Drives(store) if in_force => store.read_bucket_settings_in_force(bucket, name).await,
+            Storage::Drives(store) if in_force => store.read_applied_bucket_settings(bucket, name).await,
             _ => either!(self, read_bucket_settings(bucket, name)),
         }
     }

@@ -3,15 +3,11 @@
 pub(crate) mod checksum_kind;
 pub(crate) mod encryption;
 pub(crate) mod held_memory;
-pub(crate) mod info;
 pub(crate) mod lease;
 pub(crate) mod memory;
-pub(crate) mod metadata;
-pub(crate) mod object_lock;
 mod opaque_etag;
 pub(crate) mod sealed_body;
 pub(crate) mod stored;
 pub(crate) mod stream;
 pub(crate) mod stripe;
-pub(crate) mod version_id;
 pub(crate) mod wrapping_keys;

@@ -26,7 +26,7 @@ mod scrub;
 mod several;
 mod slot_ownership;
 pub(crate) mod status;
+pub(crate) mod supervise;
 pub(crate) mod sweep_loop;
-pub(crate) mod tend;
 mod unrecoverable;
 mod walk;

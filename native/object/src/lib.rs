@@ -13,7 +13,7 @@
 //!              | unconditional.rs or conditional.rs      v                        |
 //! read         |                                        locate.rs ---> version.rs -> stripe_reader.rs
 //!              v                                         | in doubt: resolve.rs
-//! protocol    proposer.rs: prepare, accept               | judge.rs: what do the answers prove?
+//! protocol    proposer.rs: prepare, accept               | evaluate.rs: what do the answers prove?
 //!              v                                         v
 //! set         operation.rs: asks each slot of the key's erasure set, within the deadline
 //! ```
@@ -30,6 +30,7 @@ mod error;
 mod heal;
 mod lifecycle;
 mod list;
+mod metadata;
 mod multipart;
 mod protocol;
 mod read;
@@ -39,19 +40,15 @@ mod versions;
 mod write;
 
 pub use body::checksum_kind::ChecksumKind;
-pub use body::encryption::{AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, SERVICE_KEY, Sealing, TOLD_OF_ENCRYPTION};
+pub use body::encryption::{AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, SERVICE_KEY, Sealing};
 pub use body::held_memory::HeldMemory;
-pub use body::info::ObjectInfo;
 pub use body::lease::{Lease, Revoked};
-pub use body::metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
-pub use body::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use body::stored::StoredBytes;
 pub use body::stream::{Body, Finish};
-pub use body::version_id::{NoVersionId, VersionId};
 pub use body::wrapping_keys::{KMS_KEY_NOT_FOUND, KeyService, ServiceKey, WantedKey};
 pub use bucket::access::ACCESS_SETTINGS;
 pub use bucket::listing::BucketQuery;
-pub use bucket::quota::Amount;
+pub use bucket::quota_ledger::Amount;
 pub use bucket::record::BucketState;
 pub use bucket::settings::BucketSettings;
 pub use cluster::node_state::NodeState;
@@ -62,6 +59,10 @@ pub use heal::status::HealStatus;
 pub use lifecycle::rules::{Due, Rules as LifecycleRules};
 pub use lifecycle::status::{Expired, LifecycleStatus};
 pub use list::page::{ListPage, ListRow};
+pub use metadata::info::ObjectInfo;
+pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
+pub use metadata::version_id::{NoVersionId, VersionId};
+pub use metadata::{INITIATOR, METADATA_BYTES, Metadata, STORAGE_CLASS};
 pub use multipart::complete::{etag_of as etag_of_parts, must_have as must_have_checksum};
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};
 pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, named as checksum_of_upload, of_part as checksum_of_part};

@@ -1,9 +1,9 @@
 //! Multipart uploads: their records, parts and manifests.
 
 pub(crate) mod complete;
-mod kept;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;
+mod noncurrent;
 pub(crate) mod open_parts;
 pub(crate) mod part;
 pub(crate) mod part_checksum;

@@ -15,15 +15,12 @@ pub(crate) mod usage;
 mod versions;
 
 use crate::body::held_memory::HeldMemory;
-use crate::body::info::ObjectInfo;
-use crate::body::metadata::Metadata;
 use crate::body::stream::Body;
-use crate::body::version_id::VersionId;
 use crate::bucket::buckets::{self, Buckets};
 use crate::bucket::delete;
 use crate::bucket::listing::{BucketQuery, list_live};
-use crate::bucket::quotas::Quotas;
-use crate::bucket::remembered::RememberedSettings;
+use crate::bucket::quota_check::Quotas;
+use crate::bucket::settings_cache::SettingsCache;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
 use crate::cluster::version_record::follow_upgrade;
@@ -33,11 +30,14 @@ use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
 use crate::heal::resolve_loop::resolve_loop;
 use crate::heal::status::HealStatus;
+use crate::heal::supervise;
 use crate::heal::sweep_loop::sweep_loop;
-use crate::heal::tend;
 use crate::lifecycle::daily::Lifecycle;
 use crate::list::page as list;
 use crate::list::page::{ListPage, Listing};
+use crate::metadata::Metadata;
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::version_id::VersionId;
 use crate::multipart::sweep::ReplacedUploads;
 use crate::multipart::upload::UploadId;
 use crate::read::find::find;
@@ -51,7 +51,7 @@ use crate::store::get::{Purpose, Range};
 use crate::store::object_body::ObjectBody;
 use crate::write::call_mark::CallMark;
 use crate::write::condition::Condition;
-use crate::write::keep::keep;
+use crate::write::preserve::preserve;
 use crate::write::put::{self, Label};
 use crate::write::traces::end_write;
 use bytes::Bytes;
@@ -105,7 +105,7 @@ pub struct Store {
     /// All slots of this node.
     slots: Rc<[LocalSlot]>,
     replaced_uploads: Rc<ReplacedUploads>,
-    remembered: Rc<RememberedSettings>,
+    settings_cache: Rc<SettingsCache>,
     lifecycle: Rc<Lifecycle>,
     quotas: Rc<Quotas>,
 }
@@ -141,13 +141,13 @@ impl Store {
         let revisions: Weak<Buckets> = Rc::downgrade(&buckets);
         coordinator.set_buckets(revisions);
         let healing = Healing::new(&coordinator, state.buckets.clone(), options.drives);
-        let remembered = Rc::default();
+        let settings_cache = Rc::default();
         Store {
-            lifecycle: Rc::new(Lifecycle::new(&healing, &buckets, &remembered)),
+            lifecycle: Rc::new(Lifecycle::new(&healing, &buckets, &settings_cache)),
             healing,
             slots: options.slots.into(),
             replaced_uploads: Rc::default(),
-            remembered,
+            settings_cache,
             quotas: Quotas::new(&buckets, state.quotas.clone(), usage::count_open_parts),
             state,
             coordinator,
@@ -160,7 +160,7 @@ impl Store {
     /// For a client's write.
     fn write_operation(&self, target: &PutTarget) -> Result<Rc<Operation>, StoreError> {
         let operation = self.operation(target.bucket, &target.key)?;
-        operation.keeping.go_by(target.bucket.versioning, keep);
+        operation.preservation.follow(target.bucket.versioning, preserve);
         Ok(operation)
     }
     fn upload<'request>(&'request self, bucket: BucketView, object: &'request Bytes, upload: [u8; 16]) -> UploadId<'request> {
@@ -351,7 +351,7 @@ impl Store {
     /// Heals the drives of this core, and sends hints to others. Runs as long as the node.
     pub fn heal_loop(&self, options: HealOptions) -> LocalBoxFuture<'_, ()> {
         Box::pin(async move {
-            tend::run(&self.healing, options).await;
+            supervise::run(&self.healing, options).await;
         })
     }
     /// How healing stands with each drive of this core.

@@ -7,7 +7,7 @@ pub(crate) mod conditional;
 pub(crate) mod copied_body;
 pub(crate) mod copy_version;
 pub(crate) mod encode;
-pub(crate) mod keep;
+pub(crate) mod preserve;
 pub(crate) mod promises;
 pub(crate) mod put;
 pub(crate) mod stage;

@@ -55,7 +55,7 @@ fn what_a_node_remembers_changes_with_the_setting() {
         let (one, two, deaf) = (world.store(0), world.store(1), world.store(3));
         let bucket = one.create_bucket("photos").await.expect("create");
         let recall = async |store: &Store, current| {
-            let text = store.recall_bucket_settings("photos", NAME, current).await.expect("recall");
+            let text = store.cached_bucket_settings("photos", NAME, current).await.expect("recall");
             text.map(|text| text.to_string())
         };
         for store in [&one, &two, &deaf] {

@@ -99,9 +99,9 @@ fn within_an_erasure_set_drives_copy_their_shards_themselves() {
         let was_read = copy(&store, bucket, "copy".to_owned(), true).await;
         assert!(!was_read, "the bytes came to the coordinator");
         // A drive that cannot do it has the bytes sent, to all of them.
-        world.drive(2, |drive| drive.is_first_release = true);
+        world.drive(2, |drive| drive.is_release_0_1 = true);
         assert!(copy(&store, bucket, "sent".to_owned(), true).await);
-        world.drive(2, |drive| drive.is_first_release = false);
+        world.drive(2, |drive| drive.is_release_0_1 = false);
         // One that is away would miss any write.
         world.set_down(1, true);
         assert!(!copy(&store, bucket, "without one".to_owned(), true).await);

@@ -54,7 +54,7 @@ fn fragment(number: u64, slot: u8, wall_ms: u64) -> Record {
             data: 2,
             parity: 2,
             block_shift: 16,
-            whole: true,
+            replicated: true,
             manifest: false,
         },
         slot,

@@ -79,7 +79,7 @@ const READS: [Read; 6] = [Read::Get, Read::List, Read::Setting, Read::Buckets, R
 impl Scene {
     async fn new(runtime: &Runtime, write: Write) -> Scene {
         let world = World::new(runtime, 1, 1, 2, 2);
-        world.links_tell.set(true);
+        world.links_report_down.set(true);
         let (store, bucket, upload) = start(&world).await;
         let parts = [part(&store, bucket, upload, 1, b"part").await.expect("part")];
         let scene = Scene {

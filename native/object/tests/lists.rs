@@ -85,7 +85,7 @@ fn pages_of_any_size_together_are_the_keys_in_order() {
         run_seeded(seed, async move |runtime| {
             let (world, store, bucket) = world(&runtime, seed, 1 + seed as u32 % 4).await;
             let mut keys = BTreeSet::new();
-            (0..seed as u8 % 4).for_each(|slot| world.drive(slot, |drive| drive.is_first_release = true));
+            (0..seed as u8 % 4).for_each(|slot| world.drive(slot, |drive| drive.is_release_0_1 = true));
             for _ in 0..120 {
                 let depth = 1 + world.random(3);
                 let key: Vec<String> = (0..depth)
@@ -189,9 +189,9 @@ fn a_blank_drives_list_does_not_count() {
         let (world, store, bucket) = world(&runtime, 4, 1).await;
         put(&store, bucket, "key").await;
         runtime.sleep(Duration::from_millis(20)).await;
-        let floor = world.drive(0, |drive| drive.highest_floor());
+        let min_ballot = world.drive(0, |drive| drive.highest_min_ballot());
         for slot in [0, 1] {
-            world.drive(slot, |drive| drive.replace_by_blank(floor));
+            world.drive(slot, |drive| drive.replace_by_blank(min_ballot));
         }
         assert_eq!(all(&store, bucket, "", "", 10).await.0, ["key"]);
     });

@@ -162,5 +162,8 @@ fn a_version_in_doubt_counts_as_a_read_repair() {
         assert!(written.is_err());
         world.refuse_objects(&[]);
     });
-    assert_eq!((counted.repairs, counted.hedged, counted.failed, counted.damaged_blocks), (1, 0, 0, 0));
+    assert_eq!(
+        (counted.repairs, counted.hedged, counted.failed, counted.damaged_blocks),
+        (1, 0, 0, 0)
+    );
 }

@@ -49,7 +49,7 @@ struct Vault {
     versions: [Vec<Version>; KEYS.len()],
     /// Mode and days.
     default: Option<(RetentionMode, u64)>,
-    chance: u64,
+    randomness: u64,
     refused: usize,
 }
 
@@ -70,15 +70,15 @@ impl Vault {
             store,
             versions: Default::default(),
             default: None,
-            chance: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
+            randomness: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
             refused: 0,
         }
     }
     fn random(&mut self, below: u64) -> u64 {
-        self.chance ^= self.chance << 13;
-        self.chance ^= self.chance >> 7;
-        self.chance ^= self.chance << 17;
-        self.chance % below
+        self.randomness ^= self.randomness << 13;
+        self.randomness ^= self.randomness >> 7;
+        self.randomness ^= self.randomness << 17;
+        self.randomness % below
     }
     fn random_mode(&mut self) -> RetentionMode {
         [RetentionMode::Governance, RetentionMode::Compliance][self.random(2) as usize]
@@ -132,14 +132,14 @@ impl Vault {
     async fn put(&mut self, key: usize) {
         let asked = self.random_lock();
         let size = [0, 10, 300_000][self.random(3) as usize];
-        let bytes = pattern(self.chance, size);
+        let bytes = pattern(self.randomness, size);
         let pairs = self.store.lock_of_new(BUCKET, self.bucket, asked).await.expect("lock of new");
         let mut body = TestBody::new(&bytes, 70_000, openlake_checksum::md5::digest(&bytes));
         body.metadata = Metadata { pairs };
         let info = self.store.put(self.target(key), &mut body).await.expect("put");
         self.push(key, asked, info.version_id, bytes, &info.metadata);
     }
-    async fn put_in_parts(&mut self, key: usize) {
+    async fn put_multipart(&mut self, key: usize) {
         let (asked, target) = (self.random_lock(), self.target(key));
         let pairs = match asked {
             // An upload that brings nothing is locked when it is completed.
@@ -154,7 +154,7 @@ impl Vault {
             .create_upload(self.bucket, &target.key, Metadata { pairs })
             .await
             .expect("upload");
-        let bytes = pattern(self.chance, 1000);
+        let bytes = pattern(self.randomness, 1000);
         let etag = openlake_checksum::md5::digest(&bytes);
         let mut body = TestBody::new(&bytes, 1000, etag);
         self.store
@@ -245,7 +245,7 @@ impl Vault {
         assert_eq!(read_lock(&changed.expect("changed").metadata), version.lock);
     }
     async fn tag(&mut self, key: usize, place: usize) {
-        let (tag, name) = (self.chance.to_string(), self.target(key).key);
+        let (tag, name) = (self.randomness.to_string(), self.target(key).key);
         let version = &mut self.versions[key][place];
         let change = |metadata: &mut Metadata| {
             metadata.set_tags([("tag", tag.as_str())]);
@@ -292,7 +292,7 @@ impl Vault {
         let versions = self.versions[key].len() as u64;
         match self.random(14) {
             0..=2 => self.put(key).await,
-            3 => self.put_in_parts(key).await,
+            3 => self.put_multipart(key).await,
             4 => self.delete(key).await,
             5 | 6 => self.sweep_away().await,
             _ if versions == 0 => {}

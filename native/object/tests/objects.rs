@@ -124,7 +124,7 @@ fn bodies_of_all_sizes_come_back_whole_and_in_ranges() {
 fn every_loss_that_parity_covers_is_read_through() {
     run(async move |runtime| {
         // R = max(k, M) drives are enough to read what all N hold.
-        for (data, parity, may_be_away) in [(2, 2, 2), (4, 2, 2), (1, 2, 1)] {
+        for (data, parity, may_be_down) in [(2, 2, 2), (4, 2, 2), (1, 2, 1)] {
             let world = World::new(&runtime, 2, 1, data, parity);
             let (store, bucket) = bucket(&world).await;
             let slots = data + parity;
@@ -133,17 +133,17 @@ fn every_loss_that_parity_covers_is_read_through() {
                 put(&store, bucket, "key", &bytes).await.expect("put");
                 runtime.sleep(std::time::Duration::from_millis(5)).await;
                 for first in 0..slots {
-                    let away: Vec<u8> = (0..may_be_away).map(|n| (first + n) % slots).collect();
-                    away.iter().for_each(|slot| world.set_down(*slot, true));
+                    let unavailable: Vec<u8> = (0..may_be_down).map(|n| (first + n) % slots).collect();
+                    unavailable.iter().for_each(|slot| world.set_down(*slot, true));
                     let found = read(&store, bucket, "key", None).await.expect("get");
-                    assert!(found == bytes, "{data}+{parity} of {size}, {away:?} away");
+                    assert!(found == bytes, "{data}+{parity} of {size}, {unavailable:?} away");
                     if size > 10 {
                         let part = read(&store, bucket, "key", Some(Range::FromTo(7, size as u64 - 2)))
                             .await
                             .expect("range");
-                        assert!(part == bytes[7..size - 1], "{data}+{parity} of {size}, {away:?} away");
+                        assert!(part == bytes[7..size - 1], "{data}+{parity} of {size}, {unavailable:?} away");
                     }
-                    away.iter().for_each(|slot| world.set_down(*slot, false));
+                    unavailable.iter().for_each(|slot| world.set_down(*slot, false));
                 }
             }
         }

@@ -52,7 +52,7 @@ fn object_key(bucket: BucketView) -> Key {
     }
 }
 
-fn away(world: &World, slots: &[u8]) {
+fn unavailable(world: &World, slots: &[u8]) {
     slots.iter().for_each(|slot| world.set_down(*slot, true));
 }
 
@@ -70,14 +70,14 @@ fn two_plus_two_writes_with_one_drive_away_and_reads_with_two() {
             let (first, second) = (vec![1; size], vec![2; size]);
             put(&store, bucket, &first).await.expect("all there");
             for slot in 0..4 {
-                away(&world, &[slot]);
+                unavailable(&world, &[slot]);
                 put(&store, bucket, &second).await.expect("one away");
                 assert!(get(&store, bucket).await.expect("one away") == second);
                 back(&world, &[slot]);
                 put(&store, bucket, &first).await.expect("back");
                 runtime.sleep(Duration::from_secs(3)).await;
                 let other = (slot + 1) % 4;
-                away(&world, &[slot, other]);
+                unavailable(&world, &[slot, other]);
                 assert!(
                     get(&store, bucket).await.expect("two away") == first,
                     "{size}: slots {slot} and {other} away"
@@ -103,7 +103,7 @@ fn a_refusal_names_how_many_slots_answered_and_why_the_others_did_not() {
         let world = World::new(&runtime, 2, 1, 2, 2);
         let bucket = bucket(&world).await;
         let store = world.store(0);
-        away(&world, &[1, 2]);
+        unavailable(&world, &[1, 2]);
         let _ = put(&store, bucket, b"x").await;
         // By now the coordinator knows who is away, and sends nothing.
         let Err(StoreError::Unavailable(text)) = put(&store, bucket, b"x").await else {
@@ -144,7 +144,7 @@ fn what_a_crashed_writer_left_half_published_is_settled_one_way_for_all() {
                 let _ = matches!(select(write, crash).await, Either::Left(_));
             }
             // Publishes on the way may arrive later or, with their drive away, never.
-            away(&world, &[(seed % u64::from(data + parity)) as u8]);
+            unavailable(&world, &[(seed % u64::from(data + parity)) as u8]);
             runtime.sleep(Duration::from_millis(5)).await;
             back(&world, &[(seed % u64::from(data + parity)) as u8]);
             let seen = get(&world.store(0), bucket).await.expect("every drive answers");
@@ -171,10 +171,10 @@ fn a_version_that_can_be_neither_decoded_nor_excluded_is_503_not_the_older_one()
             lose_mark: 1000,
             ..Faults::default()
         });
-        away(&world, &[0]);
+        unavailable(&world, &[0]);
         put(&store, bucket, &[2; 9_000]).await.expect("new, on slots 1 to 3");
         back(&world, &[0]);
-        away(&world, &[2, 3]);
+        unavailable(&world, &[2, 3]);
         // Slot 1 shows the new version unmarked, slot 0 the old one: the new one may be complete on 1, 2 and 3, and it is.
         let result = get(&store, bucket).await;
         assert!(matches!(result, Err(StoreError::Unavailable(_))), "{result:?}");
@@ -278,7 +278,7 @@ fn a_drive_that_is_being_filled_is_asked_last() {
         let store = world.store(0);
         put(&store, bucket, b"value").await.expect("put");
         runtime.sleep(Duration::from_millis(20)).await;
-        let above = world.drive(0, |drive| drive.highest_floor());
+        let above = world.drive(0, |drive| drive.highest_min_ballot());
         let adopted = openlake_drive::Ballot {
             clock: above.clock + (1 << 16),
             ..above
@@ -308,11 +308,11 @@ fn a_blank_drive_hides_nothing() {
             let slots = data + parity;
             // The new version misses the last slot; then one that has it is replaced by a blank drive.
             if u32::from(slots) > u32::from(data) + 1 || parity > 1 {
-                away(&world, &[slots - 1]);
+                unavailable(&world, &[slots - 1]);
             }
             put(&store, bucket, b"new").await.expect("new");
             back(&world, &[slots - 1]);
-            let above = world.drive(0, |drive| drive.highest_floor());
+            let above = world.drive(0, |drive| drive.highest_min_ballot());
             let adopted = openlake_drive::Ballot {
                 clock: above.clock + (1 << 16),
                 ..above

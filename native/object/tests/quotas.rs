@@ -227,9 +227,9 @@ fn many_writers_on_all_nodes_at_once_hardly_get_past_a_quota() {
             }
         });
         let written: usize = join_all(writers).await.into_iter().sum();
-        let under_way = WRITERS * stores.len();
+        let in_flight = WRITERS * stores.len();
         assert!(
-            (1000 - under_way..=1000 + under_way).contains(&written),
+            (1000 - in_flight..=1000 + in_flight).contains(&written),
             "{written} objects were written where 1000 fit"
         );
     });

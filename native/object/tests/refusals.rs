@@ -49,7 +49,7 @@ fn a_write_that_the_links_know_to_be_hopeless_leaves_nothing_behind() {
     for size in [0usize, 5, 500_000] {
         run(async move |runtime| {
             let (world, bucket, key) = cluster(&runtime).await;
-            world.links_tell.set(true);
+            world.links_report_down.set(true);
             let store = world.store(0);
             world.set_down(1, true);
             world.set_down(2, true);
@@ -147,13 +147,12 @@ fn a_write_whose_turn_would_come_too_late_had_no_effect_if_nobody_can_adopt_it()
             put(&store, bucket, b"first").await.expect("put");
             runtime.sleep(Duration::from_millis(10)).await;
             let before = world.newest(&key);
-            busy.iter()
-                .for_each(|slot| world.drive(*slot, |drive| drive.is_anothers_turn = true));
+            busy.iter().for_each(|slot| world.drive(*slot, |drive| drive.is_leased = true));
             // Held by two of four drives it may be completed by a reader. Held by one it never was, but what one drive gives back whole could
             // be later, beside a blank drive: nothing is published above it while the others' turn lasts.
-            let is_honest = |result: &Result<(), StoreError>, is_whole: bool| match busy.len() {
+            let is_honest = |result: &Result<(), StoreError>, is_complete: bool| match busy.len() {
                 2 => matches!(result, Err(StoreError::Unknown(_))),
-                3 if is_whole => matches!(result, Err(StoreError::Unknown(_))),
+                3 if is_complete => matches!(result, Err(StoreError::Unknown(_))),
                 _ => matches!(result, Err(StoreError::Unavailable(_))),
             };
             for size in [5usize, 500_000] {
@@ -163,8 +162,7 @@ fn a_write_whose_turn_would_come_too_late_had_no_effect_if_nobody_can_adopt_it()
             let refused = store.delete(target(bucket)).await.map(drop);
             assert!(is_honest(&refused, true), "{busy:?}: {refused:?}");
             assert!(busy.len() < 4 || world.newest(&key) == before, "refused writes left records behind");
-            busy.iter()
-                .for_each(|slot| world.drive(*slot, |drive| drive.is_anothers_turn = false));
+            busy.iter().for_each(|slot| world.drive(*slot, |drive| drive.is_leased = false));
             let found = get(&store, bucket).await;
             assert!(busy.len() == 2 || found.as_deref() == Ok(b"first"), "{busy:?}: {found:?}");
         }
@@ -175,17 +173,17 @@ fn a_write_whose_turn_would_come_too_late_had_no_effect_if_nobody_can_adopt_it()
 fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_another_away() {
     run(async move |runtime| {
         for deletes in [true, false] {
-            for turns_end in [true, false] {
+            for leases_end in [true, false] {
                 let (world, bucket, key) = cluster(&runtime).await;
                 let store = world.store(0);
                 put(&store, bucket, b"first").await.expect("put");
                 runtime.sleep(Duration::from_millis(10)).await;
-                (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_anothers_turn = true));
-                if turns_end {
+                (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = true));
+                if leases_end {
                     let (world, deadline) = (world.clone(), world.deadline.get());
                     runtime.spawn(async move {
                         world.runtime.sleep(deadline * 9 / 10).await;
-                        (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_anothers_turn = false));
+                        (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = false));
                     });
                 }
                 // One drive takes it, the others refuse it.
@@ -194,12 +192,12 @@ fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_a
                     false => put(&store, bucket, b"other").await,
                 };
                 let is_said_to_have_none = matches!(refused, Err(StoreError::Unavailable(_)));
-                assert_eq!(is_said_to_have_none, turns_end, "{deletes}: {refused:?}");
+                assert_eq!(is_said_to_have_none, leases_end, "{deletes}: {refused:?}");
                 assert!(
                     is_said_to_have_none || matches!(refused, Err(StoreError::Unknown(_))),
                     "{refused:?}"
                 );
-                (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_anothers_turn = false));
+                (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = false));
                 runtime.sleep(Duration::from_secs(1)).await;
                 let now = Ballot {
                     clock: (runtime.wall_ms() + 5_000) << 16,
@@ -211,7 +209,7 @@ fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_a
                 let found = get(&store, bucket).await;
                 assert!(
                     !is_said_to_have_none || found.as_deref() == Ok(b"first"),
-                    "{deletes}, {turns_end}: {found:?}; {:?}",
+                    "{deletes}, {leases_end}: {found:?}; {:?}",
                     world.newest(&key)
                 );
             }

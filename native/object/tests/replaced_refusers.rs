@@ -40,7 +40,7 @@ struct Course {
     /// It is filled, and so says nothing any more of what it lacked.
     is_filled: bool,
     /// It says nothing at all when the writer asks again.
-    is_away: bool,
+    is_unavailable: bool,
     /// No prepare of the writer succeeds in time.
     runs_out_of_time: bool,
 }
@@ -54,18 +54,18 @@ async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> 
     put(&other, bucket, b"first").await;
     runtime.sleep(Duration::from_millis(100)).await;
 
-    let floor = Ballot {
+    let min_ballot = Ballot {
         clock: (runtime.wall_ms() + 1_000) << 16,
         node: 9,
         boot: 9,
     };
     // The barrier of the new drive reached all but slot 0.
-    (1..3).for_each(|slot| world.drive(slot, |drive| drive.raise_barrier(floor)));
+    (1..3).for_each(|slot| world.drive(slot, |drive| drive.raise_barrier(min_ballot)));
     match course.refuses_blank {
-        true => world.drive(3, |drive| drive.replace_by_blank(floor)),
-        false => world.drive(3, |drive| drive.raise_barrier(floor)),
+        true => world.drive(3, |drive| drive.replace_by_blank(min_ballot)),
+        false => world.drive(3, |drive| drive.raise_barrier(min_ballot)),
     }
-    world.tell_late(0, Duration::from_millis(450));
+    world.delay_answers(0, Duration::from_millis(450));
     let (told, hears) = futures_channel::oneshot::channel();
     let deleting = writer.clone();
     runtime.spawn(async move {
@@ -73,7 +73,7 @@ async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> 
     });
     runtime.sleep(Duration::from_millis(50)).await;
     if !course.refuses_blank {
-        world.drive(3, |drive| drive.replace_by_blank(floor));
+        world.drive(3, |drive| drive.replace_by_blank(min_ballot));
     }
 
     world.set_down(2, true);
@@ -88,12 +88,12 @@ async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> 
     if course.is_filled {
         world.drive(3, |drive| drive.end_healing());
     }
-    world.set_down(3, course.is_away);
-    (0..4).for_each(|slot| world.drive(slot, |drive| drive.is_anothers_turn = course.runs_out_of_time));
+    world.set_down(3, course.is_unavailable);
+    (0..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = course.runs_out_of_time));
 
     let result = hears.await.expect("the writer ends");
     world.set_down(3, false);
-    (0..4).for_each(|slot| world.drive(slot, |drive| drive.is_anothers_turn = false));
+    (0..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = false));
     (result, get(&other, bucket).await)
 }
 
@@ -104,7 +104,7 @@ fn a_delete_that_a_reader_completed_beside_a_blank_drive_never_returns_on_top_of
         let course = Course {
             refuses_blank: is(0),
             is_filled: is(1),
-            is_away: is(2),
+            is_unavailable: is(2),
             runs_out_of_time: is(3),
         };
         run(async move |runtime| {

@@ -46,7 +46,7 @@ fn a_complete_that_finds_its_parts_removed_by_an_abort_says_that_the_upload_is_g
         let (store, bucket, upload) = start(&world).await;
         let parts = [part(&store, bucket, upload, 1, b"part").await.expect("part")];
         // The Abort begins and ends between the Complete's look at the record and its look at the parts.
-        world.tell_late(0, Duration::from_millis(50));
+        world.delay_answers(0, Duration::from_millis(50));
         let abort = async {
             runtime.sleep(Duration::from_millis(1)).await;
             world.store(2).abort_upload(bucket, &KEY, upload).await
@@ -63,7 +63,7 @@ fn a_list_of_parts_is_whole_or_says_that_the_upload_is_gone() {
         let world = World::new(&runtime, 12, 1, 2, 2);
         let (store, bucket, upload) = start(&world).await;
         part(&store, bucket, upload, 1, b"part").await.expect("part");
-        world.tell_late(0, Duration::from_millis(50));
+        world.delay_answers(0, Duration::from_millis(50));
         let abort = async {
             runtime.sleep(Duration::from_millis(1)).await;
             world.store(2).abort_upload(bucket, &KEY, upload).await

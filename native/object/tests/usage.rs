@@ -97,11 +97,11 @@ fn drives_that_cannot_tell_are_passed_over_and_a_set_without_others_is_named() {
     run(async move |runtime| {
         let (world, store, _, expected) = filled(&runtime).await;
         for set in 0..SETS {
-            (0..3).for_each(|slot| world.drive_of(set, slot, |drive| drive.is_first_release = true));
+            (0..3).for_each(|slot| world.drive_of(set, slot, |drive| drive.is_release_0_1 = true));
         }
         assert_eq!(used(&store).await, (expected, 0), "one drive of each set knows the request");
         runtime.sleep(AGE).await;
-        world.drive_of(1, 3, |drive| drive.is_first_release = true);
+        world.drive_of(1, 3, |drive| drive.is_release_0_1 = true);
         let (usage, missing_sets) = used(&store).await;
         assert_eq!(missing_sets, 1);
         assert!(usage.objects < expected.objects, "{usage:?}");

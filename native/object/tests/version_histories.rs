@@ -377,7 +377,7 @@ fn a_removal_that_only_reads_is_found() {
 
 #[test]
 fn a_version_kept_too_late_is_found() {
-    switch_on(Some(Mutation::KeptUnasked));
+    switch_on(Some(Mutation::PreservedUnchecked));
     let found = (0..3000).any(|seed| run_seeded(seed, async move |runtime| one_history(&runtime, seed).await).is_err());
     switch_on(None);
     assert!(found);

@@ -44,17 +44,17 @@ struct Shop {
     store: Store,
     bucket: BucketView,
     objects: Vec<(Bytes, Object)>,
-    chance: u64,
+    randomness: u64,
 }
 
 const KEYS: [&str; 4] = ["a", "a/b", "a/c", "b"];
 
 impl Shop {
     fn random(&mut self, below: usize) -> usize {
-        self.chance ^= self.chance << 13;
-        self.chance ^= self.chance >> 7;
-        self.chance ^= self.chance << 17;
-        (self.chance % below as u64) as usize
+        self.randomness ^= self.randomness << 13;
+        self.randomness ^= self.randomness >> 7;
+        self.randomness ^= self.randomness << 17;
+        (self.randomness % below as u64) as usize
     }
     async fn set_versioning(&mut self, versioning: Versioning) {
         self.store.set_versioning("bucket", versioning).await.expect("versioning");
@@ -79,10 +79,10 @@ impl Shop {
         assert_eq!(id == VersionId::Null, self.bucket.versioning != Versioning::Enabled);
         self.objects[key].1.write(self.bucket.versioning, Kept { id, bytes, tag });
     }
-    async fn put_in_parts(&mut self, key: usize) {
+    async fn put_multipart(&mut self, key: usize) {
         let (bucket, name) = (self.bucket, self.objects[key].0.clone());
         let upload = self.store.create_upload(bucket, &name, Metadata::default()).await.expect("upload");
-        let parts = [pattern(self.chance, 5 << 20), pattern(self.chance + 1, 10)];
+        let parts = [pattern(self.randomness, 5 << 20), pattern(self.randomness + 1, 10)];
         let mut named = Vec::new();
         for (number, bytes) in (1..).zip(&parts) {
             let etag = openlake_checksum::md5::digest(bytes);
@@ -113,7 +113,7 @@ impl Shop {
         assert_eq!(self.store.delete_version(self.bucket, name, kept.id, false).await, Ok(None));
     }
     async fn tag(&mut self, key: usize, place: usize) {
-        let text = self.chance.to_string();
+        let text = self.randomness.to_string();
         let (name, object) = &mut self.objects[key];
         let kept = &mut object.versions[place];
         let version = (place > 0).then_some(kept.id);
@@ -137,9 +137,9 @@ impl Shop {
         match self.random(12) {
             0..=2 => {
                 let size = [0, 10, 5000, 300_000][self.random(4)];
-                self.put(key, pattern(self.chance, size)).await;
+                self.put(key, pattern(self.randomness, size)).await;
             }
-            3 => self.put_in_parts(key).await,
+            3 => self.put_multipart(key).await,
             4..=5 => self.delete(key).await,
             6..=8 if versions > 0 => {
                 let place = self.random(versions);
@@ -231,7 +231,7 @@ async fn shop(world: &Rc<World>, seed: u64) -> Shop {
         store,
         bucket,
         objects: KEYS.map(|key| (Bytes::from_static(key.as_bytes()), Object::default())).to_vec(),
-        chance: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
+        randomness: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
     }
 }
 

@@ -29,7 +29,7 @@ impl SlotServer for Instant {
                 state: KeyState::default(),
                 shard: None,
             },
-            _ => Answer::Staged { floor: Ballot::ZERO },
+            _ => Answer::Staged { min_ballot: Ballot::ZERO },
         }))
     }
     fn generation(&self) -> u32 {

@@ -71,7 +71,7 @@ pub async fn missing(client: &Client, serving: &Serving, key: usize) -> Option<S
 }
 
 fn not_one_codeword(head: &Head, shards: &[Vec<Vec<u8>>]) -> Option<String> {
-    if head.coding.whole {
+    if head.coding.replicated {
         let same = shards.iter().all(|shard| Some(shard) == shards.first());
         return (!same).then(|| "copies differ".to_owned());
     }

@@ -31,7 +31,7 @@ impl Client {
     /// `None`: nobody could tell.
     pub async fn read_setting(&self) -> Option<Found> {
         let ticket = self.begin_setting(Action::Read);
-        let result = self.store.read_bucket_settings_in_force(BUCKET, NAME).await;
+        let result = self.store.read_applied_bucket_settings(BUCKET, NAME).await;
         let found = match &result {
             Ok(None) => Some(None),
             Ok(Some(settings)) => match settings.text.parse() {

@@ -106,5 +106,5 @@ fn a_setting_that_was_read_is_in_force() {
 
 #[test]
 fn a_setting_that_is_read_before_it_is_in_force_is_found() {
-    assert_ne!(early_reads(Some(Mutation::SettingNotInForce)), []);
+    assert_ne!(early_reads(Some(Mutation::SettingNotApplied)), []);
 }

@@ -337,16 +337,16 @@ fn collecting_many_tombstones_disturbs_what_is_being_filled_only_at_its_start() 
     });
     assert!(deleted.is_some());
     // Whenever its floor rises, a drive refuses what is being filled in.
-    let mut floors = BTreeSet::new();
+    let mut min_ballots = BTreeSet::new();
     for _ in 0..10_000 {
-        floors.insert(cluster.open_drives(1)[0].floor());
+        min_ballots.insert(cluster.open_drives(1)[0].min_ballot());
         if rows_of(&mut cluster, bucket, 1) == Some(0) {
             break;
         }
         cluster.run_for(Duration::from_millis(5));
     }
     assert_eq!(rows_of(&mut cluster, bucket, 1), Some(0));
-    assert!(floors.len() <= 3, "{floors:?}");
+    assert!(min_ballots.len() <= 3, "{min_ballots:?}");
 }
 
 /// How many keys of the bucket each drive still has.

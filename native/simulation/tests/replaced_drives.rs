@@ -279,7 +279,7 @@ fn what_the_lost_drive_acknowledged_is_completed_by_nobody_later() {
 #[test]
 fn the_new_drive_takes_nothing_that_the_lost_one_would_have_refused() {
     assert!(an_older_ballot_at_the_new_drive(None));
-    assert!(!an_older_ballot_at_the_new_drive(Some(Mutation::BlankWithoutFloor)));
+    assert!(!an_older_ballot_at_the_new_drive(Some(Mutation::BlankWithoutMinBallot)));
     switch_on(None);
 }
 

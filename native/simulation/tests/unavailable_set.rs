@@ -181,7 +181,7 @@ fn a_change_that_an_outage_interrupts_is_readable_and_is_finished_afterwards() {
             store.create_bucket("b").await.expect("create");
             write(&store, "b", Some("old")).await.expect("write");
         });
-        let recall = async |store: Store| store.recall_bucket_settings("b", "policy", false).await.expect("recall");
+        let recall = async |store: Store| store.cached_bucket_settings("b", "policy", false).await.expect("recall");
         assert_eq!(on(&mut cluster, 1, recall).as_deref(), Some("old"));
         let writer = cluster.serving(0).expect("node 0 serves");
         let (sender, result) = std::sync::mpsc::channel();

@@ -231,7 +231,7 @@ fn inspection_object(found: Inspection) -> DriveInspection {
         state,
         reason,
         boot: found.boot,
-        drive_floor: found.drive_floor.to_string(),
+        drive_floor: found.drive_min_ballot.to_string(),
         dirty: found.backfilling.map(|ballot: Ballot| ballot.to_string()),
         segment_bytes: found.segment_bytes,
         segments: found.segments,

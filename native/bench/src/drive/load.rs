@@ -93,7 +93,7 @@ impl<'load> Load<'load> {
                 data: 1,
                 parity: 0,
                 block_shift: BLOCK_SHIFT,
-                whole: true,
+                replicated: true,
                 manifest: false,
             },
             slot: 0,

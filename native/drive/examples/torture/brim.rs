@@ -11,7 +11,7 @@ use std::time::Duration;
 /// So many new keys in a row that find no room are no accident.
 const REFUSALS: u64 = 20;
 /// Space of bulk comes back within a minute; a busy machine may take longer.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 const PAUSE: Duration = Duration::from_millis(20);
 /// Every key has one version, and a second one where it was deleted.
 const FIRST: u64 = 1;
@@ -87,7 +87,7 @@ async fn fill(runtime: &Runtime, drive: &Drive) -> Result<u64, String> {
 
 /// Writes until the drive takes it: it works at making room.
 async fn insist(runtime: &Runtime, drive: &Drive, number: u64, which: u64) -> Result<(), String> {
-    let end = runtime.now().after(PATIENCE);
+    let end = runtime.now().after(TIMEOUT);
     loop {
         match publish(runtime, drive, version(number, which)).await {
             Answer::Ack => return Ok(()),

@@ -39,7 +39,7 @@ pub fn coding() -> Coding {
         data: 1,
         parity: 0,
         block_shift: BLOCK_SHIFT,
-        whole: true,
+        replicated: true,
         manifest: false,
     }
 }

@@ -17,7 +17,7 @@ const FULL_PAUSE: Duration = Duration::from_millis(5);
 /// So many refused writes are no accident: the drive is full.
 const FULL_REFUSALS: u64 = 200;
 /// A full drive that refuses a delete works at making room: within this time it writes something,
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// and before it has written so many times its capacity, there is room.
 const CAPACITIES: u64 = 4;
 
@@ -101,7 +101,7 @@ impl Writer<'_> {
     /// Writes keys that no other lane writes.
     async fn lane(&self, lane: u64) -> Result<(), String> {
         let mut random = mix(self.run << 8 ^ lane);
-        while self.goes_on() {
+        while self.continues() {
             random = mix(random.wrapping_add(0x9e37_79b9_7f4a_7c15));
             let number = random % (self.keys / IN_FLIGHT) * IN_FLIGHT + lane;
             let version = self.next_version();
@@ -119,13 +119,13 @@ impl Writer<'_> {
         }
         Ok(())
     }
-    fn goes_on(&self) -> bool {
+    fn continues(&self) -> bool {
         self.end.is_none_or(|end| self.runtime.now() < end) && self.refused.get() < self.refused_limit
     }
     /// Deletes a key, as a user would whose drive is full; that may have to wait for the cleaner, but not for ever.
     async fn make_room(&self, number: u64) -> Result<(), String> {
         let first = self.drive.status();
-        let (mut end, mut written) = (self.runtime.now().after(PATIENCE), first.written_bytes);
+        let (mut end, mut written) = (self.runtime.now().after(TIMEOUT), first.written_bytes);
         loop {
             self.runtime.sleep(FULL_PAUSE).await;
             let version = self.next_version();
@@ -140,7 +140,7 @@ impl Writer<'_> {
             }
             let status = self.drive.status();
             if status.written_bytes > written {
-                (end, written) = (self.runtime.now().after(PATIENCE), status.written_bytes);
+                (end, written) = (self.runtime.now().after(TIMEOUT), status.written_bytes);
             }
             let spent = written - first.written_bytes;
             if self.runtime.now() > end || spent > status.capacity_bytes * CAPACITIES {

@@ -8,7 +8,7 @@ use crate::index::shared_extents;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Answer, Ballot, Head, Key, Kind, Record, Shard};
 use crate::space::Claim;
-use crate::versions::{Effect, Entry, Repair, Row, Verdict};
+use crate::versions::{AcceptDecision, Effect, Entry, Repair, Row};
 use bytes::Bytes;
 use openlake_io::Instant;
 use std::rc::Rc;
@@ -48,19 +48,19 @@ impl Acceptor {
                 return answer;
             }
             let now = self.runtime.now();
-            match self.judge(&key, &record) {
+            match self.evaluate(&key, &record) {
                 // Taken, it would make the publish of the one whose turn it is be refused.
-                Verdict::Accept if record.base.is_none() && self.contention.is_anothers(&key, record.ballot, now) => {
+                AcceptDecision::Accept if record.base.is_none() && self.contention.is_anothers(&key, record.ballot, now) => {
                     return Answer::ResolveFirst;
                 }
-                Verdict::Accept => {}
-                Verdict::Duplicate => return self.log.all_durable().await.map_or_else(|answer| answer, |()| Answer::Ack),
-                Verdict::Refuse => {
+                AcceptDecision::Accept => {}
+                AcceptDecision::Duplicate => return self.log.all_durable().await.map_or_else(|answer| answer, |()| Answer::Ack),
+                AcceptDecision::Refuse => {
                     self.contention.note_refusal(&key, now);
                     self.contention.note_accept(&key, record.ballot, now);
                     return self.refuse(&key).await;
                 }
-                Verdict::ResolveFirst => {
+                AcceptDecision::ResolveFirst => {
                     self.contention.note_refusal(&key, now);
                     return Answer::ResolveFirst;
                 }
@@ -72,7 +72,7 @@ impl Acceptor {
                 }
             }
             if shard.is_none() || shard.as_ref().is_some_and(|bytes| bytes.extents.is_some()) {
-                let acceptable = |acceptor: &Acceptor| matches!(acceptor.judge(&key, &record), Verdict::Accept);
+                let acceptable = |acceptor: &Acceptor| matches!(acceptor.evaluate(&key, &record), AcceptDecision::Accept);
                 match self.find_payload(&key, &record, acceptable).await {
                     PayloadLookup::Ready(ready) => shard = Some(ready),
                     PayloadLookup::Again => continue,
@@ -110,11 +110,11 @@ impl Acceptor {
             }
         }
     }
-    fn judge(&self, key: &Key, record: &Record) -> Verdict {
-        let floor = self.floor_without_row(key);
+    fn evaluate(&self, key: &Key, record: &Record) -> AcceptDecision {
+        let min_ballot = self.min_ballot_without_row(key);
         match self.index.borrow().get(key) {
-            Some(row) => row.judge_accept(floor, record),
-            None => Row::default().judge_accept(floor, record),
+            Some(row) => row.evaluate_accept(min_ballot, record),
+            None => Row::default().evaluate_accept(min_ballot, record),
         }
     }
     /// Appends in one step with the verdict: no await lies between. `Err`: the bytes that need room first.
@@ -188,7 +188,7 @@ impl Acceptor {
         let filled = matches!(position, InsertPosition::Filled).then(|| entry.clone());
         let row = index.get_or_insert(key.clone());
         if let Some(promised) = self.promises.borrow_mut().remove(&entry.key) {
-            row.raise_floor(promised);
+            row.raise_min_ballot(promised);
         }
         row.accept(entry);
         if bytes.extents.is_some() {

@@ -32,8 +32,8 @@ impl Acceptor {
                     Err(answer) => return answer,
                 }
             }
-            if self.raised_floor.get() <= ballot {
-                match self.raise_drive_floor(just_above(ballot)).await {
+            if self.raised_min_ballot.get() <= ballot {
+                match self.raise_drive_min_ballot(just_above(ballot)).await {
                     Ok(()) => continue,
                     Err(answer) => return answer,
                 }
@@ -42,7 +42,7 @@ impl Acceptor {
                 kind: MarkKind::Drop,
                 key: &entry.key,
                 ballot,
-                floor: ballot,
+                min_ballot: ballot,
                 moved: false,
             };
             let bytes = parts.encoded_bytes();
@@ -70,7 +70,11 @@ impl Acceptor {
     fn collectable(&self, key: &Key, ballot: Ballot) -> Result<Option<Rc<Entry>>, ()> {
         let index = self.index.borrow();
         let Some(row) = index.get(key).filter(|row| !row.entries().is_empty()) else {
-            return if self.state.get().drive_floor > ballot { Ok(None) } else { Err(()) };
+            return if self.state.get().drive_min_ballot > ballot {
+                Ok(None)
+            } else {
+                Err(())
+            };
         };
         match row.entries() {
             [only]
@@ -108,7 +112,7 @@ impl Acceptor {
         }
         drop(space);
         // A row that says nothing has no floor either: what was promised for its key is remembered beside the rows.
-        if let Some(promised) = promised.filter(|promised| *promised > self.state.get().drive_floor) {
+        if let Some(promised) = promised.filter(|promised| *promised > self.state.get().drive_min_ballot) {
             self.promises.borrow_mut().insert(key.clone(), promised);
         }
         self.marks.keep_trace(key);

@@ -21,11 +21,11 @@ const CONTENDED_FOR: Duration = Duration::from_secs(5);
 const KEYS_LIMIT: usize = 256;
 const WAITING_LIMIT: usize = 1_024;
 /// The least and the most that a turn takes.
-const TURN: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
+const LEASE: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
 /// A prepare waits so long at most. Its coordinator gives up long before, and says so; this is for those that ended.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Promises of a key whose publishes may still come and tell how long that took.
-const REMEMBERED: usize = 16;
+const PROMISES_LIMIT: usize = 16;
 
 /// Whose turn it is on contended keys.
 pub(crate) struct ContentionQueue {
@@ -53,26 +53,26 @@ impl Contention {
         match held {
             Some((_, until)) => Some(until),
             // The first one was woken and takes its turn at once.
-            None if !first => Some(now.after(TURN.0)),
+            None if !first => Some(now.after(LEASE.0)),
             None => None,
         }
     }
-    fn turn(&self) -> Duration {
-        (self.gap * 2).clamp(TURN.0, TURN.1)
+    fn lease(&self) -> Duration {
+        (self.gap * 2).clamp(LEASE.0, LEASE.1)
     }
 }
 
 /// A place in the queue of a key; left when dropped.
-struct Place<'turns> {
-    turns: &'turns ContentionQueue,
-    key: &'turns Key,
+struct Place<'queue> {
+    queue: &'queue ContentionQueue,
+    key: &'queue Key,
     ballot: Ballot,
 }
 
 impl Drop for Place<'_> {
     fn drop(&mut self) {
-        self.turns.waiting.set(self.turns.waiting.get() - 1);
-        if let Some(contention) = self.turns.keys.borrow_mut().get_mut(self.key) {
+        self.queue.waiting.set(self.queue.waiting.get() - 1);
+        if let Some(contention) = self.queue.keys.borrow_mut().get_mut(self.key) {
             contention.waiting.remove(&self.ballot);
             contention.changed.notify();
         }
@@ -163,24 +163,23 @@ impl ContentionQueue {
             keys.remove(key);
             return Ok(());
         }
-        contention.holder = Some((ballot, now.after(contention.turn())));
+        contention.holder = Some((ballot, now.after(contention.lease())));
         contention.promised.push_back((ballot, now));
-        if contention.promised.len() > REMEMBERED {
+        if contention.promised.len() > PROMISES_LIMIT {
             contention.promised.pop_front();
         }
         Ok(())
     }
 
     /// Joins the queue of a contended key.
-    fn join<'turns>(&'turns self, key: &'turns Key, ballot: Ballot) -> Option<(Place<'turns>, Rc<Signal>)> {
+    fn join<'queue>(&'queue self, key: &'queue Key, ballot: Ballot) -> Option<(Place<'queue>, Rc<Signal>)> {
         let mut keys = self.keys.borrow_mut();
         let contention = keys.get_mut(key)?;
         if self.waiting.get() >= WAITING_LIMIT || !contention.waiting.insert(ballot) {
             return None;
         }
         self.waiting.set(self.waiting.get() + 1);
-        let turns = self;
-        Some((Place { turns, key, ballot }, contention.changed.clone()))
+        Some((Place { queue: self, key, ballot }, contention.changed.clone()))
     }
 
     /// Waits for the turn of a prepare and takes it. False: others were first for so long that the coordinator had better ask again.
@@ -188,7 +187,7 @@ impl ContentionQueue {
         let Some((place, changed)) = self.join(key, ballot) else {
             return false;
         };
-        let limit = runtime.now().after(PATIENCE);
+        let limit = runtime.now().after(TIMEOUT);
         loop {
             let now = runtime.now();
             let until = match self.look(&place, now) {
@@ -244,57 +243,57 @@ mod tests {
 
     #[test]
     fn a_key_without_refusals_has_no_turns() {
-        let turns = ContentionQueue::new(true);
-        assert_eq!(turns.take(&key(), ballot(1), at(0)), Ok(()));
-        assert_eq!(turns.take(&key(), ballot(2), at(0)), Ok(()));
-        assert!(!turns.is_anothers(&key(), ballot(3), at(0)));
-        assert!(turns.keys.borrow().is_empty());
+        let leases = ContentionQueue::new(true);
+        assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
+        assert_eq!(leases.take(&key(), ballot(2), at(0)), Ok(()));
+        assert!(!leases.is_anothers(&key(), ballot(3), at(0)));
+        assert!(leases.keys.borrow().is_empty());
     }
 
     #[test]
     fn a_turn_ends_with_its_publish_when_it_is_given_up_or_with_its_time() {
-        let turns = ContentionQueue::new(true);
-        turns.note_refusal(&key(), at(0));
-        assert_eq!(turns.take(&key(), ballot(1), at(0)), Ok(()));
-        assert_eq!(turns.take(&key(), ballot(2), at(1)), Err(at(10)));
-        assert!(turns.is_anothers(&key(), ballot(3), at(1)), "nor without a prepare");
-        assert!(!turns.is_anothers(&key(), ballot(1), at(1)));
-        turns.note_accept(&key(), ballot(1), at(4));
-        assert_eq!(turns.take(&key(), ballot(2), at(5)), Ok(()));
-        assert!(turns.take(&key(), ballot(3), at(6)).is_err());
-        turns.give_up(&key(), ballot(2));
-        assert_eq!(turns.take(&key(), ballot(3), at(7)), Ok(()));
-        assert!(turns.take(&key(), ballot(4), at(8)).is_err());
-        assert_eq!(turns.take(&key(), ballot(4), at(17)), Ok(()), "it took too long");
+        let leases = ContentionQueue::new(true);
+        leases.note_refusal(&key(), at(0));
+        assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
+        assert_eq!(leases.take(&key(), ballot(2), at(1)), Err(at(10)));
+        assert!(leases.is_anothers(&key(), ballot(3), at(1)), "nor without a prepare");
+        assert!(!leases.is_anothers(&key(), ballot(1), at(1)));
+        leases.note_accept(&key(), ballot(1), at(4));
+        assert_eq!(leases.take(&key(), ballot(2), at(5)), Ok(()));
+        assert!(leases.take(&key(), ballot(3), at(6)).is_err());
+        leases.give_up(&key(), ballot(2));
+        assert_eq!(leases.take(&key(), ballot(3), at(7)), Ok(()));
+        assert!(leases.take(&key(), ballot(4), at(8)).is_err());
+        assert_eq!(leases.take(&key(), ballot(4), at(17)), Ok(()), "it took too long");
     }
 
     #[test]
     fn turns_are_as_long_as_publishes_take_of_late() {
-        let turns = ContentionQueue::new(true);
-        turns.note_refusal(&key(), at(0));
-        assert_eq!(turns.take(&key(), ballot(1), at(0)), Ok(()));
-        assert_eq!(turns.take(&key(), ballot(2), at(20)), Ok(()));
+        let leases = ContentionQueue::new(true);
+        leases.note_refusal(&key(), at(0));
+        assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
+        assert_eq!(leases.take(&key(), ballot(2), at(20)), Ok(()));
         // It comes too late, but it tells how long such a thing takes here.
-        turns.note_accept(&key(), ballot(1), at(100));
-        assert_eq!(turns.take(&key(), ballot(3), at(100)), Ok(()));
-        assert_eq!(turns.take(&key(), ballot(4), at(101)), Err(at(300)));
+        leases.note_accept(&key(), ballot(1), at(100));
+        assert_eq!(leases.take(&key(), ballot(3), at(100)), Ok(()));
+        assert_eq!(leases.take(&key(), ballot(4), at(101)), Err(at(300)));
     }
 
     #[test]
     fn who_waits_goes_on_in_order_of_ballots_and_not_after_giving_up() {
-        let turns = ContentionQueue::new(true);
-        turns.note_refusal(&key(), at(0));
-        assert_eq!(turns.take(&key(), ballot(1), at(0)), Ok(()));
+        let leases = ContentionQueue::new(true);
+        leases.note_refusal(&key(), at(0));
+        assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
         let name = key();
-        let [second, third, fourth] = [2, 3, 4].map(|clock| turns.join(&name, ballot(clock)).expect("room").0);
-        turns.note_accept(&key(), ballot(1), at(1));
-        assert!(matches!(turns.look(&third, at(1)), Look::Wait(_)), "the second is first");
-        assert!(turns.take(&key(), ballot(5), at(1)).is_err(), "nobody overtakes");
-        turns.give_up(&key(), ballot(2));
-        assert!(matches!(turns.look(&second, at(1)), Look::GivenUp));
-        assert!(matches!(turns.look(&third, at(1)), Look::Taken));
-        assert!(matches!(turns.look(&fourth, at(1)), Look::Wait(_)));
+        let [second, third, fourth] = [2, 3, 4].map(|clock| leases.join(&name, ballot(clock)).expect("room").0);
+        leases.note_accept(&key(), ballot(1), at(1));
+        assert!(matches!(leases.look(&third, at(1)), Look::Wait(_)), "the second is first");
+        assert!(leases.take(&key(), ballot(5), at(1)).is_err(), "nobody overtakes");
+        leases.give_up(&key(), ballot(2));
+        assert!(matches!(leases.look(&second, at(1)), Look::GivenUp));
+        assert!(matches!(leases.look(&third, at(1)), Look::Taken));
+        assert!(matches!(leases.look(&fourth, at(1)), Look::Wait(_)));
         drop([second, third, fourth]);
-        assert_eq!(turns.waiting.get(), 0);
+        assert_eq!(leases.waiting.get(), 0);
     }
 }

@@ -18,7 +18,7 @@ use std::rc::Rc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Filling {
     /// The drive's floor when the healer began to look at the key.
-    pub drive_floor: Ballot,
+    pub drive_min_ballot: Ballot,
     /// The drive holds the version, but its bytes are damaged: these take their place.
     pub replaces: bool,
 }
@@ -115,7 +115,7 @@ impl Acceptor {
         self.log.all_durable().await.map_or_else(|answer| answer, |()| Answer::Ack)
     }
     fn need_of(&self, key: &Key, ballot: Ballot, filling: Filling) -> Need {
-        if self.state.get().drive_floor > filling.drive_floor {
+        if self.state.get().drive_min_ballot > filling.drive_min_ballot {
             return Need::Refuse;
         }
         let index = self.index.borrow();

@@ -36,14 +36,14 @@ impl Acceptor {
     /// Keeps `bytes` under a key of the drive's own, durably, in place of what was there.
     pub async fn keep_local(self: &Rc<Acceptor>, key: Key, bytes: Bytes) -> Result<(), Answer> {
         self.index.load(&key).await?;
-        let before = self.index.borrow().get(&key).map_or(0, |row| row.floor().clock);
+        let before = self.index.borrow().get(&key).map_or(0, |row| row.min_ballot().clock);
         let ballot = Ballot {
             clock: before + 1,
             node: 0,
             boot: 0,
         };
         let filling = Filling {
-            drive_floor: Ballot::MAX,
+            drive_min_ballot: Ballot::MAX,
             replaces: false,
         };
         match self.fill(key, local_record(ballot, bytes), filling).await {
@@ -116,7 +116,7 @@ impl Acceptor {
     /// Finds what an earlier run noted. An error says why that is not known: what the drive lacks must not count as absent then.
     pub async fn restore_unrecoverable(self: &Rc<Acceptor>) -> Result<(), String> {
         let key = unrecoverable_key();
-        self.index.load_or_say(&key).await?;
+        self.index.load_or_explain(&key).await?;
         let index = self.index.borrow();
         let noted = index
             .get(&key)

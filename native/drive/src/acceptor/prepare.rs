@@ -1,7 +1,7 @@
 //! `Prepare`: promises, kept in memory up to a bound that is durable ahead of them (protocol.md, "Prepare").
 
 use crate::acceptor::Acceptor;
-use crate::acceptor::floors::bound_clock;
+use crate::acceptor::min_ballots::bound_clock;
 use crate::format::STATE_RECORD_BYTES;
 use crate::protocol::{Answer, Ballot, Key, KeyState};
 use crate::space::Claim;
@@ -14,7 +14,7 @@ const PROMISES_LIMIT: usize = 16_384;
 impl Acceptor {
     /// Promises to accept nothing below `ballot`, or refuses.
     pub async fn prepare(self: &Rc<Acceptor>, key: Key, ballot: Ballot) -> Answer {
-        let mut has_turn = false;
+        let mut has_lease = false;
         loop {
             if let Err(answer) = self.index.load(&key).await {
                 return answer;
@@ -25,12 +25,12 @@ impl Acceptor {
             if let Some(answer) = self.check_clock(&key, ballot) {
                 return answer;
             }
-            if !may_promise(self.floor(&key), ballot) {
+            if !may_promise(self.min_ballot(&key), ballot) {
                 self.contention.note_refusal(&key, self.runtime.now());
                 self.contention.give_up(&key, ballot);
                 return self.refuse(&key).await;
             }
-            if !std::mem::replace(&mut has_turn, true) && self.contention.take(&key, ballot, self.runtime.now()).is_err() {
+            if !std::mem::replace(&mut has_lease, true) && self.contention.take(&key, ballot, self.runtime.now()).is_err() {
                 if !self.contention.wait(&self.runtime, &key, ballot).await {
                     return self.refuse(&key).await;
                 }
@@ -73,9 +73,12 @@ impl Acceptor {
         // A row without versions may go at any time, and a promise in it with it.
         let has_versions = index.get(key).is_some_and(|row| !row.entries().is_empty());
         if has_versions && let Some(row) = index.change(key) {
-            row.raise_floor(ballot);
+            row.raise_min_ballot(ballot);
             let acceptor = self.state.get();
-            return (row.state(acceptor.drive_floor, self.backfilling_of(key), true), row.has_pending());
+            return (
+                row.state(acceptor.drive_min_ballot, self.backfilling_of(key), true),
+                row.has_pending(),
+            );
         }
         drop(index);
         let mut promises = self.promises.borrow_mut();
@@ -83,17 +86,19 @@ impl Acceptor {
         let mut acceptor = self.state.get();
         if promises.len() > PROMISES_LIMIT {
             // Floors may rise at any time; all of these are below the bound, which is what a restart would make of them.
-            acceptor.drive_floor = acceptor.drive_floor.max(promises.values().copied().max().unwrap_or(Ballot::ZERO));
+            acceptor.drive_min_ballot = acceptor
+                .drive_min_ballot
+                .max(promises.values().copied().max().unwrap_or(Ballot::ZERO));
             self.state.set(acceptor);
             promises.clear();
         }
-        let floor = acceptor.drive_floor.max(ballot);
+        let min_ballot = acceptor.drive_min_ballot.max(ballot);
         (
             KeyState {
                 records: Vec::new(),
                 committed: None,
                 backfilling: self.backfilling_of(key),
-                floor,
+                min_ballot,
             },
             false,
         )

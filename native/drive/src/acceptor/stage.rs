@@ -13,19 +13,21 @@ impl Acceptor {
         if let Err(answer) = self.index.load(&key).await {
             return answer;
         }
-        let floor = self.floor(&key);
+        let min_ballot = self.min_ballot(&key);
         if let Some(text) = self.stager.why_unfit(&part) {
             return Answer::Failed(text);
         }
         if part.bytes.is_empty() {
-            return Answer::Staged { floor };
+            return Answer::Staged { min_ballot };
         }
         let may_use_reserve = key.space == Space::Upload || key.bucket == RESERVED_BUCKET;
         if let Err(answer) = self.stager.stage(part, may_use_reserve).await {
             return answer;
         }
         match self.index.load(&key).await {
-            Ok(()) => Answer::Staged { floor: self.floor(&key) },
+            Ok(()) => Answer::Staged {
+                min_ballot: self.min_ballot(&key),
+            },
             Err(answer) => answer,
         }
     }

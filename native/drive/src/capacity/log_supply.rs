@@ -1,7 +1,7 @@
 //! Keeps the log supplied: containers on demand, and free segments to go on in.
 
 use crate::capacity::Capacity;
-use crate::space::KEPT_FROM_LOG;
+use crate::space::WITHHELD_FROM_LOG;
 use std::rc::Rc;
 
 /// Segments that wait to be gone on in, beside the one already named as next.
@@ -22,13 +22,13 @@ impl Capacity {
                 self.volume.grow().await.ok();
                 continue;
             }
-            if !self.add_ready(KEPT_FROM_LOG).await {
+            if !self.add_ready(WITHHELD_FROM_LOG).await {
                 // Freed bulk segments may serve the log later: look again when something was written.
                 self.volume.changed.notify();
-                let may_go_on = || self.volume.space().free_segments() > KEPT_FROM_LOG || self.wants_growth();
+                let may_continue = || self.volume.space().free_segments() > WITHHELD_FROM_LOG || self.wants_growth();
                 self.volume
                     .wanted
-                    .until(|| (self.health.is_closed() || may_go_on()).then_some(()))
+                    .until(|| (self.health.is_closed() || may_continue()).then_some(()))
                     .await;
             }
         }
@@ -37,7 +37,7 @@ impl Capacity {
     fn wants_growth(&self) -> bool {
         let supply = self.supply();
         let space = self.volume.space();
-        space.free_segments() <= space.kept_from_bulk(supply) && !space.is_full(supply) && self.io.may_grow()
+        space.free_segments() <= space.withheld_from_bulk(supply) && !space.is_full(supply) && self.io.may_grow()
     }
     fn wants_segments(&self) -> bool {
         self.log.borrow().ready_segments() < READY_SEGMENTS

@@ -138,7 +138,7 @@ impl Capacity {
     fn ease_of_space(&self) -> f64 {
         let supply = self.supply();
         let space = self.volume.space();
-        let short = f64::from(space.kept_from_bulk(supply).max(1) * 2);
+        let short = f64::from(space.withheld_from_bulk(supply).max(1) * 2);
         let free = f64::from(space.reachable_free_segments());
         ((free - short) / short).clamp(0.0, 1.0)
     }

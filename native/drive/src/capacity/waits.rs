@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// A writer waits this long for the cleaner before it is told that the drive is full.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often it looks.
 const LOOK_AGAIN: Duration = Duration::from_millis(5);
 
@@ -113,7 +113,7 @@ impl Capacity {
             } else if !self.may_gain_room(claim) {
                 return Err(Answer::Full);
             }
-            if u128::from(waited) > PATIENCE.as_nanos() {
+            if u128::from(waited) > TIMEOUT.as_nanos() {
                 return Err(Answer::Full);
             }
             self.runtime.sleep(LOOK_AGAIN).await;
@@ -149,12 +149,12 @@ impl Capacity {
                 (false, true) => Some(Err(Answer::Full)),
                 (false, false) => None,
             };
-            let late = pin!(self.runtime.sleep(PATIENCE));
+            let late = pin!(self.runtime.sleep(TIMEOUT));
             if let Either::Left((decided, _)) = select(pin!(self.volume.changed.until(check)), late).await {
                 return decided;
             }
             let waited = self.runtime.now().0.saturating_sub(began.0);
-            if self.lacks_segments(claim) && u128::from(waited) >= PATIENCE.as_nanos() {
+            if self.lacks_segments(claim) && u128::from(waited) >= TIMEOUT.as_nanos() {
                 return Err(Answer::Full);
             }
         }

@@ -2,13 +2,13 @@
 
 use crate::capacity::pace::{Pace, Work};
 use crate::checkpoint::freeze::Frozen;
-use crate::checkpoint::kept::{Kept, RootBase};
-use crate::checkpoint::{Checkpoints, KEPT};
+use crate::checkpoint::retained::{Retained, RootBase};
+use crate::checkpoint::{Checkpoints, RETAINED};
 use crate::format::{MANIFEST_EXTENTS_LIMIT, Manifest, ManifestPlace, ManifestRun, ROOT_SLOTS};
 use crate::index::{FrozenRows, Run, bitmap_key, shares_key};
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::Answer;
-use crate::space::{BitmapImage, KEPT_FROM_INDEX};
+use crate::space::{BitmapImage, WITHHELD_FROM_INDEX};
 use crate::volume::blob::{Blob, BlobWriter};
 use openlake_checksum::crc64;
 use std::rc::Rc;
@@ -23,8 +23,8 @@ impl Checkpoints {
         let written = self.write_checkpoint(&frozen, rows).await;
         self.volume.space_mut().let_go_of_released();
         match written {
-            Ok((run, kept, base)) => {
-                self.install(run, kept, base);
+            Ok((run, retained, base)) => {
+                self.install(run, retained, base);
                 Ok(())
             }
             Err(answer) => {
@@ -48,7 +48,7 @@ impl Checkpoints {
         self: &Rc<Checkpoints>,
         frozen: &Frozen,
         rows: FrozenRows,
-    ) -> Result<(Option<Rc<Run>>, Kept, RootBase), Answer> {
+    ) -> Result<(Option<Rc<Run>>, Retained, RootBase), Answer> {
         let failed_flushes = self.io.failed_flushes();
         let run = self.write_run(rows, &frozen.shares, &frozen.space.bitmaps).await?;
         let older = self.index.borrow().runs();
@@ -72,12 +72,12 @@ impl Checkpoints {
             }
             return Err(Answer::Failed(text));
         }
-        let kept = Kept {
+        let retained = Retained {
             _runs: runs,
             _manifest: Some(manifest.extents),
             retired: frozen.retired.clone(),
         };
-        Ok((run, kept, base))
+        Ok((run, retained, base))
     }
     /// Writes frozen rows, reference counts and bitmaps into a run, which is not durable yet; `None` when there is nothing to write.
     async fn write_run(
@@ -89,7 +89,7 @@ impl Checkpoints {
         // A row may add a marker.
         let mut writer = self
             .index
-            .begin_run(0, rows.rows() * 2 + (shares.len() + bitmaps.len()) as u64, KEPT_FROM_INDEX);
+            .begin_run(0, rows.rows() * 2 + (shares.len() + bitmaps.len()) as u64, WITHHELD_FROM_INDEX);
         let (mut pace, mut written) = (Pace::new(&self.capacity, Work::Checkpoint), 0);
         loop {
             let more = self.index.borrow_mut().encode_frozen(&mut rows, ROWS_A_STEP, &mut writer);
@@ -147,7 +147,7 @@ impl Checkpoints {
         Ok((blob, ManifestPlace { extents, length, crc }))
     }
     /// The root is durable: the run counts, and what only older checkpoints needed is free.
-    fn install(self: &Rc<Checkpoints>, run: Option<Rc<Run>>, kept: Kept, base: RootBase) {
+    fn install(self: &Rc<Checkpoints>, run: Option<Rc<Run>>, retained: Retained, base: RootBase) {
         *self.base.borrow_mut() = Some(base);
         self.number.set(self.number.get() + 1);
         {
@@ -156,14 +156,14 @@ impl Checkpoints {
             // Those that a root may still name are kept below.
             drop(index.take_retired());
         }
-        self.kept.borrow_mut().push_back(kept);
-        self.keep_checkpoints(KEPT);
+        self.retained.borrow_mut().push_back(retained);
+        self.keep_checkpoints(RETAINED);
         self.index.runs_installed();
     }
     /// Lets go of the checkpoint before the newest, whose space is needed for the next one; `false`: there is none, or a root may still
     /// name it. A start can't go back to it then, and would read the whole log instead.
     pub(super) async fn let_go_of_older(self: &Rc<Checkpoints>) -> bool {
-        if self.kept.borrow().len() < 2 {
+        if self.retained.borrow().len() < 2 {
             return false;
         }
         for _ in 0..ROOT_SLOTS {
@@ -177,7 +177,7 @@ impl Checkpoints {
     }
     /// Forgets all but the `newest` checkpoints, and gives back what only older ones needed.
     fn keep_checkpoints(self: &Rc<Checkpoints>, newest: usize) {
-        let mut all = self.kept.borrow_mut();
+        let mut all = self.retained.borrow_mut();
         while all.len() > newest {
             all.pop_front();
         }

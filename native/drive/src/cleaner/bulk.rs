@@ -74,18 +74,18 @@ impl Cleaner {
     /// `None`: it stopped before the end, as something is lacking or the drive closes.
     async fn move_out_of(self: &Rc<Cleaner>, segments: &BTreeSet<u32>, pace: &mut Pace) -> Option<()> {
         let mut keys = self.keys_in(segments, pace).await?.into_iter().peekable();
-        let (mut goes_on, mut shared) = (true, SharedCopies::new());
-        while goes_on && self.health.is_at_work() && keys.peek().is_some() {
+        let (mut continues, mut shared) = (true, SharedCopies::new());
+        while continues && self.health.is_at_work() && keys.peek().is_some() {
             let failed_flushes = self.io.failed_flushes();
             let mut copies = Vec::new();
             for key in keys.by_ref().take(VERSIONS_A_FLUSH) {
                 let copied = self.copy_bulk(&key, segments, &mut shared, pace).await;
-                goes_on &= copied.is_ok();
+                continues &= copied.is_ok();
                 copies.extend(copied.ok().flatten());
             }
             self.volume.flush(failed_flushes).await.ok()?;
             for copied in &copies {
-                goes_on &= self.replace_bulk(copied).await;
+                continues &= self.replace_bulk(copied).await;
             }
             self.log.all_durable().await.ok()?;
             self.capacity.forget_moving();
@@ -99,7 +99,7 @@ impl Cleaner {
     /// Keys of which something lies in these segments. Rows may change meanwhile, but bring nothing new there; what is missed is found
     /// the next time.
     async fn keys_in(&self, segments: &BTreeSet<u32>, pace: &mut Pace) -> Option<BTreeSet<Key>> {
-        let lies_there = |row: &Row| {
+        let is_stored_there = |row: &Row| {
             let sets = row.entries().iter().filter_map(|entry| entry.extents.as_ref());
             sets.flat_map(|set| set.to_vec()).any(|extent| segments.contains(&extent.segment))
         };
@@ -107,7 +107,7 @@ impl Cleaner {
         loop {
             let mut seen = None;
             for (key, row) in self.index.borrow().rows_behind(last.as_ref()).take(STEP_ROWS) {
-                if lies_there(row) {
+                if is_stored_there(row) {
                     keys.insert(key.clone());
                 }
                 seen = Some(key.clone());
@@ -127,7 +127,7 @@ impl Cleaner {
             let length = bytes.len() + value.len();
             if let Some(key) = decode_key(bytes)
                 && let Some(row) = decode_row(&key, value, self.volume.extents()).flatten()
-                && lies_there(&row)
+                && is_stored_there(&row)
             {
                 keys.insert(key);
             }
@@ -167,7 +167,7 @@ impl Cleaner {
             let extents = known.copy.share();
             return Ok(Some(Copied { entry, checksums, extents }));
         }
-        let extents = self.volume.space_mut().allocate_beside(entry.shard_length).ok_or(Answer::Full)?;
+        let extents = self.volume.space_mut().allocate_elsewhere(entry.shard_length).ok_or(Answer::Full)?;
         let mut writer = BlobWriter::within(&self.volume, extents);
         let step = (STEP_BYTES >> entry.head.coding.block_shift).max(1);
         for first in (0..entry.blocks() as u32).step_by(step) {

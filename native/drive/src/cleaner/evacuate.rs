@@ -41,7 +41,7 @@ impl Cleaner {
     }
     /// Copies what lives in a segment; false when it stopped before the end.
     async fn copy_living(self: &Rc<Cleaner>, victim: &Candidate, pace: &mut Pace) -> bool {
-        let mut reader = SegmentReader::with_window(&self.io, self.log.seed, victim.segment, STEP_BYTES);
+        let mut reader = SegmentReader::with_read_ahead(&self.io, self.log.seed, victim.segment, STEP_BYTES);
         let (mut offset, mut walk) = (0, Walk::default());
         let end = self.io.geometry().segment_bytes as usize;
         while offset < end && self.lives(victim) {

@@ -4,7 +4,7 @@ use crate::capacity::pace::{Pace, Work};
 use crate::cleaner::Cleaner;
 use crate::index::{MergeCursor, Run, RunError, choose_merge};
 use crate::mutation::{Mutation, is_on};
-use crate::space::KEPT_FROM_MERGES;
+use crate::space::WITHHELD_FROM_MERGES;
 use std::rc::Rc;
 
 /// Runs are read and written in such steps.
@@ -63,7 +63,7 @@ impl Cleaner {
         let level = inputs.iter().map(|run| run.level).max().unwrap_or(0).saturating_add(1);
         let failed_flushes = self.io.failed_flushes();
         // A merge can wait; checkpoints cannot.
-        let mut writer = self.index.begin_run(level, entries, KEPT_FROM_MERGES);
+        let mut writer = self.index.begin_run(level, entries, WITHHELD_FROM_MERGES);
         let backwards: Vec<Rc<Run>>;
         let inputs = if is_on(Mutation::BackwardMerge) {
             backwards = inputs.iter().rev().cloned().collect();

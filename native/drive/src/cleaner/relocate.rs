@@ -53,7 +53,7 @@ impl Cleaner {
             kind: MarkKind::Settled,
             key: &entry.key,
             ballot: entry.head.ballot,
-            floor: row.floor(),
+            min_ballot: row.min_ballot(),
             moved: true,
         };
         let (entry, committed) = (entry.clone(), true);
@@ -70,7 +70,7 @@ impl Cleaner {
             kind: MarkKind::Drop,
             key,
             ballot: mark.ballot,
-            floor: mark.floor,
+            min_ballot: mark.min_ballot,
             moved: true,
         };
         let key = index.own_key(key);
@@ -89,7 +89,7 @@ impl Cleaner {
         }
         let mut log = self.log.borrow_mut();
         let salt = self.log.seed.salt;
-        if log.append_patiently(bytes, |target| encode(target, salt)).is_err() {
+        if log.append_or_wait(bytes, |target| encode(target, salt)).is_err() {
             return Moving::NeedsRoom(bytes);
         }
         log.set_last_effect(bytes, effect);

@@ -19,8 +19,8 @@ const LOCK: &str = "lock";
 const FORMATTING: &str = "formatting";
 const CONTAINER_PREFIX: &str = "data.";
 /// Kept free on the filesystem: this share of it, and no less than that many bytes.
-const KEPT_FREE_SHARE: u64 = 20;
-const KEPT_FREE_BYTES: u64 = 1 << 30;
+const RESERVED_FREE_SHARE: u64 = 20;
+const RESERVED_FREE_BYTES: u64 = 1 << 30;
 
 /// Files looked at at a time, whether they are still there.
 const LOOKS: usize = 16;
@@ -149,7 +149,7 @@ impl Directory {
     /// Free space less what the filesystem itself should keep.
     pub fn default_capacity_bytes(&self) -> io::Result<u64> {
         let (free, total) = self.runtime.space(&self.path)?;
-        Ok(free.saturating_sub(KEPT_FREE_BYTES.max(total / KEPT_FREE_SHARE)))
+        Ok(free.saturating_sub(RESERVED_FREE_BYTES.max(total / RESERVED_FREE_SHARE)))
     }
     /// Marks the format and removes containers of an interrupted one.
     pub async fn begin_format(&self) -> io::Result<()> {

@@ -85,8 +85,8 @@ impl DriveIo {
     }
     /// Whether another container may be made.
     pub fn may_grow(&self) -> bool {
-        let is_whole = self.containers.borrow().len() as u32 >= self.geometry.containers();
-        !is_whole && self.runtime.now() >= self.grow_after.get()
+        let is_complete = self.containers.borrow().len() as u32 >= self.geometry.containers();
+        !is_complete && self.runtime.now() >= self.grow_after.get()
     }
     /// No further container can be made for now.
     pub fn stop_growing(&self) {

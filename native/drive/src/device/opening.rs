@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// A process that died holds its files until the kernel has finished its writes, and so do the last tasks of a drive that was closed:
 /// on a device that stalls that takes seconds.
-const LOCK_PATIENCE: Duration = Duration::from_secs(10);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 
 /// What lies there.
@@ -33,7 +33,7 @@ pub(crate) async fn open_locked(runtime: &Runtime, path: &Path, options: &OpenOp
             // ResourceBusy: a device that another process holds exclusively.
             Err(error)
                 if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::ResourceBusy)
-                    && runtime.now().since(began) < LOCK_PATIENCE =>
+                    && runtime.now().since(began) < LOCK_TIMEOUT =>
             {
                 runtime.sleep(LOCK_PAUSE).await;
             }

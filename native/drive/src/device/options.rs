@@ -52,5 +52,5 @@ pub struct Tuning {
     /// A checkpoint is made when so much log was written since the one before.
     pub log_bytes_between_checkpoints: Option<u64>,
     /// Coordinators are answered at once, also on contended keys: then every answer follows from the requests before it alone.
-    pub without_turns: Option<bool>,
+    pub without_contention_queue: Option<bool>,
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// A place that does not say in this time what it holds stays where it is.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What [`place_drives`] found.
 #[derive(Debug, Default)]
@@ -53,7 +53,7 @@ async fn superblock_at(runtime: &Runtime, path: &Path) -> Option<Superblock> {
         let location = Location::look(runtime, path).await.ok()?;
         location.superblock().await.ok()
     };
-    runtime.timeout(PATIENCE, look).await.ok().flatten().map(|found| found.superblock)
+    runtime.timeout(TIMEOUT, look).await.ok().flatten().map(|found| found.superblock)
 }
 
 /// Whether a superblock is that of a drive.

@@ -25,7 +25,7 @@ pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Re
 }
 
 /// Judges what a drive lies on that exists; `is_locked`: other processes are kept out. Whatever that is, its data is there: nothing is refused.
-pub(crate) async fn judge(runtime: &Runtime, options: &DriveOptions, is_locked: bool) -> Result<Storage, OpenError> {
+pub(crate) async fn evaluate(runtime: &Runtime, options: &DriveOptions, is_locked: bool) -> Result<Storage, OpenError> {
     let facts = facts(runtime, options).await?;
     let path = options.path.display();
     let unfit = unfit(options, &facts).map(|text| format!("{text}; let a drive on xfs, ext4 or a raw device take its place"));

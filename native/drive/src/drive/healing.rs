@@ -11,9 +11,9 @@ use openlake_io::Instant;
 use std::rc::Rc;
 
 /// Work beside that of a drive's clients, as long as this lives.
-pub struct WorkBeside(Rc<Health>);
+pub struct BackgroundWork(Rc<Health>);
 
-impl Drop for WorkBeside {
+impl Drop for BackgroundWork {
     fn drop(&mut self) {
         self.0.impact.end_work();
     }
@@ -21,14 +21,14 @@ impl Drop for WorkBeside {
 
 impl Drive {
     /// The floor of all keys; see [`Filling`].
-    pub fn floor(&self) -> Ballot {
-        self.parts().acceptor.state().drive_floor
+    pub fn min_ballot(&self) -> Ballot {
+        self.parts().acceptor.state().drive_min_ballot
     }
     /// Begins the service of a blank drive.
-    pub fn adopt(&self, floor: Ballot, generation: u32) -> LocalBoxFuture<'_, Result<(), Answer>> {
+    pub fn adopt(&self, min_ballot: Ballot, generation: u32) -> LocalBoxFuture<'_, Result<(), Answer>> {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
-            self.parts().ownership.adopt(floor, generation).await
+            self.parts().ownership.adopt(min_ballot, generation).await
         })
     }
     /// Forgets what was staged of a shard. Unlike after `Unstage`, it may be staged again at once.
@@ -112,9 +112,9 @@ impl Drive {
     }
     /// Work beside that of clients begins, healing for one; it ends when the guard is dropped. Latencies with and without such work
     /// is compared, see [`Drive::is_strained`].
-    pub fn work_beside(&self) -> WorkBeside {
+    pub fn background_work(&self) -> BackgroundWork {
         self.parts().health.impact.begin_work();
-        WorkBeside(self.parts().health.clone())
+        BackgroundWork(self.parts().health.clone())
     }
     /// Whether those who wait for the drive wait much longer for all that goes on beside them.
     pub fn is_strained(&self) -> bool {
@@ -132,11 +132,11 @@ impl Drive {
         })
     }
     /// These keys are sound again, or gone.
-    pub fn forget_unrecoverable<'a>(&'a self, mended: &'a [Key]) -> LocalBoxFuture<'a, Result<(), Answer>> {
+    pub fn forget_unrecoverable<'a>(&'a self, repaired: &'a [Key]) -> LocalBoxFuture<'a, Result<(), Answer>> {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
             let mut keys = self.unrecoverable();
-            keys.retain(|(key, _)| !mended.contains(key));
+            keys.retain(|(key, _)| !repaired.contains(key));
             self.parts().acceptor.keep_unrecoverable(keys).await
         })
     }

@@ -17,7 +17,7 @@ impl Drive {
         self.parts().ownership.why_silent().is_some()
     }
     /// What it knows of the drives of its set.
-    pub fn standing(&self) -> SetView {
+    pub fn set_view(&self) -> SetView {
         self.parts().ownership.set_view()
     }
     /// Remembers what others know of them, durably.

@@ -43,7 +43,7 @@ pub(crate) struct MarkParts<'parts> {
     pub kind: MarkKind,
     pub key: &'parts Key,
     pub ballot: Ballot,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     /// A copy made by the cleaner.
     pub moved: bool,
 }
@@ -68,7 +68,7 @@ impl MarkParts<'_> {
             .u32(total)
             .u64(self.key.bucket)
             .put(&self.ballot.to_bytes())
-            .put(&self.floor.to_bytes())
+            .put(&self.min_ballot.to_bytes())
             .u64(0)
             .put(&[self.key.space as u8, 0, 0, 0, 0, 0, 0, 0])
             .put(&self.key.name);
@@ -86,7 +86,7 @@ pub(crate) struct StoredMark<'bytes> {
     pub space: Space,
     pub name: &'bytes [u8],
     pub ballot: Ballot,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     pub moved: bool,
     pub total: usize,
 }
@@ -106,7 +106,7 @@ impl<'bytes> StoredMark<'bytes> {
         };
         let (flags, name_length, total, bucket) = (fields.byte()?, fields.u16()?, fields.u32()? as usize, fields.u64()?);
         let bytes = bytes.get(..total)?;
-        let (ballot, floor) = (Ballot::from_bytes(fields.array()?), Ballot::from_bytes(fields.array()?));
+        let (ballot, min_ballot) = (Ballot::from_bytes(fields.array()?), Ballot::from_bytes(fields.array()?));
         let (crc, space, more_flags) = (fields.u64()?, Space::from_byte(fields.byte()?)?, fields.byte()?);
         let checked = bytes.get(..MARK_HEADER_BYTES + usize::from(name_length))?;
         let known = flags & !MOVED == 0 && more_flags == 0;
@@ -116,7 +116,7 @@ impl<'bytes> StoredMark<'bytes> {
             space,
             name: checked.get(MARK_HEADER_BYTES..)?,
             ballot,
-            floor,
+            min_ballot,
             moved: flags & MOVED != 0,
             total,
         })

@@ -46,7 +46,7 @@ pub(crate) const RECORD_HEADER_BYTES: usize = 152;
 const FLAGS_OFFSET: usize = 1;
 const CRC_OFFSET: usize = 144;
 const CHECKSUM_KIND_CRC64: u16 = 1;
-const WHOLE: u8 = 2;
+const REPLICATED: u8 = 2;
 const UNCONDITIONAL: u8 = 8;
 const HAS_BASE: u8 = 16;
 const MANIFEST: u8 = 32;
@@ -54,7 +54,7 @@ const MOVED: u8 = 1;
 const COMMITTED: u8 = 64;
 /// Of the second byte of flags.
 const SHARED: u8 = 4;
-const KNOWN_FLAGS: u8 = MOVED | WHOLE | UNCONDITIONAL | HAS_BASE | MANIFEST | COMMITTED;
+const KNOWN_FLAGS: u8 = MOVED | REPLICATED | UNCONDITIONAL | HAS_BASE | MANIFEST | COMMITTED;
 
 /// What a record is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,7 +97,7 @@ impl RecordParts<'_> {
             RecordType::Delete => 4,
         };
         let flag = |set: bool, flag: u8| if set { flag } else { 0 };
-        let flags = flag(head.coding.whole, WHOLE)
+        let flags = flag(head.coding.replicated, REPLICATED)
             | flag(head.unconditional, UNCONDITIONAL)
             | flag(head.base.is_some(), HAS_BASE)
             | flag(head.coding.manifest, MANIFEST)
@@ -220,7 +220,7 @@ impl<'bytes> StoredRecord<'bytes> {
                 data,
                 parity,
                 block_shift,
-                whole: has(WHOLE),
+                replicated: has(REPLICATED),
                 manifest: has(MANIFEST),
             },
             slot,

@@ -19,7 +19,7 @@ pub(crate) const STATE_BYTES: usize = 48;
 /// Per-drive durable state of the acceptor.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct AcceptorState {
-    pub drive_floor: Ballot,
+    pub drive_min_ballot: Ballot,
     pub backfilling: Option<Ballot>,
     /// Promises with a clock up to this one need no write of their own.
     pub bound_clock: u64,
@@ -41,17 +41,17 @@ impl AcceptorState {
     /// Appends the 48 bytes.
     pub fn write(&self, fields: &mut FieldWriter<'_>) {
         fields
-            .put(&self.drive_floor.to_bytes())
+            .put(&self.drive_min_ballot.to_bytes())
             .put(&self.backfilling.unwrap_or(Ballot::ZERO).to_bytes());
         fields.u64(self.bound_clock).u32(self.boot).u32(0);
     }
     /// Takes the 48 bytes.
     pub fn read(fields: &mut FieldReader<'_>) -> Option<AcceptorState> {
-        let drive_floor = Ballot::from_bytes(fields.array()?);
+        let drive_min_ballot = Ballot::from_bytes(fields.array()?);
         let backfilling = Some(Ballot::from_bytes(fields.array()?)).filter(|backfilling| *backfilling != Ballot::ZERO);
         let (bound_clock, boot, _zero) = (fields.u64()?, fields.u32()?, fields.u32()?);
         Some(AcceptorState {
-            drive_floor,
+            drive_min_ballot,
             backfilling,
             bound_clock,
             boot,

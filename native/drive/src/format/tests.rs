@@ -15,9 +15,9 @@ fn ballots() -> impl Strategy<Value = Ballot> {
 }
 
 fn states() -> impl Strategy<Value = AcceptorState> {
-    (ballots(), proptest::option::of(ballots()), any::<(u64, u32)>()).prop_map(|(drive_floor, backfilling, (bound_clock, boot))| {
+    (ballots(), proptest::option::of(ballots()), any::<(u64, u32)>()).prop_map(|(drive_min_ballot, backfilling, (bound_clock, boot))| {
         AcceptorState {
-            drive_floor,
+            drive_min_ballot,
             backfilling: backfilling.filter(|backfilling| *backfilling != Ballot::ZERO),
             bound_clock,
             boot,
@@ -47,7 +47,7 @@ fn heads() -> impl Strategy<Value = Head> {
             data: coding.0,
             parity: coding.1,
             block_shift: 12,
-            whole: coding.2,
+            replicated: coding.2,
             manifest: coding.3,
         },
         slot: coding.4,
@@ -108,12 +108,12 @@ proptest! {
     ) {
         let key = Key { bucket: 77, space: Space::Upload, name: name.into() };
         let kind = if flags.0 { MarkKind::Settled } else { MarkKind::Drop };
-        let parts = MarkParts { kind, key: &key, ballot: ballots.0, floor: ballots.1, moved: flags.1 };
+        let parts = MarkParts { kind, key: &key, ballot: ballots.0, min_ballot: ballots.1, moved: flags.1 };
         let mut bytes = vec![0; parts.encoded_bytes()];
         parts.encode(&mut bytes, salt);
         let mark = StoredMark::decode(&bytes, salt).expect("a whole mark");
         prop_assert_eq!((mark.kind, mark.bucket, mark.space, mark.name), (kind, 77, Space::Upload, &key.name[..]));
-        prop_assert_eq!((mark.ballot, mark.floor, mark.moved, mark.total), (ballots.0, ballots.1, flags.1, bytes.len()));
+        prop_assert_eq!((mark.ballot, mark.min_ballot, mark.moved, mark.total), (ballots.0, ballots.1, flags.1, bytes.len()));
         prop_assert!(StoredMark::decode(&bytes, salt ^ 1).is_none());
         bytes[flip.index(64 + key.name.len())] ^= 1;
         prop_assert!(StoredMark::decode(&bytes, salt).is_none());
@@ -233,7 +233,7 @@ fn superblocks_round_trip() {
 #[test]
 fn golden_bytes_stay() {
     let state = AcceptorState {
-        drive_floor: Ballot {
+        drive_min_ballot: Ballot {
             clock: 1,
             node: 2,
             boot: 3,
@@ -270,7 +270,7 @@ fn golden_bytes_stay() {
             data: 2,
             parity: 1,
             block_shift: 12,
-            whole: true,
+            replicated: true,
             manifest: true,
         },
         slot: 1,
@@ -318,12 +318,12 @@ fn golden_bytes_stay() {
     }
     .encode(&mut open);
     let record = encode(&key, RecordType::Inline, &head, &[], b"payload", 17);
-    let (ballot, floor) = (head.ballot, head.origin);
+    let (ballot, min_ballot) = (head.ballot, head.origin);
     let parts = MarkParts {
         kind: MarkKind::Settled,
         key: &key,
         ballot,
-        floor,
+        min_ballot,
         moved: false,
     };
     let mut mark = vec![0; parts.encoded_bytes()];

@@ -89,8 +89,8 @@ impl Rebuilding {
     }
     /// How far it is; `None` when it is over.
     pub fn progress(&self) -> Option<RebuildProgress> {
-        let is_under_way = self.closed_to_all.get() && self.ended.borrow().is_none();
-        is_under_way.then(|| self.progress.get())
+        let is_in_progress = self.closed_to_all.get() && self.ended.borrow().is_none();
+        is_in_progress.then(|| self.progress.get())
     }
     /// It will never serve.
     pub fn has_failed(&self) -> bool {

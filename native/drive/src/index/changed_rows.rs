@@ -2,7 +2,7 @@
 //!
 //! Clean rows lie between them, perhaps very many, and cost a look at the map each. So the walk goes only as far as its caller asks.
 
-use crate::index::resident::{Index, standing};
+use crate::index::resident::{Index, row_state};
 use crate::index::slot::RowState;
 use crate::protocol::{Key, Space};
 use crate::versions::Row;
@@ -85,7 +85,7 @@ impl<'index> ChangedRows<'index> {
                 break;
             };
             self.seen = Some(key);
-            if standing(*epoch, index.frozen, index.installed) != RowState::Clean
+            if row_state(*epoch, index.frozen, index.installed) != RowState::Clean
                 && let Some(slot) = index.rows.get(key)
             {
                 self.rows.push_back((key, &slot.row));

@@ -1,6 +1,6 @@
 //! Letting go of rows that the runs have, when memory is short: CLOCK over the keys in their order.
 
-use crate::index::resident::{Index, standing};
+use crate::index::resident::{Index, row_state};
 use crate::index::slot::RowState;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::Key;
@@ -59,7 +59,7 @@ impl Index {
             self.looked_in_vain += 1;
             last = Some(key);
             // The order knows the stamps too: rows that the runs lack, most of them under a load, cost no look at the table.
-            let clean = standing(*epoch, self.frozen, self.installed) == RowState::Clean || is_on(Mutation::EvictDirty);
+            let clean = row_state(*epoch, self.frozen, self.installed) == RowState::Clean || is_on(Mutation::EvictDirty);
             if !clean || Some(key) == kept {
                 continue;
             }

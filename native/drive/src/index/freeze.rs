@@ -3,7 +3,7 @@
 //! The freeze itself ends an epoch and is done. Then the frozen rows are encoded step by step; one that changes before its turn is
 //! encoded first (copy on write), so the run holds every row as of the freeze.
 
-use crate::index::resident::{Index, standing};
+use crate::index::resident::{Index, row_state};
 use crate::index::run::Run;
 use crate::index::run_key::{encode_key, unresolved_key};
 use crate::index::run_writer::RunWriter;
@@ -61,13 +61,13 @@ impl Index {
             seen += 1;
             last = Some(key);
             // Most rows in memory are clean; these cost no look at the table. One that changed again has an image.
-            let standing = standing(*epoch, self.frozen, self.installed);
-            let kept = if standing == RowState::Clean {
+            let row_state = row_state(*epoch, self.frozen, self.installed);
+            let kept = if row_state == RowState::Clean {
                 continue;
             } else {
                 self.images.remove(key)
             };
-            if kept.is_none() && standing != RowState::Frozen {
+            if kept.is_none() && row_state != RowState::Frozen {
                 continue;
             }
             let Some(slot) = self.rows.get_mut(key) else { continue };

@@ -18,7 +18,7 @@ const LEAST_ROWS_BYTES: usize = 64 << 10;
 /// Whatever happens, those who wait look again.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 /// Where checkpoints fail, a writer waits so long at most.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl OpenIndex {
     /// Rows that changed may take so much before a checkpoint is due.
@@ -53,7 +53,7 @@ impl OpenIndex {
             if self.has_memory(removes) {
                 return Ok(());
             }
-            let late = self.runtime.now().since(began) >= PATIENCE;
+            let late = self.runtime.now().since(began) >= TIMEOUT;
             if late && self.health.counters.failed_checkpoints.get() > failed {
                 return Err(Answer::Full);
             }

@@ -33,7 +33,7 @@ pub(crate) struct OpenIndex {
     /// A part is lost: the index has to be rebuilt from the log.
     is_damaged: Cell<bool>,
     /// A root says so.
-    is_damage_told: Cell<bool>,
+    is_damage_reported: Cell<bool>,
     pub due: CheckpointDue,
     /// Wakes the merges.
     pub runs_changed: Signal,
@@ -61,7 +61,7 @@ impl OpenIndex {
             index: RefCell::new(index),
             runs_bytes: Cell::new(0),
             is_damaged: Cell::new(false),
-            is_damage_told: Cell::new(false),
+            is_damage_reported: Cell::new(false),
             due,
             runs_changed: Signal::default(),
             memory_changed: Signal::default(),
@@ -123,7 +123,7 @@ impl OpenIndex {
         }
     }
     /// The same, with a text as error.
-    pub async fn load_or_say(&self, key: &Key) -> Result<(), String> {
+    pub async fn load_or_explain(&self, key: &Key) -> Result<(), String> {
         self.load(key).await.map_err(|answer| match answer {
             Answer::Failed(text) => text,
             other => format!("{other:?}"),
@@ -133,7 +133,7 @@ impl OpenIndex {
     /// row is changed, [`OpenIndex::load`] makes sure of it.
     pub async fn load_all(&self, keys: impl Iterator<Item = Key>) -> Result<(), String> {
         let keys: Vec<Key> = keys.collect();
-        let loads = keys.iter().map(|key| self.load_or_say(key));
+        let loads = keys.iter().map(|key| self.load_or_explain(key));
         futures_util::future::try_join_all(loads).await.map(drop)
     }
     /// The newest value that the runs have for a key.
@@ -177,12 +177,12 @@ impl OpenIndex {
         self.is_damaged.set(true);
     }
     /// Whether it has to be and no root says so yet; from now on one does.
-    pub fn tell_damage(&self) -> bool {
-        self.is_damaged.get() && !self.is_damage_told.replace(true)
+    pub fn report_damage(&self) -> bool {
+        self.is_damaged.get() && !self.is_damage_reported.replace(true)
     }
     /// Whether a checkpoint, or at least a root, is to be written.
     pub fn is_checkpoint_due(&self) -> bool {
-        let is_untold = self.is_damaged.get() && !self.is_damage_told.get();
+        let is_untold = self.is_damaged.get() && !self.is_damage_reported.get();
         is_untold || self.due.is_due() || self.rows_overflow()
     }
     /// Lets the task of checkpoints look whether one is due; `bytes` of log were written.
@@ -192,10 +192,10 @@ impl OpenIndex {
             self.due.changed.notify();
         }
     }
-    /// Begins a run of about `expected_entries` (`level` as in [`Run`]), which takes no segment when only `kept_segments` are free.
-    pub fn begin_run(&self, level: u8, expected_entries: u64, kept_segments: u32) -> RunWriter {
+    /// Begins a run of about `expected_entries` (`level` as in [`Run`]), which takes no segment when only `withheld_segments` are free.
+    pub fn begin_run(&self, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
         let run = self.runtime.random_u64();
-        RunWriter::new(&self.volume, (self.salt, run), level, expected_entries, kept_segments)
+        RunWriter::new(&self.volume, (self.salt, run), level, expected_entries, withheld_segments)
     }
     /// After a run was installed: rows are clean that were not, and there may be something to merge.
     pub fn runs_installed(&self) {

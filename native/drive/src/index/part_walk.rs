@@ -24,7 +24,7 @@ pub(super) struct PartWalk<'piece> {
 }
 
 /// What is at its place.
-pub(super) enum Standing<'walk> {
+pub(super) enum Position<'walk> {
     /// A key and its value.
     Entry(&'walk [u8], &'walk [u8]),
     /// From this key on nothing is known.
@@ -44,11 +44,11 @@ impl<'piece> PartWalk<'piece> {
         }
     }
     /// What it stands at.
-    pub fn standing(&self) -> Standing<'_> {
+    pub fn position(&self) -> Position<'_> {
         match (self.block, &self.unread) {
-            (Some(block), _) => Standing::Entry(self.position.key(), self.position.value_in(block)),
-            (None, Some(key)) => Standing::Unread(key),
-            (None, None) => Standing::End,
+            (Some(block), _) => Position::Entry(self.position.key(), self.position.value_in(block)),
+            (None, Some(key)) => Position::Unread(key),
+            (None, None) => Position::End,
         }
     }
     /// The key of that.

@@ -4,7 +4,7 @@
 //! key that may lie in a block that was not read.
 
 use crate::device::io::DriveIo;
-use crate::index::part_walk::{Part, PartWalk, Standing};
+use crate::index::part_walk::{Part, PartWalk, Position};
 use crate::index::piece_plan::{Wanted, plan_piece};
 use crate::index::run::{Run, RunError};
 use std::rc::Rc;
@@ -72,9 +72,9 @@ impl PieceWalk<'_> {
     /// Where it stands.
     pub fn next(&self) -> Next<'_> {
         let first = self.order.last().and_then(|first| self.walks.get(*first));
-        match first.map(PartWalk::standing) {
-            Some(Standing::Entry(key, value)) if key < self.to => Next::Row(key, value),
-            Some(Standing::Unread(key)) if key < self.to => Next::Unread(key),
+        match first.map(PartWalk::position) {
+            Some(Position::Entry(key, value)) if key < self.to => Next::Row(key, value),
+            Some(Position::Unread(key)) if key < self.to => Next::Unread(key),
             _ => Next::End,
         }
     }

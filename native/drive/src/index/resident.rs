@@ -152,7 +152,7 @@ impl Index {
     }
     /// What a change of the row of a key, which is in memory, adds to the rows that no checkpoint has taken up.
     pub fn bytes_to_write(&self, key: &Key) -> usize {
-        let clean = |slot: &&Slot| standing(slot.epoch, self.frozen, self.installed) != RowState::Dirty;
+        let clean = |slot: &&Slot| row_state(slot.epoch, self.frozen, self.installed) != RowState::Dirty;
         self.rows.get(key).filter(clean).map_or(0, |slot| slot.bytes)
     }
     /// Whether the row of a key is in memory, even if it says nothing.
@@ -197,7 +197,7 @@ impl Index {
     /// Brings the accounts of the row changed last up to date: its memory, whether its key counts, and what its bucket uses.
     pub(super) fn weigh(&mut self) {
         let Some(key) = self.unweighed.take() else { return };
-        let standing = |slot: &Slot| standing(slot.epoch, self.frozen, self.installed);
+        let row_state = |slot: &Slot| row_state(slot.epoch, self.frozen, self.installed);
         if let Some(slot) = self.rows.get_mut(&key) {
             let bytes = slot.estimate(&key);
             let before = std::mem::replace(&mut slot.bytes, bytes);
@@ -206,7 +206,7 @@ impl Index {
             slot.counts = holds;
             self.usage.end_change(&key, &slot.row);
             self.resident_bytes = self.resident_bytes.saturating_sub(before) + bytes;
-            if standing(slot) == RowState::Dirty {
+            if row_state(slot) == RowState::Dirty {
                 self.dirty_bytes = self.dirty_bytes.saturating_sub(before) + bytes;
             }
         }
@@ -300,7 +300,7 @@ fn recount(keys: u64, before: bool, now: bool) -> u64 {
 }
 
 /// How a row stamped `epoch` stands.
-pub(super) fn standing(epoch: u64, frozen: Option<u64>, installed: u64) -> RowState {
+pub(super) fn row_state(epoch: u64, frozen: Option<u64>, installed: u64) -> RowState {
     if epoch <= installed {
         RowState::Clean
     } else if frozen.is_some_and(|frozen| epoch <= frozen) {
@@ -324,7 +324,7 @@ fn stamp(
     dirty_bytes: &mut usize,
 ) {
     slot.used.set(true);
-    let before = standing(slot.epoch, frozen, installed);
+    let before = row_state(slot.epoch, frozen, installed);
     if before == RowState::Frozen
         && let Some(freeze) = frozen
         && slot.encoded != freeze

@@ -28,7 +28,7 @@ use std::rc::Rc;
 const COMMITTED: u8 = 1;
 const COMMITTED_IS_FIRST: u8 = 2;
 const MARK: u8 = 4;
-const FLOOR_IS_LAST: u8 = 8;
+const MIN_BALLOT_IS_LAST: u8 = 8;
 const TRACE: u8 = 16;
 
 /// The durable state of a row; empty when it has no durable version and no trace.
@@ -42,12 +42,12 @@ pub(crate) fn encode_row(row: &Row) -> Vec<u8> {
     let ballot = |entry: Option<&&Rc<Entry>>| entry.map_or(Ballot::ZERO, |entry| entry.head.ballot);
     let (first, last) = (ballot(versions.first()), ballot(versions.last()));
     let committed_is_first = row.committed() == Some(first);
-    let floor_is_last = row.floor() == last;
+    let min_ballot_is_last = row.min_ballot() == last;
     bytes.push(
         flag(row.committed().is_some(), COMMITTED)
             | flag(committed_is_first, COMMITTED_IS_FIRST)
             | flag(row.mark().is_some(), MARK)
-            | flag(floor_is_last, FLOOR_IS_LAST)
+            | flag(min_ballot_is_last, MIN_BALLOT_IS_LAST)
             | flag(row.trace().is_some(), TRACE),
     );
     put_varint(&mut bytes, versions.len() as u64);
@@ -59,8 +59,8 @@ pub(crate) fn encode_row(row: &Row) -> Vec<u8> {
     if let Some(committed) = row.committed().filter(|_| !committed_is_first) {
         put_ballot(&mut bytes, committed);
     }
-    if !floor_is_last {
-        put_ballot(&mut bytes, row.floor());
+    if !min_ballot_is_last {
+        put_ballot(&mut bytes, row.min_ballot());
     }
     if let Some(mark) = row.mark() {
         put_place(&mut bytes, mark);
@@ -99,13 +99,13 @@ pub(crate) fn decode_row(key: &Key, value: &[u8], registry: &Rc<ExtentRegistry>)
     }
     let StoredRow {
         committed,
-        floor,
+        min_ballot,
         mark,
         oldest,
         collected,
         ..
     } = stored;
-    Some(Some(Row::restored(entries, committed, floor, mark, (oldest, collected))))
+    Some(Some(Row::restored(entries, committed, min_ballot, mark, (oldest, collected))))
 }
 
 /// The set of one of `entries` that has these extents. A row has one set for a shard, however many of its records refer to it.
@@ -116,7 +116,7 @@ pub(crate) fn shared_extents(entries: &[Rc<Entry>], extents: &[Extent]) -> Optio
 
 /// Appends what an answer says of a row, straight from its bytes. `None`: the bytes are no row. `Some(false)`: nothing, as the key was
 /// removed, or only the trace of a collected tombstone is left.
-pub(crate) fn put_stored_state(target: &mut Vec<u8>, value: &[u8], drive_floor: Ballot, dirty: Option<Ballot>) -> Option<bool> {
+pub(crate) fn put_stored_state(target: &mut Vec<u8>, value: &[u8], drive_min_ballot: Ballot, dirty: Option<Ballot>) -> Option<bool> {
     if value.is_empty() {
         return Some(false);
     }
@@ -128,7 +128,7 @@ pub(crate) fn put_stored_state(target: &mut Vec<u8>, value: &[u8], drive_floor: 
     for version in stored.later.iter().rev().chain(&stored.first) {
         state_codec::put_head_with(target, &version.head, version.metadata);
     }
-    state_codec::put_state_end(target, stored.committed, dirty, stored.floor.max(drive_floor));
+    state_codec::put_state_end(target, stored.committed, dirty, stored.min_ballot.max(drive_min_ballot));
     Some(true)
 }
 
@@ -157,7 +157,7 @@ struct StoredRow<'value> {
     first: Option<StoredVersion<'value>>,
     later: Vec<StoredVersion<'value>>,
     committed: Option<Ballot>,
-    floor: Ballot,
+    min_ballot: Ballot,
     mark: Option<Place>,
     oldest: u64,
     /// 0: no trace.
@@ -195,7 +195,7 @@ fn take_row(value: &[u8]) -> Option<StoredRow<'_>> {
         (true, true) => Some(lowest),
         (true, false) => Some(take_ballot(&mut rest)?),
     };
-    let floor = if flags & FLOOR_IS_LAST != 0 {
+    let min_ballot = if flags & MIN_BALLOT_IS_LAST != 0 {
         highest
     } else {
         take_ballot(&mut rest)?
@@ -207,7 +207,7 @@ fn take_row(value: &[u8]) -> Option<StoredRow<'_>> {
         first,
         later,
         committed,
-        floor,
+        min_ballot,
         mark,
         oldest,
         collected,

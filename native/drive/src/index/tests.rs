@@ -64,7 +64,7 @@ fn versions() -> impl Strategy<Value = Version> {
                     data: coding.0,
                     parity: coding.1,
                     block_shift: coding.2,
-                    whole: coding.3,
+                    replicated: coding.3,
                     manifest: coding.4,
                 },
                 slot: coding.5,
@@ -131,14 +131,14 @@ fn build(versions: Vec<Version>, extra: Extra, registry: &Rc<ExtentRegistry>) ->
         entry.set_durable(place, Instant(0));
         row.accept(Rc::new(entry));
     }
-    let (committed, floor, mark, oldest) = extra;
+    let (committed, min_ballot, mark, oldest) = extra;
     if let Some(committed) = committed
         && !row.entries().is_empty()
     {
         let ballot = row.entries()[committed.index(row.entries().len())].head.ballot;
         row.settle(ballot);
     }
-    floor.into_iter().for_each(|floor| row.raise_floor(floor));
+    min_ballot.into_iter().for_each(|min_ballot| row.raise_min_ballot(min_ballot));
     row.set_mark(mark.map(|(segment, offset)| Place::new(segment, offset)));
     row.note_generation(oldest);
     row
@@ -166,8 +166,8 @@ fn assert_same(row: &Row, other: &Row) {
         }
     }
     assert_eq!(
-        (row.committed(), row.floor(), row.mark(), row.oldest()),
-        (other.committed(), other.floor(), other.mark(), other.oldest())
+        (row.committed(), row.min_ballot(), row.mark(), row.oldest()),
+        (other.committed(), other.min_ballot(), other.mark(), other.oldest())
     );
 }
 

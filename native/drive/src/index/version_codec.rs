@@ -38,13 +38,13 @@ const UNCONDITIONAL: u16 = 2;
 const BASE: u16 = 4;
 const BASE_IS_ZERO: u16 = 8;
 const ORIGIN_IS_BALLOT: u16 = 16;
-const WHOLE: u16 = 32;
+const REPLICATED: u16 = 32;
 const MANIFEST: u16 = 64;
 pub(super) const BULK: u16 = 128;
 const SAME_WRITE_ID: u16 = 256;
 pub(super) const SAME_EXTENTS: u16 = 512;
 const PAYLOAD_IS_SIZE: u16 = 1024;
-const INLINE_WHOLE: u16 = 2048;
+const INLINE_REPLICATED: u16 = 2048;
 const NO_ETAG: u16 = 4096;
 const SHARED: u16 = 8192;
 
@@ -74,13 +74,13 @@ pub(super) fn put_version(bytes: &mut Vec<u8>, entry: &Entry, before: Option<&Rc
         | flag(head.base.is_some(), BASE)
         | flag(head.base == Some(Ballot::ZERO), BASE_IS_ZERO)
         | flag(head.origin == head.ballot, ORIGIN_IS_BALLOT)
-        | flag(head.coding.whole, WHOLE)
+        | flag(head.coding.replicated, REPLICATED)
         | flag(head.coding.manifest, MANIFEST)
         | flag(!head.inline, BULK)
         | flag(before.is_some_and(|before| before.head.write_id == head.write_id), SAME_WRITE_ID)
         | flag(same_extents, SAME_EXTENTS)
         | flag(head.payload_size == head.size, PAYLOAD_IS_SIZE)
-        | flag(u64::from(entry.payload) == entry.shard_length, INLINE_WHOLE)
+        | flag(u64::from(entry.payload) == entry.shard_length, INLINE_REPLICATED)
         | flag(head.etag == [0; 16], NO_ETAG)
         | flag(entry.shared, SHARED);
     bytes.extend_from_slice(&flags.to_le_bytes());
@@ -110,7 +110,7 @@ pub(super) fn put_version(bytes: &mut Vec<u8>, entry: &Entry, before: Option<&Rc
     put_varint(bytes, u64::from(entry.total));
     put_varint(bytes, u64::from(entry.tail_offset));
     put_varint(bytes, entry.shard_length);
-    if flags & INLINE_WHOLE == 0 {
+    if flags & INLINE_REPLICATED == 0 {
         put_varint(bytes, u64::from(entry.payload));
     }
     if flags & (BULK | SAME_EXTENTS) == BULK {
@@ -176,7 +176,7 @@ pub(super) fn take_version<'value>(rest: &mut &'value [u8], before: Option<&Stor
     let payload_size = if has(PAYLOAD_IS_SIZE) { size } else { take_varint(rest)? };
     let place = take_place(rest)?;
     let (total, tail_offset, shard_length) = (take_u32(rest)?, take_u32(rest)?, take_varint(rest)?);
-    let payload = if has(INLINE_WHOLE) {
+    let payload = if has(INLINE_REPLICATED) {
         u32::try_from(shard_length).ok()?
     } else {
         take_u32(rest)?
@@ -198,7 +198,7 @@ pub(super) fn take_version<'value>(rest: &mut &'value [u8], before: Option<&Stor
         data,
         parity,
         block_shift,
-        whole: has(WHOLE),
+        replicated: has(REPLICATED),
         manifest: has(MANIFEST),
     };
     let head = Head {

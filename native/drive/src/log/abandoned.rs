@@ -11,7 +11,7 @@ use crate::log::recover::opening;
 
 /// The end that a log segment's open batch names.
 pub(crate) async fn named_by(io: &DriveIo, seed: DriveSeed, segment: u32) -> Option<(u64, Predecessor)> {
-    let mut reader = SegmentReader::with_window(io, seed, segment, PAGE_BYTES);
+    let mut reader = SegmentReader::with_read_ahead(io, seed, segment, PAGE_BYTES);
     let found = reader.batch(0).await?;
     let open = opening(&found, reader.bytes(0, found.header.used as usize))?;
     Some((found.header.generation, open.predecessor?))
@@ -19,7 +19,7 @@ pub(crate) async fn named_by(io: &DriveIo, seed: DriveSeed, segment: u32) -> Opt
 
 /// Where a batch lies, or may lie, that would continue the log behind an end if no open batch named that end.
 pub(crate) async fn abandoned_behind(io: &DriveIo, seed: DriveSeed, end: &Predecessor) -> Option<Place> {
-    let mut reader = SegmentReader::with_window(io, seed, end.segment, PAGE_BYTES);
+    let mut reader = SegmentReader::with_read_ahead(io, seed, end.segment, PAGE_BYTES);
     if end.end as usize + PAGE_BYTES > io.geometry().segment_bytes as usize {
         return None;
     }

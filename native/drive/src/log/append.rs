@@ -203,13 +203,13 @@ impl<E> Log<E> {
     }
     /// Appends a record that [`Log::has_room`] allowed, to leave as soon as it can; the ordinal of its batch.
     pub fn append(&mut self, bytes: usize, encode: impl FnOnce(&mut [u8])) -> Result<u64, LogFailed> {
-        let ordinal = self.append_patiently(bytes, encode)?;
+        let ordinal = self.append_or_wait(bytes, encode)?;
         self.hurries = true;
         Ok(ordinal)
     }
     /// Appends a record that [`Log::has_room`] allowed and that no request waits for: it leaves with others that some request waits for, in a
     /// batch that is worth a write, or when [`Log::wait`] asks for it.
-    pub fn append_patiently(&mut self, bytes: usize, encode: impl FnOnce(&mut [u8])) -> Result<u64, LogFailed> {
+    pub fn append_or_wait(&mut self, bytes: usize, encode: impl FnOnce(&mut [u8])) -> Result<u64, LogFailed> {
         if self.failed || BATCH_HEADER_BYTES + bytes > self.limit_bytes {
             return Err(LogFailed);
         }

@@ -9,7 +9,7 @@ use openlake_io::AlignedBuffer;
 use std::io;
 
 /// Read ahead: the log is read in order, and large reads cost the device least.
-const WINDOW_BYTES: usize = 4 << 20;
+const READ_AHEAD_BYTES: usize = 4 << 20;
 
 /// An error may pass; one that comes so often in a row stays.
 const TRIES: usize = 3;
@@ -29,29 +29,29 @@ pub(crate) struct SegmentReader<'io> {
     seed: DriveSeed,
     segment: u32,
     /// Read at once where everything can be read.
-    window_bytes: usize,
+    read_ahead_bytes: usize,
     /// Read at once at present.
     step_bytes: usize,
     start: usize,
-    window: Option<AlignedBuffer>,
+    buffer: Option<AlignedBuffer>,
     error: Option<io::Error>,
 }
 
 impl<'io> SegmentReader<'io> {
     /// A reader of `segment`; nothing is read yet.
     pub fn new(io: &'io DriveIo, seed: DriveSeed, segment: u32) -> Self {
-        SegmentReader::with_window(io, seed, segment, WINDOW_BYTES)
+        SegmentReader::with_read_ahead(io, seed, segment, READ_AHEAD_BYTES)
     }
     /// A reader that reads so many bytes at once, or what a batch takes.
-    pub fn with_window(io: &'io DriveIo, seed: DriveSeed, segment: u32, window_bytes: usize) -> Self {
+    pub fn with_read_ahead(io: &'io DriveIo, seed: DriveSeed, segment: u32, read_ahead_bytes: usize) -> Self {
         SegmentReader {
-            window_bytes,
-            step_bytes: window_bytes,
+            read_ahead_bytes,
+            step_bytes: read_ahead_bytes,
             io,
             seed,
             segment,
             start: 0,
-            window: None,
+            buffer: None,
             error: None,
         }
     }
@@ -63,16 +63,16 @@ impl<'io> SegmentReader<'io> {
             return None;
         }
         if self
-            .window
+            .buffer
             .as_ref()
-            .is_some_and(|window| self.start <= offset && end <= self.start + window.len())
+            .is_some_and(|buffer| self.start <= offset && end <= self.start + buffer.len())
         {
             return Some(());
         }
-        self.window = None;
+        self.buffer = None;
         let place = Place::new(self.segment, offset as u32);
         let mut tries = TRIES;
-        let window = loop {
+        let buffer = loop {
             // The first page is often all that is wanted: the batch that opened the segment.
             let ahead = if offset == 0 {
                 length
@@ -80,9 +80,9 @@ impl<'io> SegmentReader<'io> {
                 length.max(self.step_bytes).min(segment_bytes - offset)
             };
             match self.io.read(place, ahead).await {
-                Ok(window) => {
-                    self.step_bytes = (self.step_bytes * 2).min(self.window_bytes);
-                    break window;
+                Ok(buffer) => {
+                    self.step_bytes = (self.step_bytes * 2).min(self.read_ahead_bytes);
+                    break buffer;
                 }
                 Err(_) if ahead == length && tries > 1 => tries -= 1,
                 Err(error) if ahead == length => {
@@ -94,14 +94,14 @@ impl<'io> SegmentReader<'io> {
             }
         };
         self.start = offset;
-        self.window = Some(window);
+        self.buffer = Some(buffer);
         Some(())
     }
     /// Bytes that [`SegmentReader::batch`] made present.
     pub fn bytes(&self, offset: usize, length: usize) -> &[u8] {
-        let window = self.window.as_ref().map_or(&[][..], AlignedBuffer::as_slice);
+        let buffer = self.buffer.as_ref().map_or(&[][..], AlignedBuffer::as_slice);
         let start = offset.wrapping_sub(self.start);
-        window.get(start..start.saturating_add(length)).unwrap_or(&[])
+        buffer.get(start..start.saturating_add(length)).unwrap_or(&[])
     }
     /// The whole, unharmed batch at `offset`, if there is one. Whether it belongs to the log is the caller's question. `None` with
     /// [`SegmentReader::take_error`]: there may be one, but it cannot be read.

@@ -27,8 +27,8 @@ impl Marks {
                 // Held, so that its row stays in memory.
                 let index = self.index.borrow();
                 let entries = index.get(key).into_iter().flat_map(|row| row.entries());
-                let told = entries.filter(|entry| entry.head.ballot == ballot && !entry.settled.get());
-                waiting.deferred.extend(told.cloned());
+                let reported = entries.filter(|entry| entry.head.ballot == ballot && !entry.settled.get());
+                waiting.deferred.extend(reported.cloned());
                 return;
             }
         }
@@ -37,7 +37,7 @@ impl Marks {
         let committed = row.committed();
         let Some(dropped) = row.settle(ballot) else { return };
         let Some(entry) = row.committed_entry().cloned() else { return };
-        let (floor, superseded) = (row.floor(), row.set_mark(None));
+        let (min_ballot, superseded) = (row.min_ballot(), row.set_mark(None));
         drop(index);
         if let Some(mark) = superseded {
             self.volume.space_mut().remove_live(mark.segment(), mark_bytes(key) as u64);
@@ -52,7 +52,11 @@ impl Marks {
         let dropped = if is_on(Mutation::EarlyRelease) { Vec::new() } else { dropped };
         // Readers find them there from now on; the mark keeps their space until the log has it, however short the grace.
         self.volume.retire(&dropped);
-        self.waiting.borrow_mut().queue.push_back(Mark { entry, floor, dropped });
+        self.waiting.borrow_mut().queue.push_back(Mark {
+            entry,
+            min_ballot,
+            dropped,
+        });
     }
     /// Makes sure that marks do not wait for traffic that never comes.
     pub fn start_timer(self: &Rc<Marks>) {
@@ -124,7 +128,7 @@ impl Marks {
             kind: MarkKind::Settled,
             key: &entry.key,
             ballot: entry.head.ballot,
-            floor: mark.floor,
+            min_ballot: mark.min_ballot,
             moved: false,
         };
         let bytes = parts.encoded_bytes();

@@ -59,7 +59,7 @@ impl Marks {
             self.volume.space_mut().remove_live(mark.segment(), mark_bytes(&key) as u64);
             self.traces.borrow_mut().remove(&key);
         }
-        self.turn_traces();
+        self.rotate_traces();
     }
     /// Notes the traces that a start found.
     pub fn find_traces(&self) {
@@ -85,7 +85,7 @@ impl Marks {
         traces.insert(key.clone())
     }
     /// After the traces in memory were looked at: if there are others, these take turns with them.
-    pub fn turn_traces(&self) {
+    pub fn rotate_traces(&self) {
         if self.index.borrow().has_unresolved_elsewhere() {
             let mut traces = self.traces.borrow_mut();
             if traces.len() >= BACKLOG_ROWS {

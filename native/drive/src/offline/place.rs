@@ -27,14 +27,14 @@ pub enum Identified {
 /// Says what lies in a directory or on a device, even while it is used. Changes nothing.
 pub async fn identify(runtime: &Runtime, path: &Path) -> Result<Identified, OpenError> {
     let location = Location::look(runtime, path).await?;
-    judge(&location).await
+    evaluate(&location).await
 }
 
 /// Brings back what was overwritten at either end of a drive that no process has open; returns a text about what that was. `None`: nothing was.
 pub async fn repair(runtime: &Runtime, path: &Path) -> Result<Option<String>, OpenError> {
     let location = Location::hold(runtime, path).await?;
     let damaged = |text: String| OpenError::Damaged(format!("{}: {text}", path.display()));
-    let damage = match judge(&location).await? {
+    let damage = match evaluate(&location).await? {
         Identified::Drive { damage: None, .. } => return Ok(None),
         Identified::Drive { damage: Some(damage), .. } => damage,
         Identified::LostDrive => return Err(damaged(LOST.to_owned())),
@@ -56,7 +56,7 @@ pub async fn repair(runtime: &Runtime, path: &Path) -> Result<Option<String>, Op
 /// is lost. Returns what was there.
 pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Result<Identified, OpenError> {
     let location = Location::hold(runtime, path).await?;
-    let found = judge(&location).await?;
+    let found = evaluate(&location).await?;
     let id = match &found {
         Identified::Drive { identity, .. } => Some(hexadecimal(&identity.drive)),
         Identified::LostDrive => Some(UNKNOWN_DRIVE.to_owned()),
@@ -84,7 +84,7 @@ pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Re
 
 const LOST: &str = "this may be a drive, as it holds data of one, but no superblock is left, nor a spare one: it cannot be repaired";
 
-async fn judge(location: &Location) -> Result<Identified, OpenError> {
+async fn evaluate(location: &Location) -> Result<Identified, OpenError> {
     let damage = match location {
         Location::Directory(directory) => match directory.contents().await {
             Ok(Contents::Blank) => return Ok(Identified::Blank),

@@ -152,11 +152,11 @@ fn check_accounts(parts: &Parts, counted: &Counted, found: &mut Verification) {
         } else if counted != (0, 0) {
             found.error(format!("segment {number} holds records but is no log segment"));
         }
-        let told = (segment.live_bytes, segment.live_records);
-        if segment.class == SegmentClass::Log && told != counted {
+        let reported = (segment.live_bytes, segment.live_records);
+        if segment.class == SegmentClass::Log && reported != counted {
             found.error(format!(
                 "log segment {number}: {} bytes in {} records are said to live, {} in {} do",
-                told.0, told.1, counted.0, counted.1
+                reported.0, reported.1, counted.0, counted.1
             ));
         }
     }
@@ -166,8 +166,8 @@ fn check_accounts(parts: &Parts, counted: &Counted, found: &mut Verification) {
 fn check_usage(parts: &Parts, mut counted: BucketUsages, found: &mut Verification) {
     counted.remove(&LOCAL_BUCKET);
     let mut index = parts.index.borrow_mut();
-    if let Some(told) = index.usage().filter(|told| **told != counted) {
-        found.error(format!("buckets are said to use {told:?}, but use {counted:?}"));
+    if let Some(reported) = index.usage().filter(|reported| **reported != counted) {
+        found.error(format!("buckets are said to use {reported:?}, but use {counted:?}"));
     }
 }
 
@@ -204,21 +204,21 @@ async fn compare_with_rebuild(parts: &Rc<Parts>, rows: &[Seen], found: &mut Veri
     let mut left = rebuilt.iter().peekable();
     for row in rows {
         while let Some(extra) = left.next_if(|extra| extra.key < row.key) {
-            extra_row(extra, state.drive_floor, found);
+            extra_row(extra, state.drive_min_ballot, found);
         }
         match left.next_if(|other| other.key == row.key) {
             None => found.error(format!("{}: a rebuild would lose it", name(&row.key))),
             Some(other) => compare(row, other, found),
         }
     }
-    left.for_each(|extra| extra_row(extra, state.drive_floor, found));
+    left.for_each(|extra| extra_row(extra, state.drive_min_ballot, found));
     Ok(())
 }
 
 /// A row that only a rebuild has: the trace of a collected tombstone, or an error.
-fn extra_row(extra: &Seen, drive_floor: Ballot, found: &mut Verification) {
+fn extra_row(extra: &Seen, drive_min_ballot: Ballot, found: &mut Verification) {
     let newest = extra.entries.last().map(|entry| &entry.head);
-    if !newest.is_some_and(|head| head.kind == Kind::Tombstone && head.ballot <= drive_floor) {
+    if !newest.is_some_and(|head| head.kind == Kind::Tombstone && head.ballot <= drive_min_ballot) {
         found.error(format!("{}: a rebuild would resurrect it", name(&extra.key)));
     }
 }

@@ -8,14 +8,14 @@ use crate::ownership::Ownership;
 use crate::protocol::{Answer, Ballot};
 
 impl Ownership {
-    /// Begins to serve as `generation`: nothing at or below `floor` is accepted, and what is missing there is unknown.
-    pub async fn adopt(&self, floor: Ballot, generation: u32) -> Result<(), Answer> {
+    /// Begins to serve as `generation`: nothing at or below `min_ballot` is accepted, and what is missing there is unknown.
+    pub async fn adopt(&self, min_ballot: Ballot, generation: u32) -> Result<(), Answer> {
         if !self.is_blank() || generation == 0 {
             let now = self.generation.get();
             let text = format!("a drive of generation {now} cannot be adopted as generation {generation}");
             return Err(Answer::Failed(text));
         }
-        self.acceptor.begin_backfilling(floor).await?;
+        self.acceptor.begin_backfilling(min_ballot).await?;
         self.write_generation(generation).await.map_err(Answer::Failed)?;
         self.generation.set(generation);
         Ok(())

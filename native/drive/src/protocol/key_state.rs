@@ -32,7 +32,7 @@ pub struct KeyState {
     pub committed: Option<Ballot>,
     /// For ballots <= this, a record the drive lacks is unknown rather than absent.
     pub backfilling: Option<Ballot>,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
 }
 
 /// One key of a scan.

@@ -101,9 +101,9 @@ pub enum Request {
         from: Bytes,
         limit: u32,
     },
-    /// Raises the floor of every key to `floor`, durably, so that nothing at or below it is accepted from then on.
+    /// Raises the floor of every key to `min_ballot`, durably, so that nothing at or below it is accepted from then on.
     Barrier {
-        floor: Ballot,
+        min_ballot: Ballot,
     },
     /// The first space of a bucket that holds keys, behind the one given; for healing, which walks all there are.
     NextSpace {
@@ -175,12 +175,12 @@ pub enum Answer {
     },
     Blocks(ShardBytes),
     Staged {
-        floor: Ballot,
+        min_ballot: Ballot,
     },
     Promise(KeyState),
     Ack,
     Refuse {
-        floor: Ballot,
+        min_ballot: Ballot,
         committed: Option<Ballot>,
         /// As in `KeyState`: at or below this, the drive may have accepted the ballot and forgotten it.
         backfilling: Option<Ballot>,
@@ -214,7 +214,7 @@ pub enum Answer {
         /// Others follow.
         has_more: bool,
         /// The drive knows all of its set. Otherwise it tells nothing.
-        is_whole: bool,
+        is_complete: bool,
     },
     /// Nothing was to be said (`Stable`, `Unstage`).
     Nothing,
@@ -273,7 +273,7 @@ impl Answer {
 impl fmt::Display for Answer {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Refuse { floor, .. } => write!(out, "a ballot up to {floor} was first"),
+            Answer::Refuse { min_ballot, .. } => write!(out, "a ballot up to {min_ballot} was first"),
             Answer::NotStaged => out.write_str("its bytes were not staged"),
             Answer::ResolveFirst => out.write_str("too many unresolved versions"),
             Answer::Gone => out.write_str("the version is not held any more"),

@@ -19,7 +19,7 @@ pub struct Coding {
     /// Bytes of one shard's block = 1 << block_shift.
     pub block_shift: u8,
     /// Every slot holds the whole object (tiny ones only).
-    pub whole: bool,
+    pub replicated: bool,
     /// The payload is a manifest of multipart parts, not the object's own bytes.
     pub manifest: bool,
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 const TOMBSTONE: u8 = 1;
 const UNCONDITIONAL: u8 = 2;
-const WHOLE: u8 = 1;
+const REPLICATED: u8 = 1;
 const MANIFEST: u8 = 2;
 /// The highest byte of flags, of a version and of its coding.
 const ALL_FLAGS: u8 = 3;
@@ -58,10 +58,10 @@ pub(crate) fn put_head_with(bytes: &mut Vec<u8>, head: &Head, metadata: &[u8]) {
         data,
         parity,
         block_shift,
-        whole,
+        replicated,
         manifest,
     } = head.coding;
-    let flags = if whole { WHOLE } else { 0 } | if manifest { MANIFEST } else { 0 };
+    let flags = if replicated { REPLICATED } else { 0 } | if manifest { MANIFEST } else { 0 };
     bytes.extend_from_slice(&[data, parity, block_shift, flags, head.slot]);
     bytes.extend_from_slice(&head.payload_size.to_le_bytes());
     bytes.push(u8::from(head.inline));
@@ -78,17 +78,17 @@ pub(crate) fn put_count(bytes: &mut Vec<u8>, count: usize) {
 }
 
 /// Appends what a state has behind its heads.
-pub(crate) fn put_state_end(bytes: &mut Vec<u8>, committed: Option<Ballot>, backfilling: Option<Ballot>, floor: Ballot) {
+pub(crate) fn put_state_end(bytes: &mut Vec<u8>, committed: Option<Ballot>, backfilling: Option<Ballot>, min_ballot: Ballot) {
     put_option(bytes, committed);
     put_option(bytes, backfilling);
-    put_ballot(bytes, floor);
+    put_ballot(bytes, min_ballot);
 }
 
 /// Appends a state.
 pub fn put_state(bytes: &mut Vec<u8>, state: &KeyState) {
     put_count(bytes, state.records.len());
     state.records.iter().for_each(|head| put_head(bytes, head));
-    put_state_end(bytes, state.committed, state.backfilling, state.floor);
+    put_state_end(bytes, state.committed, state.backfilling, state.min_ballot);
 }
 
 /// A head where it lies.
@@ -137,7 +137,7 @@ impl<'page> HeadView<'page> {
                 data,
                 parity,
                 block_shift,
-                whole: flags & WHOLE != 0,
+                replicated: flags & REPLICATED != 0,
                 manifest: flags & MANIFEST != 0,
             },
             slot,
@@ -156,7 +156,7 @@ pub struct StateView<'page> {
     older: &'page [u8],
     pub committed: Option<Ballot>,
     pub backfilling: Option<Ballot>,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
 }
 
 impl<'page> StateView<'page> {
@@ -179,7 +179,7 @@ impl<'page> StateView<'page> {
             records: self.heads().map(|head| head.to_head(keep(head.metadata))).collect(),
             committed: self.committed,
             backfilling: self.backfilling,
-            floor: self.floor,
+            min_ballot: self.min_ballot,
         }
     }
 }
@@ -243,6 +243,6 @@ pub fn take_state<'page>(rest: &mut &'page [u8]) -> Option<StateView<'page>> {
         older,
         committed: take_option(rest)?.map(to_ballot),
         backfilling: take_option(rest)?.map(to_ballot),
-        floor: to_ballot(take_array(rest)?),
+        min_ballot: to_ballot(take_array(rest)?),
     })
 }

@@ -43,7 +43,7 @@ fn head() -> impl Strategy<Value = Head> {
                 data: bytes[0],
                 parity: bytes[1],
                 block_shift: bytes[2],
-                whole: flags[2],
+                replicated: flags[2],
                 manifest: flags[3],
             },
             slot: bytes[3],
@@ -55,13 +55,13 @@ fn head() -> impl Strategy<Value = Head> {
 
 fn row() -> impl Strategy<Value = ScanRow> {
     let ballots = (proptest::option::of(ballot()), proptest::option::of(ballot()), ballot());
-    (vec(any::<u8>(), 0..12), vec(head(), 0..4), ballots).prop_map(|(name, records, (committed, backfilling, floor))| ScanRow {
+    (vec(any::<u8>(), 0..12), vec(head(), 0..4), ballots).prop_map(|(name, records, (committed, backfilling, min_ballot))| ScanRow {
         name: name.into(),
         state: KeyState {
             records,
             committed,
             backfilling,
-            floor,
+            min_ballot,
         },
     })
 }

@@ -56,7 +56,7 @@ impl Queries {
         // One without versions, left as a trace, knows nothing of promises: those stand beside the rows.
         let row = index.get(key).filter(|row| !row.entries().is_empty())?;
         Some((
-            row.state(acceptor.drive_floor, self.acceptor.backfilling_of(key), false),
+            row.state(acceptor.drive_min_ballot, self.acceptor.backfilling_of(key), false),
             row.newest().cloned(),
         ))
     }
@@ -66,7 +66,7 @@ impl Queries {
             records: Vec::new(),
             committed: None,
             backfilling: self.acceptor.backfilling_of(key),
-            floor: self.acceptor.floor_without_row(key),
+            min_ballot: self.acceptor.min_ballot_without_row(key),
         }
     }
     /// Blocks of a version named by its write id.

@@ -108,7 +108,7 @@ impl Queries {
     /// name from which on another piece is needed; `None`: the page is full, or nothing follows.
     fn lay_over(&self, span: &Span, from: &Bytes, piece: &Piece, page: &mut Page) -> Result<Option<Bytes>, RunError> {
         let (bucket, space) = (span.bucket, span.space);
-        let drive_floor = self.acceptor.state().drive_floor;
+        let drive_min_ballot = self.acceptor.state().drive_min_ballot;
         let end = span.name_in(&span.to).map(Bytes::copy_from_slice);
         let index = self.index.borrow();
         let mut key = span.key(from);
@@ -138,7 +138,7 @@ impl Queries {
             if let Some((name, backfilling)) = unrecoverable.next_if(is_next) {
                 let nothing = KeyState {
                     backfilling: Some(backfilling),
-                    floor: drive_floor,
+                    min_ballot: drive_min_ballot,
                     ..KeyState::default()
                 };
                 page.push(&name, |state| {
@@ -153,7 +153,7 @@ impl Queries {
                 if row.newest().is_some() {
                     let backfilling = self.acceptor.backfilling_of(key);
                     page.push(&key.name, |state| {
-                        row.put_state(state, drive_floor, backfilling);
+                        row.put_state(state, drive_min_ballot, backfilling);
                         Some(true)
                     });
                 }
@@ -171,7 +171,7 @@ impl Queries {
                 stored.advance()?;
                 continue;
             }
-            let pushed = page.push(name, |state| put_stored_state(state, value, drive_floor, backfilling));
+            let pushed = page.push(name, |state| put_stored_state(state, value, drive_min_ballot, backfilling));
             pushed.ok_or_else(|| RunError::Damaged(format!("the row of '{}' makes no sense", name.escape_ascii())))?;
             stored.advance()?;
         }

@@ -52,9 +52,9 @@ impl Queries {
     }
     /// A page of one space, told only behind a barrier.
     pub async fn heal_scan(&self, (bucket, space): (u64, Space), from: Bytes, limit: u32, barrier: Ballot) -> Answer {
-        let floor = self.acceptor.state().drive_floor;
-        if floor < barrier {
-            return Answer::Failed(format!("a heal read behind {barrier}, but the barrier stands at {floor}"));
+        let min_ballot = self.acceptor.state().drive_min_ballot;
+        if min_ballot < barrier {
+            return Answer::Failed(format!("a heal read behind {barrier}, but the barrier stands at {min_ballot}"));
         }
         self.scan(bucket, space, Bytes::new(), from, limit).await
     }

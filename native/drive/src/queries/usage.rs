@@ -15,7 +15,7 @@ impl Queries {
             return Answer::Usage {
                 buckets: Vec::new(),
                 has_more: false,
-                is_whole: false,
+                is_complete: false,
             };
         };
         let limit = (limit as usize).clamp(1, MOST_BUCKETS);
@@ -27,7 +27,7 @@ impl Queries {
                 .map(|(bucket, usage)| (*bucket, usage.at_least_zero()))
                 .collect(),
             has_more: rest.next().is_some(),
-            is_whole: true,
+            is_complete: true,
         }
     }
 }

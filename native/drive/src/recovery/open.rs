@@ -38,23 +38,23 @@ pub(crate) enum Handover {
 
 /// How long others wait until a drive has said who it is, and again until what it holds was read. A device that hangs may never answer;
 /// a sound one is much faster, but for an index that is rebuilt, which no start waits for.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The same while a blank drive is formatted, which allocates some hundredths of it.
-const FORMAT_PATIENCE: Duration = Duration::from_secs(600);
+const FORMAT_TIMEOUT: Duration = Duration::from_secs(600);
 
 impl Handover {
     /// Waits for a step of the opening, as long as the others can.
     async fn wait<T>(
         self,
         (runtime, path): (&Runtime, &Path),
-        patience: Duration,
+        timeout: Duration,
         step: impl Future<Output = Result<T, OpenError>>,
     ) -> Result<T, OpenError> {
         if self != Handover::Early {
             return step.await;
         }
-        runtime.timeout(patience, step).await.unwrap_or_else(|_| {
-            let (path, seconds) = (path.display(), patience.as_secs());
+        runtime.timeout(timeout, step).await.unwrap_or_else(|_| {
+            let (path, seconds) = (path.display(), timeout.as_secs());
             let text = format!("{path} hangs: nothing was heard of it for {seconds} s");
             Err(OpenError::Unavailable(text))
         })
@@ -73,7 +73,7 @@ pub(crate) async fn open(runtime: &Runtime, options: DriveOptions, tuning: Tunin
     let mut opening = async move { recover_and_serve(&opened, &options, &found).await }.boxed_local();
     let whole = {
         let surveyed = pin!(parts.rebuilding.is_surveyed());
-        match runtime.timeout(PATIENCE, select(&mut opening, surveyed)).await {
+        match runtime.timeout(TIMEOUT, select(&mut opening, surveyed)).await {
             Ok(Either::Left((result, _))) => Some(result),
             _ => None,
         }
@@ -96,9 +96,9 @@ pub(crate) async fn open(runtime: &Runtime, options: DriveOptions, tuning: Tunin
 async fn recover_and_serve(parts: &Rc<Parts>, options: &DriveOptions, found: &[Root]) -> Result<(), OpenError> {
     let recovered = recover_drive(parts, found).await;
     let recovered = recovered.map_err(|text| OpenError::Damaged(format!("{}: {text}", options.path.display())))?;
-    let told = parts.rebuilding.boot().unwrap_or_default();
+    let reported = parts.rebuilding.boot().unwrap_or_default();
     let options = DriveOptions {
-        boot_at_least: options.boot_at_least.max(told),
+        boot_at_least: options.boot_at_least.max(reported),
         ..options.clone()
     };
     serve(parts, &options, &recovered, known_state(found)).await
@@ -113,7 +113,7 @@ async fn serve(parts: &Rc<Parts>, options: &DriveOptions, recovered: &RecoveredD
     // What was read may lie in the device's cache alone: a write that failed, or whose writer died before it was told. The log goes on
     // behind it, so it must not get lost.
     parts.io.flush().await.map_err(|error| opening(&options.path, &error))?;
-    parts.health.set_state(judge(recovered));
+    parts.health.set_state(evaluate(recovered));
     let acceptor = next_state(runtime, &recovered.log, known, options, !recovered.log.damage.is_empty());
     parts.acceptor.begin(acceptor);
     let segment_bytes = parts.io.geometry().segment_bytes;
@@ -147,12 +147,12 @@ async fn located(
     handover: Handover,
 ) -> Result<(Rc<Parts>, Vec<Root>), OpenError> {
     let place = (runtime, options.path.as_path());
-    let (mut location, contents) = handover.wait(place, PATIENCE, Location::open(runtime, options)).await?;
+    let (mut location, contents) = handover.wait(place, TIMEOUT, Location::open(runtime, options)).await?;
     if contents == Contents::Blank {
         let format = format_blank::format(runtime, location, options, tuning);
-        location = handover.wait(place, FORMAT_PATIENCE, format).await?;
+        location = handover.wait(place, FORMAT_TIMEOUT, format).await?;
     }
-    handover.wait(place, PATIENCE, identified(runtime, options, tuning, location)).await
+    handover.wait(place, TIMEOUT, identified(runtime, options, tuning, location)).await
 }
 
 /// The same of a home that holds a drive.
@@ -162,7 +162,7 @@ async fn identified(
     tuning: Tuning,
     location: Location,
 ) -> Result<(Rc<Parts>, Vec<Root>), OpenError> {
-    let storage = storage::judge(runtime, options, location.is_locked()).await?;
+    let storage = storage::evaluate(runtime, options, location.is_locked()).await?;
     let superblock = own_superblock(&location, options).await?;
     let failed = |error: io::Error| opening(&options.path, &error);
     let io = DriveIo::open(runtime, location, superblock.geometry, Rc::new(Counters::default()));
@@ -174,7 +174,7 @@ async fn identified(
 }
 
 /// The drive's health by what was found.
-pub(crate) fn judge(recovered: &RecoveredDrive) -> DriveState {
+pub(crate) fn evaluate(recovered: &RecoveredDrive) -> DriveState {
     let (damage, refused) = (&recovered.log.damage, &recovered.refused);
     match (damage.first(), refused.first()) {
         (Some(first), _) => {
@@ -221,8 +221,8 @@ async fn start(parts: &Rc<Parts>, path: &Path, recovered: &RecoveredDrive) -> Re
         let found = parts.volume.space_mut().take_log(0).ok_or_else(full)?;
         parts.log.borrow_mut().set_next(found);
     }
-    let goes_on = follows && may_go_on(parts, recovered);
-    let begun = if goes_on {
+    let continues = follows && may_continue(parts, recovered);
+    let begun = if continues {
         parts.acceptor.append_bound(parts.acceptor.state().bound_clock).is_ok()
     } else {
         parts.capacity.add_ready(0).await && parts.log.borrow_mut().roll()
@@ -265,10 +265,10 @@ async fn start(parts: &Rc<Parts>, path: &Path, recovered: &RecoveredDrive) -> Re
 ///
 /// That is as safe as a segment of its own: what the run before had in flight behind the log's end names a batch before it that is
 /// there no more, for the first one of this run has a boot number that no other had.
-fn may_go_on(parts: &Parts, recovered: &RecoveredDrive) -> bool {
+fn may_continue(parts: &Parts, recovered: &RecoveredDrive) -> bool {
     let supply = parts.capacity.supply();
     let space = parts.volume.space();
     let is_sound = recovered.log.damage.is_empty() && recovered.refused.is_empty() && !recovered.rebuilt;
     let has_ended = recovered.log.head.generation > 0 && parts.log.borrow().has_room(STATE_RECORD_BYTES, false);
-    is_sound && has_ended && space.reachable_free_segments() <= space.kept_from_bulk(supply)
+    is_sound && has_ended && space.reachable_free_segments() <= space.withheld_from_bulk(supply)
 }

@@ -59,7 +59,7 @@ impl Replay for Gatherer {
         for (record, found) in records {
             self.parts.rebuild_step().await?;
             if spills {
-                self.parts.index.load_or_say(&record.key()).await?;
+                self.parts.index.load_or_explain(&record.key()).await?;
             }
             let mut ledger = Ledger::default();
             apply(

@@ -1,8 +1,8 @@
 //! From roots to the state of a drive: the newest checkpoint that is whole and the log behind it, or, without one, everything the
 //! log ever said.
 
-use crate::checkpoint::KEPT;
-use crate::checkpoint::kept::RootBase;
+use crate::checkpoint::RETAINED;
+use crate::checkpoint::retained::RootBase;
 use crate::format::{AcceptorState, Extent, LogSegmentImage, Manifest, ManifestPlace, ROOT_SLOTS, Root};
 use crate::index::{MergeCursor, Run, SpecialKey, decode_special_key, special_range_start};
 use crate::log::recover::{LogStart, Recovered, Unfollowed, recover};
@@ -54,7 +54,7 @@ pub(crate) async fn from_checkpoint(parts: &Rc<Parts>, roots: &[Root]) -> Result
             if tried.contains(&&root.manifest) {
                 continue;
             }
-            if tried.len() == KEPT {
+            if tried.len() == RETAINED {
                 // What older ones rest on may be used for something else.
                 break;
             }
@@ -66,7 +66,7 @@ pub(crate) async fn from_checkpoint(parts: &Rc<Parts>, roots: &[Root]) -> Result
             match from_root(parts, root, clean_end).await {
                 Ok(log) => match ends_early(&log, newest)
                     .or_else(|| overwritten(&log, tried.len()))
-                    .or(goes_on(parts, newest, &log).await)
+                    .or(continues(parts, newest, &log).await)
                 {
                     None => {
                         let rebuilt = false;
@@ -110,7 +110,7 @@ fn ends_early(log: &Recovered, newest: &Root) -> Option<String> {
 
 /// Whether the log goes on behind its end, with a text about it. Asked only where the newest root is a copy: an older program may have gone on since it
 /// was made, and used segments again that lead from there to the true end.
-async fn goes_on(parts: &Parts, newest: &Root, log: &Recovered) -> Option<String> {
+async fn continues(parts: &Parts, newest: &Root, log: &Recovered) -> Option<String> {
     if !newest.restored {
         return None;
     }

@@ -64,7 +64,7 @@ impl Replay for Follower {
         self.parts.index.load_all(records.iter().map(|(record, _)| record.key())).await?;
         for (record, found) in records {
             // Loading the rows behind it may have let go of this one again.
-            self.parts.index.load_or_say(&record.key()).await?;
+            self.parts.index.load_or_explain(&record.key()).await?;
             self.apply(record, found);
         }
         Ok(())
@@ -154,7 +154,7 @@ fn apply_mark(index: &mut Index, ledger: &mut Ledger, mark: StoredMark<'_>, foun
     let row = index.get_or_insert(key.clone());
     row.note_generation(found.generation);
     if mark.kind == MarkKind::Settled {
-        row.raise_floor(mark.floor);
+        row.raise_min_ballot(mark.min_ballot);
     }
     match mark.kind {
         MarkKind::Settled => {
@@ -208,27 +208,27 @@ pub(crate) fn next_state(
     let before = recovered.state;
     let boot = before.boot.max(known.boot).saturating_add(1).max(options.boot_at_least);
     let bound = if is_on(Mutation::VolatilePromise) {
-        before.drive_floor
+        before.drive_min_ballot
     } else {
         before.bound()
     };
-    let mut drive_floor = before.drive_floor.max(bound);
+    let mut drive_min_ballot = before.drive_min_ballot.max(bound);
     let mut backfilling = before.backfilling;
     if damaged || recovered.unreadable_end {
         let clock = (runtime.wall_ms() + CLOCK_LIMIT_MS) << 16 | 0xffff;
-        drive_floor = drive_floor.max(known.bound()).max(Ballot {
+        drive_min_ballot = drive_min_ballot.max(known.bound()).max(Ballot {
             clock,
             node: u32::MAX,
             boot: u32::MAX,
         });
     }
     if damaged {
-        backfilling = Some(drive_floor);
+        backfilling = Some(drive_min_ballot);
     }
     AcceptorState {
-        drive_floor,
+        drive_min_ballot,
         backfilling,
-        bound_clock: drive_floor.clock,
+        bound_clock: drive_min_ballot.clock,
         boot,
     }
 }

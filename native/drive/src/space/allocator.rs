@@ -155,7 +155,7 @@ impl Space {
         let kept = if self.is_full(supply) {
             u32::MAX
         } else {
-            self.kept_from_bulk(supply)
+            self.withheld_from_bulk(supply)
         };
         if self.free <= kept && self.takes_last_gaps(bytes) {
             return None;
@@ -164,12 +164,12 @@ impl Space {
     }
     /// The same for the manifest of parts that are stored already, also where there is no room for data.
     pub fn allocate_for_manifest(&mut self, bytes: u64, supply: Supply) -> Option<Vec<Extent>> {
-        self.allocate_keeping(bytes, self.kept_from_manifests(supply), None)
+        self.allocate_keeping(bytes, self.withheld_from_manifests(supply), None)
     }
-    /// As [`Space::allocate`], until only `kept_segments` are free: for what the drive needs to give space back.
-    pub fn allocate_own(&mut self, bytes: u64, kept_segments: u32) -> Option<Vec<Extent>> {
+    /// As [`Space::allocate`], until only `withheld_segments` are free: for what the drive needs to give space back.
+    pub fn allocate_own(&mut self, bytes: u64, withheld_segments: u32) -> Option<Vec<Extent>> {
         let held = self.held.take();
-        let extents = self.allocate_keeping(bytes, kept_segments, held.as_ref());
+        let extents = self.allocate_keeping(bytes, withheld_segments, held.as_ref());
         self.held = held;
         extents
     }

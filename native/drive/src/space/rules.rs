@@ -42,7 +42,7 @@ use crate::space::segment::{Segment, SegmentClass};
 /// Above this share of live bytes a segment of the log is not worth cleaning.
 ///
 /// The cleaner comes to rest as long as copies fill the segments they go to more than that; otherwise these would be cleaned next, for
-/// ever. Copies leave in batches of 64 KiB or more (`Log::append_patiently`; the last ones of a step, which may be fewer, are packed
+/// ever. Copies leave in batches of 64 KiB or more (`Log::append_or_wait`; the last ones of a step, which may be fewer, are packed
 /// with others when they are cleaned once more), each padded by a page at most: 6 %. The largest record takes less than 86 KiB, so much
 /// may stay unused at the end of a segment: 2 % of the smallest there is. Smaller segments, which tests have, are cleaned up to a lower
 /// share (`sure_percent`): of records of 64 KiB three fit into one of 256 KiB, 75 %.
@@ -71,11 +71,11 @@ const LEAST_RESERVE: u32 = START + INDEX + MARKS + MOVES + REMOVAL;
 const RESERVE_SHARE: u32 = 50;
 
 /// Free segments that the log never takes but at a start.
-pub(crate) const KEPT_FROM_LOG: u32 = START + INDEX;
+pub(crate) const WITHHELD_FROM_LOG: u32 = START + INDEX;
 /// Free segments that a merge leaves to checkpoints.
-pub(crate) const KEPT_FROM_MERGES: u32 = START + INDEX;
+pub(crate) const WITHHELD_FROM_MERGES: u32 = START + INDEX;
 /// Free segments that a checkpoint leaves to starts.
-pub(crate) const KEPT_FROM_INDEX: u32 = START;
+pub(crate) const WITHHELD_FROM_INDEX: u32 = START;
 
 /// Segments that data never takes.
 pub(crate) fn reserve_segments(geometry: &Geometry) -> u32 {
@@ -139,7 +139,7 @@ impl Space {
     }
     /// Segments that the log may still go on in, those kept for checkpoints and starts aside.
     fn spare(&self, supply: Supply) -> u32 {
-        supply.ready + self.free_segments().saturating_sub(KEPT_FROM_LOG)
+        supply.ready + self.free_segments().saturating_sub(WITHHELD_FROM_LOG)
     }
     /// How many of them a claim leaves to others.
     fn kept_by(&self, claim: Claim, supply: Supply) -> u32 {
@@ -185,12 +185,12 @@ impl Space {
         gap_bytes < bytes + SETTINGS_GAP_BYTES.min(segment_bytes / 2)
     }
     /// Free segments that new bulk leaves to others.
-    pub fn kept_from_bulk(&self, supply: Supply) -> u32 {
-        (self.kept_by(Claim::Data, supply) + KEPT_FROM_LOG).saturating_sub(supply.ready)
+    pub fn withheld_from_bulk(&self, supply: Supply) -> u32 {
+        (self.kept_by(Claim::Data, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
     /// The same for large manifests.
-    pub(super) fn kept_from_manifests(&self, supply: Supply) -> u32 {
-        (self.kept_by(Claim::Settling, supply) + KEPT_FROM_LOG).saturating_sub(supply.ready)
+    pub(super) fn withheld_from_manifests(&self, supply: Supply) -> u32 {
+        (self.kept_by(Claim::Settling, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
     /// Bytes in use as the rule above counts them.
     pub fn counted_bytes(&self) -> u64 {
@@ -209,7 +209,7 @@ impl Space {
         // The segment that the log goes on in next is neither free nor used.
         let log = self.log_bytes() / segment_bytes;
         let gained = (u64::from(self.reachable_free_segments()) + log).saturating_sub(packed + 1) as u32;
-        gained <= self.kept_by(Claim::Data, supply) + KEPT_FROM_LOG || self.is_full_with(0, supply)
+        gained <= self.kept_by(Claim::Data, supply) + WITHHELD_FROM_LOG || self.is_full_with(0, supply)
     }
     /// Log segments, with their numbers.
     pub fn log_segments(&self) -> impl Iterator<Item = (u32, &Segment)> {

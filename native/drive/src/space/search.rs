@@ -11,29 +11,29 @@ const RUN_BYTES: u32 = 1 << 20;
 const EXTENTS_LIMIT: usize = 4096;
 
 impl Space {
-    /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `kept_segments` are; `None` (nothing
+    /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `withheld_segments` are; `None` (nothing
     /// taken) when there is too little, or only in too many pieces. What is `held` counts as used.
-    pub(super) fn allocate_keeping(&mut self, bytes: u64, kept_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
-        let found = self.allocate_in_open(bytes, kept_segments, held);
+    pub(super) fn allocate_keeping(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
+        let found = self.allocate_in_open(bytes, withheld_segments, held);
         if found.is_some() || self.closed.is_empty() {
             return found;
         }
         // Emptying them can wait.
         self.closed.clear();
-        self.allocate_in_open(bytes, kept_segments, held)
+        self.allocate_in_open(bytes, withheld_segments, held)
     }
     /// Takes space for what is moved out of segments that are being emptied: between what lies in others.
-    pub fn allocate_beside(&mut self, bytes: u64) -> Option<Vec<Extent>> {
+    pub fn allocate_elsewhere(&mut self, bytes: u64) -> Option<Vec<Extent>> {
         self.allocate_in_open(bytes, u32::MAX, None)
     }
-    fn allocate_in_open(&mut self, bytes: u64, kept_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
+    fn allocate_in_open(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
         let mut missing = u32::try_from(bytes.div_ceil(u64::from(self.geometry().granule_bytes))).ok()?;
         let mut extents: Vec<Extent> = Vec::new();
         let mut fragmented = false;
         while missing > 0 {
             let more = extents.len() < EXTENTS_LIMIT;
             let found = if more {
-                self.find(missing, kept_segments, held, &mut fragmented)
+                self.find(missing, withheld_segments, held, &mut fragmented)
             } else {
                 None
             };
@@ -49,7 +49,7 @@ impl Space {
     }
     /// The next run for a shard that still needs `wanted` granules: from the segment in use, from any bulk segment, from a fresh one.
     /// `fragmented`: there were neither whole runs nor fresh segments for what came before, so there are none for the rest.
-    fn find(&mut self, wanted: u32, kept_segments: u32, held: Option<&Held>, fragmented: &mut bool) -> Option<Extent> {
+    fn find(&mut self, wanted: u32, withheld_segments: u32, held: Option<&Held>, fragmented: &mut bool) -> Option<Extent> {
         let granules = self.geometry().granules();
         let run = (RUN_BYTES / self.geometry().granule_bytes).min(granules).max(1);
         let fit = if wanted >= run { (run, run) } else { (wanted, 1) };
@@ -59,7 +59,7 @@ impl Space {
             return Some(extent);
         }
         if !*fragmented
-            && self.free > kept_segments
+            && self.free > withheld_segments
             && let Some(number) = self.fresh_segment(held)
         {
             self.open_bulk(number);

@@ -24,7 +24,7 @@ const SEEDS: u64 = 60;
 const LIVES: u64 = 4;
 const REQUESTS: u64 = 250;
 /// No life takes longer.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 async fn open(runtime: &Runtime, forgetful: bool) -> Drive {
     let options = DriveOptions {
@@ -57,7 +57,7 @@ fn run(seed: u64) -> u64 {
             }
             model.replace(caller.acceptor);
         };
-        world.run(&runtime, lived, PATIENCE);
+        world.run(&runtime, lived, TIMEOUT);
         match seed % 2 {
             _ if in_peace => world.stop_node(1),
             0 => world.stop_node(1),

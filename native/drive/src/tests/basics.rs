@@ -143,7 +143,12 @@ fn the_highest_ballot_is_told_after_a_restart_too() {
         // All of the log lies below its checkpoint.
         drive.close().await;
         drop(drive);
-        let told = async |drive: &Drive| match drive.handle(Request::Barrier { floor: ballot(now, 0) }).await {
+        let told = async |drive: &Drive| match drive
+            .handle(Request::Barrier {
+                min_ballot: ballot(now, 0),
+            })
+            .await
+        {
             Answer::Done { highest, .. } => highest,
             other => panic!("{other:?}"),
         };

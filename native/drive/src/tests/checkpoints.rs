@@ -156,13 +156,13 @@ fn a_power_cut_at_any_step_of_a_checkpoint_loses_and_leaks_nothing() {
 }
 
 /// Keys of the tests below.
-const KEPT: u64 = 30;
+const RETAINED: u64 = 30;
 
 /// Thirty keys, written over three checkpoints, and the drive left without a clean end; the root's number of checkpoints.
 async fn filled(runtime: &Runtime, folder: &Folder) {
     let drive = open(runtime, folder.path()).await;
     let now = runtime.wall_ms();
-    for number in 0..KEPT {
+    for number in 0..RETAINED {
         let name = format!("k{number}");
         assert_eq!(
             put(&drive, &name, ballot(now, number), number, &pattern(number, 3000)).await,
@@ -179,7 +179,7 @@ async fn filled(runtime: &Runtime, folder: &Folder) {
 
 /// All that `filled` wrote is there.
 async fn holds_all(drive: &Drive) {
-    for number in 0..KEPT {
+    for number in 0..RETAINED {
         let id = if number == 0 { 100 } else { number };
         let bytes = read_all(drive, &format!("k{number}")).await;
         assert!(bytes == Some(pattern(id, 3000)), "k{number}");

@@ -129,9 +129,16 @@ fn what_is_overtaken_while_it_is_filled_in_takes_no_space() {
         for id in 0..20 {
             let name = format!("k{id}");
             assert_eq!(put(&drive, &name, ballot(now, 60), id, b"newer").await, Answer::Ack);
-            let (drive_floor, replaces) = (drive.floor(), false);
+            let (drive_min_ballot, replaces) = (drive.min_ballot(), false);
             let older = record(ballot(now, 9), 100 + id, b"older");
-            let filled = drive.fill(key(&name), older, Filling { drive_floor, replaces });
+            let filled = drive.fill(
+                key(&name),
+                older,
+                Filling {
+                    drive_min_ballot,
+                    replaces,
+                },
+            );
             let (filled, ()) = futures_util::future::join(filled, committed(&drive, &name, ballot(now, 60))).await;
             assert_eq!(filled, Answer::Ack);
             assert_eq!(heads(&drive, &name).await.records.len(), 1);
@@ -265,7 +272,7 @@ fn a_collected_tombstone_leaves_nothing_behind() {
         let gone = async |drive: &Drive| {
             let state = heads(drive, "k").await;
             assert_eq!((state.records.len(), state.committed), (0, None));
-            assert!(state.floor > ballot(now, 2), "what still travels is refused");
+            assert!(state.min_ballot > ballot(now, 2), "what still travels is refused");
             assert!(matches!(put(drive, "k", ballot(now, 1), 1, b"x").await, Answer::Refuse { .. }));
         };
         assert_eq!(heads(&drive, "k").await.records.len(), 0);

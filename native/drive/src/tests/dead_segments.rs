@@ -9,7 +9,7 @@ use openlake_io::{Runtime, SimOptions, SimWorld};
 use std::path::Path;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// As long as the cleaner and its checkpoints may take.
 const REST: Duration = Duration::from_secs(10);
 const WRITERS: u64 = 8;
@@ -32,7 +32,7 @@ struct Trouble {
 fn life(world: &SimWorld) -> (Runtime, Drive) {
     let runtime = start_node(world);
     let own = runtime.clone();
-    let drive = world.run(&runtime, async move { open(&own, Path::new(DATA)).await }, PATIENCE);
+    let drive = world.run(&runtime, async move { open(&own, Path::new(DATA)).await }, TIMEOUT);
     (runtime, drive)
 }
 
@@ -41,7 +41,7 @@ fn cut_start(world: &SimWorld, writes: u64) {
     let (runtime, last) = (start_node(world), world.writes_completed(NODE) + writes);
     let own = runtime.clone();
     runtime.spawn(async move { drop(open(&own, Path::new(DATA)).await) });
-    world.run_until(|| world.writes_completed(NODE) >= last, PATIENCE);
+    world.run_until(|| world.writes_completed(NODE) >= last, TIMEOUT);
     world.crash_node(NODE);
 }
 
@@ -87,10 +87,10 @@ fn run_case(trouble: Trouble) {
     let (runtime, drive) = life(&world);
     let begun = world.writes_completed(NODE);
     overwrite(&runtime, &drive);
-    world.run_until(|| world.writes_completed(NODE) >= begun + trouble.after, PATIENCE);
+    world.run_until(|| world.writes_completed(NODE) >= begun + trouble.after, TIMEOUT);
     if trouble.errors > 0 {
         world.change_options(|options| options.disk_error_probability = 1.0);
-        world.run_until(|| world.device_faults(NODE).errors >= trouble.errors, PATIENCE);
+        world.run_until(|| world.device_faults(NODE).errors >= trouble.errors, TIMEOUT);
         world.change_options(|options| options.disk_error_probability = 0.0);
     }
     if !trouble.is_cut {

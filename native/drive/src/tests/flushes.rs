@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 const BYTES: usize = 200_000;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Starts the node, for the first time or again, and opens its drive.
 fn life(world: &SimWorld) -> (Runtime, Drive) {
@@ -22,7 +22,7 @@ fn life(world: &SimWorld) -> (Runtime, Drive) {
         ..TINY
     };
     let opened = async move { Drive::open_tuned(&own, options(Path::new(DATA)), tuning).await };
-    let drive = world.run(&runtime, opened, PATIENCE);
+    let drive = world.run(&runtime, opened, TIMEOUT);
     (runtime, drive.expect("the drive opens"))
 }
 
@@ -72,10 +72,10 @@ fn a_shard_staged_anew_while_its_publish_waits_is_flushed_as_well() {
         });
         publish_staged(&drive, now, 1).await
     };
-    assert_eq!(world.run(&runtime, published, PATIENCE), Answer::Ack);
+    assert_eq!(world.run(&runtime, published, TIMEOUT), Answer::Ack);
     world.crash_node(NODE);
     let (runtime, drive) = life(&world);
-    let read = world.run(&runtime, async move { read_all(&drive, "bulk").await }, PATIENCE);
+    let read = world.run(&runtime, async move { read_all(&drive, "bulk").await }, TIMEOUT);
     assert!(read == Some(pattern(1, BYTES)), "acknowledged bytes are lost");
 }
 
@@ -89,7 +89,7 @@ fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
     let world = SimWorld::new(1, options);
     let (runtime, drive) = life(&world);
     let staging = drive.clone();
-    let staged = world.run(&runtime, async move { stage(&staging, 1).await }, PATIENCE);
+    let staged = world.run(&runtime, async move { stage(&staging, 1).await }, TIMEOUT);
     assert!(matches!(staged, Answer::Staged { .. }), "{staged:?}");
     // A write of the log meets the failure, and is made anew elsewhere.
     world.change_options(|options| options.disk_error_probability = 1.0);
@@ -98,7 +98,7 @@ fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
         let answer = put(&writer, "other", ballot(own.wall_ms(), 9), 9, b"bytes").await;
         assert_eq!(answer, Answer::Ack);
     });
-    assert!(world.run_until(|| world.device_faults(NODE).lost_caches > 0, PATIENCE));
+    assert!(world.run_until(|| world.device_faults(NODE).lost_caches > 0, TIMEOUT));
     world.change_options(|options| options.disk_error_probability = 0.0);
     let own = runtime.clone();
     let published = async move {
@@ -112,5 +112,5 @@ fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
         assert!(read_all(&drive, "bulk").await == Some(pattern(1, BYTES)));
         assert_eq!(read_all(&drive, "other").await, Some(b"bytes".to_vec()));
     };
-    world.run(&runtime, published, PATIENCE);
+    world.run(&runtime, published, TIMEOUT);
 }

@@ -5,12 +5,12 @@
 //! that takes bytes and may refuse them to be named by a target, or among those that read no bytes of a drive, with the reason.
 //! A failure prints its target and seed; `OPENLAKE_SEED=N cargo test -p openlake-drive --lib tests::fuzz` replays it.
 
-mod chance;
 mod encodings;
 mod index_targets;
+mod random;
 mod targets;
 
-use chance::Chance;
+use random::Random;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use targets::{NO_DECODERS, Target, targets};
 
@@ -28,17 +28,17 @@ fn seeds() -> std::ops::Range<u64> {
 
 /// One mutation of a valid encoding, or bytes from nowhere.
 fn round(target: &Target, seed: u64) {
-    let mut chance = Chance::new(seed);
-    let valid = (target.encode)(&mut chance);
+    let mut random = Random::new(seed);
+    let valid = (target.encode)(&mut random);
     assert!((target.decode)(&valid), "its own encoding is refused");
-    if chance.one_in(8) {
-        let length = chance.below(6000) as usize;
-        (target.decode)(&chance.bytes(length));
+    if random.one_in(8) {
+        let length = random.below(6000) as usize;
+        (target.decode)(&random.bytes(length));
         return;
     }
     let mut mutated = valid.clone();
-    for _ in 0..1 + chance.below(3) {
-        chance.mutate(&mut mutated);
+    for _ in 0..1 + random.below(3) {
+        random.mutate(&mut mutated);
     }
     let sealed = target.sealed.map_or(0..0, |sealed| sealed(&valid));
     let is_taken = (target.decode)(&mutated);

@@ -80,7 +80,7 @@ pub const TINY: Tuning = Tuning {
     segment_bytes: Some(256 << 10),
     log_bytes_between_checkpoints: Some(96 << 10),
     clean_always: None,
-    without_turns: Some(true),
+    without_contention_queue: Some(true),
 };
 
 pub fn options(path: &Path) -> DriveOptions {
@@ -154,7 +154,7 @@ pub fn record(ballot: Ballot, id: u64, payload: &[u8]) -> Record {
             data: 2,
             parity: 2,
             block_shift: 16,
-            whole: false,
+            replicated: false,
             manifest: false,
         },
         slot: 2,

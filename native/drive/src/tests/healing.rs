@@ -20,7 +20,7 @@ async fn replacement(runtime: &Runtime, path: &Path) -> Drive {
 
 async fn fill(drive: &Drive, name: &str, record: Record) -> Answer {
     let filling = Filling {
-        drive_floor: drive.floor(),
+        drive_min_ballot: drive.min_ballot(),
         replaces: false,
     };
     drive.fill(key(name), record, filling).await
@@ -37,13 +37,13 @@ fn a_blank_drive_answers_nothing_before_its_adoption_and_only_newer_ballots_afte
         drop(drive);
         let drive = replacement(&runtime, folder.path()).await;
         assert!(drive.heal_progress().blank, "a restart does not adopt it");
-        let floor = ballot(now, 5);
-        drive.adopt(floor, 7).await.expect("it is adopted");
-        assert!(drive.adopt(floor, 8).await.is_err(), "once");
+        let min_ballot = ballot(now, 5);
+        drive.adopt(min_ballot, 7).await.expect("it is adopted");
+        assert!(drive.adopt(min_ballot, 8).await.is_err(), "once");
         let refused = Answer::Refuse {
-            floor,
+            min_ballot,
             committed: None,
-            backfilling: Some(floor),
+            backfilling: Some(min_ballot),
         };
         assert_eq!(put(&drive, "k", ballot(now, 4), 4, b"x").await, refused);
         assert_eq!(put(&drive, "k", ballot(now, 6), 6, b"x").await, Answer::Ack);
@@ -55,8 +55,8 @@ fn a_blank_drive_answers_nothing_before_its_adoption_and_only_newer_ballots_afte
         let drive = open_with(&runtime, refuse).await.expect("it is no blank drive any more");
         assert_eq!(drive.identity().generation, 7);
         let state = heads(&drive, "other").await;
-        assert_eq!(state.backfilling, Some(floor));
-        assert!(state.floor >= floor);
+        assert_eq!(state.backfilling, Some(min_ballot));
+        assert!(state.min_ballot >= min_ballot);
         assert_eq!(heads(&drive, "k").await.records.len(), 1);
     });
 }
@@ -113,7 +113,7 @@ fn a_fill_is_refused_when_a_tombstone_may_have_been_collected_since() {
         let now = runtime.wall_ms();
         let drive = open(&runtime, folder.path()).await;
         let filling = Filling {
-            drive_floor: drive.floor(),
+            drive_min_ballot: drive.min_ballot(),
             replaces: false,
         };
         let mut tombstone = record(ballot(now, 8), 8, b"");
@@ -141,15 +141,15 @@ fn what_is_filled_counts_again_and_the_cursor_survives_restarts() {
     runtime.run(async {
         let now = runtime.wall_ms();
         let drive = replacement(&runtime, folder.path()).await;
-        let floor = ballot(now, 50);
-        drive.adopt(floor, 2).await.expect("it is adopted");
+        let min_ballot = ballot(now, 50);
+        drive.adopt(min_ballot, 2).await.expect("it is adopted");
         assert_eq!(fill(&drive, "b", record(ballot(now, 3), 3, b"three")).await, Answer::Ack);
         drive.note_healed(key("c")).await.expect("noted");
         drive.note_healed(key("d")).await.expect("noted again");
         let check = async |drive: &Drive| {
             assert_eq!(heads(drive, "a").await.backfilling, None);
             assert_eq!(heads(drive, "c").await.backfilling, None);
-            assert_eq!(heads(drive, "d").await.backfilling, Some(floor));
+            assert_eq!(heads(drive, "d").await.backfilling, Some(min_ballot));
             let page = |limit| Request::Scan {
                 bucket: 5,
                 space: Space::Object,
@@ -223,14 +223,14 @@ fn a_barrier_keeps_older_ballots_out_and_lets_heal_reads_in() {
             barrier,
         };
         assert!(matches!(drive.handle(read.clone()).await, Answer::Failed(_)));
-        let done = drive.handle(Request::Barrier { floor: barrier }).await;
+        let done = drive.handle(Request::Barrier { min_ballot: barrier }).await;
         assert!(
             matches!(done, Answer::Done { highest, backfilling: false, keys: 1 } if highest >= barrier),
             "{done:?}"
         );
         assert!(matches!(put(&drive, "k", ballot(now, 29), 2, b"x").await, Answer::Refuse { .. }));
         let far = Request::Barrier {
-            floor: ballot(now + 60_000, 0),
+            min_ballot: ballot(now + 60_000, 0),
         };
         assert!(matches!(drive.handle(far).await, Answer::Clock { .. }));
         drop(drive);
@@ -344,7 +344,7 @@ async fn damaged_and_repaired(runtime: &Runtime, folder: &Folder, length: usize)
         staged(&drive).await;
     }
     let filling = Filling {
-        drive_floor: drive.floor(),
+        drive_min_ballot: drive.min_ballot(),
         replaces: true,
     };
     assert_eq!(drive.fill(key("k"), record, filling).await, Answer::Ack);

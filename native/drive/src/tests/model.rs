@@ -13,7 +13,7 @@ struct KeyModel {
     /// Promises told, and what they listed.
     promises: Vec<(Ballot, BTreeSet<Ballot>, Option<Ballot>)>,
     /// Highest floor told by a promise, a refusal or an acknowledgement.
-    floor: Ballot,
+    min_ballot: Ballot,
 }
 
 /// What a read that begins now must show of a key: its acknowledged records, and at least this floor.
@@ -51,11 +51,11 @@ impl Model {
     }
     /// A ballot around what the key has seen: mostly above, sometimes below its floor.
     pub fn near_ballot(&mut self, name: &str, now_ms: u64, choice: u64, node: u32) -> Ballot {
-        let floor = self.keys.get(name).map_or(Ballot::ZERO, |key| key.floor);
+        let min_ballot = self.keys.get(name).map_or(Ballot::ZERO, |key| key.min_ballot);
         let clock = match choice {
             0 => (now_ms << 16) + self.last_id,
-            1 => floor.clock.saturating_sub(1).max(1),
-            _ => floor.clock.max(now_ms << 16) + 1 + self.last_id % 3,
+            1 => min_ballot.clock.saturating_sub(1).max(1),
+            _ => min_ballot.clock.max(now_ms << 16) + 1 + self.last_id % 3,
         };
         // Never used twice.
         self.counter += 1;
@@ -96,14 +96,14 @@ impl Model {
                     assert!(allowed, "{name}: {ballot} acknowledged, but {promised} was promised without it");
                 }
                 key.acknowledged.insert(ballot);
-                key.floor = key.floor.max(ballot);
+                key.min_ballot = key.min_ballot.max(ballot);
             }
-            Answer::Refuse { floor, committed, .. } => {
+            Answer::Refuse { min_ballot, committed, .. } => {
                 assert!(
-                    ballot < *floor || committed.is_some_and(|committed| ballot <= committed),
-                    "{name}: {ballot} refused for {floor}"
+                    ballot < *min_ballot || committed.is_some_and(|committed| ballot <= committed),
+                    "{name}: {ballot} refused for {min_ballot}"
                 );
-                key.floor = key.floor.max(*floor);
+                key.min_ballot = key.min_ballot.max(*min_ballot);
             }
             Answer::ResolveFirst | Answer::Clock { .. } | Answer::NotStaged | Answer::Full => {}
             // Closed, or the device failed: no answer in the terms of the protocol.
@@ -123,12 +123,12 @@ impl Model {
                         "{name}: the promise of {ballot} does not list {known}, which was acknowledged"
                     );
                 }
-                key.floor = key.floor.max(ballot);
+                key.min_ballot = key.min_ballot.max(ballot);
                 key.promises.push((ballot, listed, state.committed));
             }
-            Answer::Refuse { floor, .. } => {
-                assert!(ballot < *floor);
-                key.floor = key.floor.max(*floor);
+            Answer::Refuse { min_ballot, .. } => {
+                assert!(ballot < *min_ballot);
+                key.min_ballot = key.min_ballot.max(*min_ballot);
             }
             Answer::Clock { .. } | Answer::Full => {}
             // Closed, or the device failed: no answer in the terms of the protocol.
@@ -138,20 +138,24 @@ impl Model {
     }
     /// What is owed of each key now.
     pub fn owed(&self) -> BTreeMap<String, Owed> {
-        let owed = |key: &KeyModel| (key.acknowledged.clone(), key.floor);
+        let owed = |key: &KeyModel| (key.acknowledged.clone(), key.min_ballot);
         self.keys.iter().map(|(name, key)| (name.clone(), owed(key))).collect()
     }
     /// What a read says must hold all that was acknowledged and not dropped, and nothing that nobody sent.
     pub fn check_state(&self, name: &str, state: &KeyState) {
-        let owed = self.keys.get(name).map(|key| (key.acknowledged.clone(), key.floor));
+        let owed = self.keys.get(name).map(|key| (key.acknowledged.clone(), key.min_ballot));
         self.check_state_since(&owed.unwrap_or_default(), name, state);
     }
     /// The same of a read that took a while: it must hold what was owed when it began.
-    pub fn check_state_since(&self, (acknowledged, floor): &Owed, name: &str, state: &KeyState) {
+    pub fn check_state_since(&self, (acknowledged, min_ballot): &Owed, name: &str, state: &KeyState) {
         let Some(key) = self.keys.get(name) else { return };
         let told: Vec<Ballot> = state.records.iter().map(|head| head.ballot).collect();
         assert!(told.is_sorted_by(|newer, older| newer > older), "{name}: {told:?}");
-        assert!(state.floor >= *floor, "{name}: the floor fell from {floor} to {}", state.floor);
+        assert!(
+            state.min_ballot >= *min_ballot,
+            "{name}: the floor fell from {min_ballot} to {}",
+            state.min_ballot
+        );
         for ballot in &told {
             assert!(key.attempts.contains_key(ballot), "{name}: nobody sent {ballot}");
         }

@@ -27,7 +27,7 @@ fn publish_acks_duplicates_and_refuses_below_the_floor() {
         assert_eq!(
             put(&drive, "k", ballot(now, 4), 4, b"four").await,
             Answer::Refuse {
-                floor: ballot(now, 5),
+                min_ballot: ballot(now, 5),
                 committed: None,
                 backfilling: None,
             }
@@ -40,7 +40,7 @@ fn publish_acks_duplicates_and_refuses_below_the_floor() {
         );
         committed(&drive, "k", ballot(now, 6)).await;
         let refused = Answer::Refuse {
-            floor: ballot(now, 6),
+            min_ballot: ballot(now, 6),
             committed: Some(ballot(now, 6)),
             backfilling: None,
         };
@@ -81,12 +81,15 @@ fn prepare_promises_repeats_and_refuses_and_a_restart_keeps_the_promise() {
             let Answer::Promise(state) = prepare(&drive, "k", ballot(now, 7)).await else {
                 panic!("no promise")
             };
-            assert_eq!((state.floor, state.records.len(), state.backfilling), (ballot(now, 7), 1, None));
+            assert_eq!(
+                (state.min_ballot, state.records.len(), state.backfilling),
+                (ballot(now, 7), 1, None)
+            );
         }
         assert_eq!(
             prepare(&drive, "k", ballot(now, 6)).await,
             Answer::Refuse {
-                floor: ballot(now, 7),
+                min_ballot: ballot(now, 7),
                 committed: None,
                 backfilling: None,
             }
@@ -95,7 +98,7 @@ fn prepare_promises_repeats_and_refuses_and_a_restart_keeps_the_promise() {
         let Answer::Promise(state) = prepare(&drive, "unknown", ballot(now, 9)).await else {
             panic!("no promise")
         };
-        assert_eq!(state.floor, ballot(now, 9));
+        assert_eq!(state.min_ballot, ballot(now, 9));
         assert!(matches!(
             put(&drive, "unknown", ballot(now, 8), 8, b"x").await,
             Answer::Refuse { .. }
@@ -107,7 +110,7 @@ fn prepare_promises_repeats_and_refuses_and_a_restart_keeps_the_promise() {
             Answer::Refuse { .. }
         ));
         assert!(matches!(put(&drive, "k", ballot(now, 6), 6, b"x").await, Answer::Refuse { .. }));
-        assert!(heads(&drive, "never seen").await.floor >= ballot(now, 9));
+        assert!(heads(&drive, "never seen").await.min_ballot >= ballot(now, 9));
     });
 }
 
@@ -118,8 +121,8 @@ fn a_clean_end_lowers_the_bound_to_what_was_promised() {
         drive.close().await;
         drop(drive);
         let drive = open(runtime, folder.path()).await;
-        let floor = heads(&drive, "other").await.floor;
-        assert!(floor >= ballot(now, 7) && floor.time_ms() == now, "{floor}");
+        let min_ballot = heads(&drive, "other").await.min_ballot;
+        assert!(min_ballot >= ballot(now, 7) && min_ballot.time_ms() == now, "{min_ballot}");
     });
 }
 

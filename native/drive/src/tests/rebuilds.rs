@@ -242,7 +242,7 @@ fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done()
                 key: asked.clone(),
                 record: record(at, 1, b"bytes"),
             },
-            Request::Barrier { floor: Ballot::ZERO },
+            Request::Barrier { min_ballot: Ballot::ZERO },
         ];
         for request in requests {
             let answer = first.handle(request).await;
@@ -286,7 +286,7 @@ fn a_rebuild_that_is_ended_leaves_the_drive_as_it_was() {
             let first = first.await.expect("the drive is found");
             opening.sleep(Duration::from_micros(seed * 700)).await;
             first.close().await;
-            let answer = first.handle(Request::Barrier { floor: Ballot::ZERO }).await;
+            let answer = first.handle(Request::Barrier { min_ballot: Ballot::ZERO }).await;
             assert!(matches!(answer, Answer::Failed(_)), "{answer:?}");
             // Closed means that nothing touches it any more: it can be opened at once.
             drop(first);

@@ -3,7 +3,7 @@
 use super::harness::*;
 use crate::index::{Block, Filter, KeyHash, MergeCursor, Next, Piece, Run, Wanted, special_range_start};
 use crate::parts::Parts;
-use crate::space::KEPT_FROM_INDEX;
+use crate::space::WITHHELD_FROM_INDEX;
 use crate::volume::blob::Blob;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -34,7 +34,7 @@ fn maps() -> impl Strategy<Value = Map> {
 }
 
 async fn write(parts: &Rc<Parts>, map: &Map) -> Rc<Run> {
-    let mut writer = parts.index.begin_run(0, map.len() as u64, KEPT_FROM_INDEX);
+    let mut writer = parts.index.begin_run(0, map.len() as u64, WITHHELD_FROM_INDEX);
     for (key, value) in map {
         writer.push(key, value);
         writer.write_out().await.expect("room for a run");

@@ -15,7 +15,7 @@ fn owner(slot: u8, generation: u32) -> SlotOwner {
 
 async fn step(drive: &Drive, step: Step) -> Result<SetView, Answer> {
     match drive.handle(Request::SlotOwnership { step }).await {
-        Answer::SetView(standing) => Ok(standing),
+        Answer::SetView(set_view) => Ok(set_view),
         other => Err(other),
     }
 }
@@ -42,7 +42,7 @@ fn slot_owners_and_rounds_survive_any_end() {
             round: first,
             owner: owner(2, 2),
         };
-        assert!(matches!(step(&drive, late).await, Err(Answer::Refuse { floor, .. }) if floor == second));
+        assert!(matches!(step(&drive, late).await, Err(Answer::Refuse { min_ballot, .. }) if min_ballot == second));
         assert!(matches!(
             step(&drive, Step::Announce { round: first }).await,
             Err(Answer::Refuse { .. })
@@ -52,7 +52,7 @@ fn slot_owners_and_rounds_survive_any_end() {
         drive.close().await;
         drop(drive);
         let drive = open(&runtime, folder.path()).await;
-        assert!(drive.standing().owners[0].filled);
+        assert!(drive.set_view().owners[0].filled);
     });
 }
 
@@ -88,7 +88,7 @@ fn changes_at_one_instant_are_all_remembered() {
         assert!(futures_util::future::join_all(takes).await.iter().all(Result::is_ok));
         drop(drive);
         let drive = open(&runtime, folder.path()).await;
-        assert_eq!(drive.standing().owners.len(), 6);
+        assert_eq!(drive.set_view().owners.len(), 6);
     });
 }
 

@@ -1,7 +1,7 @@
 //! What people are told of the places of drives.
 
 use super::harness::*;
-use crate::device::neighbours::{Neighbour, shared_storage};
+use crate::device::neighbors::{Neighbor, shared_storage};
 use crate::device::options::MountCheck;
 use openlake_io::{Filesystem, FilesystemKind, SimOptions, SimWorld, StorageInfo};
 use std::net::{IpAddr, Ipv4Addr};
@@ -55,7 +55,7 @@ fn drives_that_share_a_disk_or_a_filesystem_are_told_by_name_and_folders_for_tri
     ];
     let told = |checks: [MountCheck; 5]| {
         let all: Vec<_> = (["/a", "/b", "/c", "/d", "/e"].iter().zip(&facts).zip(checks))
-            .map(|((path, storage), mount_check)| Neighbour {
+            .map(|((path, storage), mount_check)| Neighbor {
                 path,
                 storage,
                 mount_check,

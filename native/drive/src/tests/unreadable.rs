@@ -14,7 +14,7 @@ use std::time::Duration;
 
 const CONTAINER: &str = "/data/data.0000";
 const PAGE: usize = 4096;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn world() -> SimWorld {
     let options = SimOptions {
@@ -29,7 +29,7 @@ fn world() -> SimWorld {
 fn reopen(world: &SimWorld) -> (Runtime, Result<Drive, OpenError>) {
     let runtime = start_node(world);
     let own = runtime.clone();
-    let drive = world.run(&runtime, async move { open_with(&own, options(Path::new(DATA))).await }, PATIENCE);
+    let drive = world.run(&runtime, async move { open_with(&own, options(Path::new(DATA))).await }, TIMEOUT);
     (runtime, drive)
 }
 
@@ -50,7 +50,7 @@ fn fill(world: &SimWorld, runtime: &Runtime, drive: &Drive, numbers: std::ops::R
             );
         }
     };
-    world.run(runtime, filled, PATIENCE);
+    world.run(runtime, filled, TIMEOUT);
 }
 
 fn missing(world: &SimWorld, runtime: &Runtime, drive: &Drive, numbers: std::ops::Range<u64>) -> Vec<u64> {
@@ -65,12 +65,12 @@ fn missing(world: &SimWorld, runtime: &Runtime, drive: &Drive, numbers: std::ops
         }
         missing
     };
-    world.run(runtime, looked, PATIENCE)
+    world.run(runtime, looked, TIMEOUT)
 }
 
 fn state_of(world: &SimWorld, runtime: &Runtime, drive: &Drive, name: &'static str) -> crate::protocol::KeyState {
     let drive = drive.clone();
-    world.run(runtime, async move { heads(&drive, name).await }, PATIENCE)
+    world.run(runtime, async move { heads(&drive, name).await }, TIMEOUT)
 }
 
 /// Places of batches in the first container, in the order of their sequences.
@@ -103,7 +103,7 @@ fn batches_beside_spoilt_ones(world: &SimWorld, runtime: &Runtime) -> Vec<u64> {
         }
         pages
     };
-    in_order(world.run(runtime, read, PATIENCE).into_iter())
+    in_order(world.run(runtime, read, TIMEOUT).into_iter())
 }
 
 /// Places of those pages that begin a batch, in the order of the batches' sequences.
@@ -160,7 +160,7 @@ fn what_lies_behind_long_damage_in_the_newest_segment_is_kept() {
             };
             let own = runtime.clone();
             let opened = async move { Drive::open_tuned(&own, options, tuning).await };
-            let drive = world.run(&runtime, opened, PATIENCE);
+            let drive = world.run(&runtime, opened, TIMEOUT);
             (runtime, drive.expect("the drive opens"))
         };
         let (runtime, drive) = life();
@@ -198,7 +198,7 @@ fn a_promise_behind_an_unreadable_end_is_not_forgotten_and_nothing_becomes_unkno
                 })
                 .await
         },
-        PATIENCE,
+        TIMEOUT,
     );
     assert!(matches!(answer, Answer::Promise(_)), "{answer:?}");
     world.crash_node(NODE);
@@ -212,13 +212,17 @@ fn a_promise_behind_an_unreadable_end_is_not_forgotten_and_nothing_becomes_unkno
         "as a sector that was under way at the cut looks the same"
     );
     let state = state_of(&world, &runtime, &drive, "k0");
-    assert!(state.floor >= promised, "the floor is {}, but {promised} was promised", state.floor);
+    assert!(
+        state.min_ballot >= promised,
+        "the floor is {}, but {promised} was promised",
+        state.min_ballot
+    );
     assert_eq!((state.backfilling, state.records.len()), (None, 1));
     assert_eq!(missing(&world, &runtime, &drive, 0..3), [0_u64; 0]);
     // Whoever minds its floor is served at once.
     let (own, writer) = (runtime.clone(), drive.clone());
     let above = Ballot {
-        clock: state.floor.clock + 1,
+        clock: state.min_ballot.clock + 1,
         node: 1,
         boot: 2,
     };
@@ -226,7 +230,7 @@ fn a_promise_behind_an_unreadable_end_is_not_forgotten_and_nothing_becomes_unkno
         own.sleep(Duration::from_millis(2)).await;
         put(&writer, "k0", above, 10, b"next").await
     };
-    assert_eq!(world.run(&runtime, taken, PATIENCE), Answer::Ack);
+    assert_eq!(world.run(&runtime, taken, TIMEOUT), Answer::Ack);
 }
 
 #[test]
@@ -244,18 +248,18 @@ fn after_an_orderly_end_the_last_batch_is_not_missed_and_once_a_root_knows_it_it
             })
             .await
     };
-    assert!(matches!(world.run(&runtime, answer, PATIENCE), Answer::Promise(_)));
+    assert!(matches!(world.run(&runtime, answer, TIMEOUT), Answer::Promise(_)));
     let closing = drive.clone();
-    world.run(&runtime, async move { closing.close().await }, PATIENCE);
+    world.run(&runtime, async move { closing.close().await }, TIMEOUT);
     world.stop_node(NODE);
     let last = *batches(&world).last().expect("batches");
     spoil(&world, last);
     let (runtime, drive) = life(&world);
     assert_eq!(drive.status().state, DriveState::Healthy, "all that it said is in the checkpoint");
     let state = state_of(&world, &runtime, &drive, "k0");
-    assert!(state.floor >= promised && state.backfilling.is_none(), "{state:?}");
+    assert!(state.min_ballot >= promised && state.backfilling.is_none(), "{state:?}");
     assert!(
-        state.floor.time_ms() < runtime.wall_ms() + 5_000,
+        state.min_ballot.time_ms() < runtime.wall_ms() + 5_000,
         "no higher than what was promised"
     );
     // This start wrote one batch, and a root that names it.
@@ -265,7 +269,7 @@ fn after_an_orderly_end_the_last_batch_is_not_missed_and_once_a_root_knows_it_it
     let (runtime, drive) = life(&world);
     assert!(matches!(drive.status().state, DriveState::Suspect(_)), "{:?}", drive.status().state);
     let state = state_of(&world, &runtime, &drive, "k0");
-    assert!(state.backfilling.is_some() && state.floor >= promised, "{state:?}");
+    assert!(state.backfilling.is_some() && state.min_ballot >= promised, "{state:?}");
     assert_eq!(missing(&world, &runtime, &drive, 0..3), [0_u64; 0]);
 }
 
@@ -284,7 +288,7 @@ fn a_rebuild_finds_the_newest_segment_though_its_opening_is_unreadable() {
     let runtime = start_node(&world);
     let own = runtime.clone();
     let rebuilt = async move { offline::rebuild_index(&own, Path::new(DATA)).await.map(|rebuilt| rebuilt.keys) };
-    assert_eq!(world.run(&runtime, rebuilt, PATIENCE).ok(), Some(6));
+    assert_eq!(world.run(&runtime, rebuilt, TIMEOUT).ok(), Some(6));
     world.stop_node(NODE);
     let (runtime, drive) = life(&world);
     assert_eq!(missing(&world, &runtime, &drive, 0..6), [0_u64; 0]);
@@ -303,7 +307,7 @@ fn a_device_that_is_silent_for_a_while_during_a_start_costs_nothing() {
             let own = runtime.clone();
             runtime.spawn(async move {
                 let drive = open_with(&own, options(Path::new(DATA))).await;
-                own.sleep(PATIENCE).await;
+                own.sleep(TIMEOUT).await;
                 drop(drive);
             });
             step(&world, began);

@@ -26,7 +26,9 @@ async fn write(drive: &Drive, now: u64, number: u64, id: u64) {
 async fn told(drive: &Drive) -> Option<BucketUsage> {
     let answer = drive.handle(Request::Usage { from: 0, limit: 1 }).await;
     let Answer::Usage {
-        buckets, is_whole: true, ..
+        buckets,
+        is_complete: true,
+        ..
     } = answer
     else {
         return None;

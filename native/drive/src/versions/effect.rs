@@ -36,7 +36,7 @@ pub(crate) struct Repair {
 pub(crate) struct Mark {
     /// The committed version. Held, so that its row stays in memory until the mark's place is noted there.
     pub entry: Rc<Entry>,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     /// Held until then, so that their space stays theirs.
     #[expect(dead_code, reason = "held, not read")]
     pub dropped: Vec<Rc<Entry>>,

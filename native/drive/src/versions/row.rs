@@ -30,7 +30,7 @@ pub(crate) struct Row {
     /// Ascending by ballot.
     entries: Vec<Rc<Entry>>,
     committed: Option<Ballot>,
-    floor: Ballot,
+    min_ballot: Ballot,
     /// The record of the log that keeps `committed` known to a rebuild; `None` where the version's own record says it, or none does yet.
     mark: Option<Place>,
     /// No log segment of a lower generation holds a record of this key; 0: not known.
@@ -41,7 +41,7 @@ pub(crate) struct Row {
 
 /// What a drive does with a record to be published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum AcceptDecision {
     Accept,
     /// Held already.
     Duplicate,
@@ -54,7 +54,7 @@ impl Row {
     pub fn restored(
         entries: Vec<Rc<Entry>>,
         committed: Option<Ballot>,
-        floor: Ballot,
+        min_ballot: Ballot,
         mark: Option<Place>,
         (oldest, collected): (u64, u64),
     ) -> Row {
@@ -64,7 +64,7 @@ impl Row {
         Row {
             entries,
             committed,
-            floor,
+            min_ballot,
             mark,
             oldest,
             collected,
@@ -72,7 +72,7 @@ impl Row {
     }
     /// Whether it says nothing: as good as no row.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.floor == Ballot::ZERO && self.collected == 0
+        self.entries.is_empty() && self.min_ballot == Ballot::ZERO && self.collected == 0
     }
     /// Memory of its versions, estimated.
     pub fn memory_bytes(&self) -> usize {
@@ -89,8 +89,8 @@ impl Row {
         self.committed
     }
     /// Highest ballot promised or accepted for this key.
-    pub fn floor(&self) -> Ballot {
-        self.floor
+    pub fn min_ballot(&self) -> Ballot {
+        self.min_ballot
     }
     /// Where the mark lies that keeps `committed` known to a rebuild, if one is needed for that.
     pub fn mark(&self) -> Option<Place> {
@@ -130,7 +130,7 @@ impl Row {
     }
     /// Takes the floor out of a row without versions; `None` where it has any.
     pub fn take_promise(&mut self) -> Option<Ballot> {
-        self.entries.is_empty().then(|| std::mem::take(&mut self.floor))
+        self.entries.is_empty().then(|| std::mem::take(&mut self.min_ballot))
     }
     /// The trace can go.
     pub fn forget_trace(&mut self) {
@@ -150,8 +150,8 @@ impl Row {
         }
     }
     /// Raises the floor; it never falls.
-    pub fn raise_floor(&mut self, ballot: Ballot) {
-        self.floor = self.floor.max(ballot);
+    pub fn raise_min_ballot(&mut self, ballot: Ballot) {
+        self.min_ballot = self.min_ballot.max(ballot);
     }
     /// The newest durable record.
     pub fn newest(&self) -> Option<&Rc<Entry>> {
@@ -172,14 +172,14 @@ impl Row {
     pub fn has_pending(&self) -> bool {
         self.entries.iter().any(|entry| !entry.is_durable())
     }
-    /// The rule of `publish`; `drive_floor` bounds the row's own floor from below.
-    pub fn judge_accept(&self, drive_floor: Ballot, record: &Record) -> Verdict {
+    /// The rule of `publish`; `drive_min_ballot` bounds the row's own floor from below.
+    pub fn evaluate_accept(&self, drive_min_ballot: Ballot, record: &Record) -> AcceptDecision {
         let ballot = record.ballot;
         if self.entries.iter().any(|entry| entry.head.ballot == ballot) {
-            return Verdict::Duplicate;
+            return AcceptDecision::Duplicate;
         }
-        if ballot < self.floor.max(drive_floor) || self.committed.is_some_and(|committed| ballot <= committed) {
-            return Verdict::Refuse;
+        if ballot < self.min_ballot.max(drive_min_ballot) || self.committed.is_some_and(|committed| ballot <= committed) {
+            return AcceptDecision::Refuse;
         }
         let uncommitted = self.entries.iter().filter(|entry| Some(entry.head.ballot) > self.committed).count();
         let limit = match record.base {
@@ -188,9 +188,9 @@ impl Row {
             Some(_) => PREPARED_LIMIT,
         };
         if uncommitted < limit || (record.settles() && self.is_first_of_span(ballot)) {
-            Verdict::Accept
+            AcceptDecision::Accept
         } else {
-            Verdict::ResolveFirst
+            AcceptDecision::ResolveFirst
         }
     }
     fn is_first_of_span(&self, ballot: Ballot) -> bool {
@@ -199,7 +199,7 @@ impl Row {
     }
     /// Adds an accepted record; gives the one that it replaces, an older copy of the same.
     pub fn accept(&mut self, entry: Rc<Entry>) -> Option<Rc<Entry>> {
-        self.raise_floor(entry.head.ballot);
+        self.raise_min_ballot(entry.head.ballot);
         if is_on(Mutation::EarlyDiscard) {
             self.entries.retain(|held| held.head.ballot > entry.head.ballot);
         }
@@ -247,31 +247,31 @@ impl Row {
     }
     /// What an answer says of the key: durable records, newest first; `pending` adds those not durable yet, for an answer that is
     /// given only after they are.
-    pub fn state(&self, drive_floor: Ballot, backfilling: Option<Ballot>, pending: bool) -> KeyState {
-        let told = self.entries.iter().rev().filter(|entry| pending || entry.is_durable());
-        let records = told.map(|entry| entry.head.clone()).collect();
+    pub fn state(&self, drive_min_ballot: Ballot, backfilling: Option<Ballot>, pending: bool) -> KeyState {
+        let reported = self.entries.iter().rev().filter(|entry| pending || entry.is_durable());
+        let records = reported.map(|entry| entry.head.clone()).collect();
         KeyState {
             records,
             committed: self.committed,
             backfilling,
-            floor: self.floor.max(drive_floor),
+            min_ballot: self.min_ballot.max(drive_min_ballot),
         }
     }
 }
 
 impl Row {
     /// Appends what an answer says of the key, durable records alone.
-    pub fn put_state(&self, bytes: &mut Vec<u8>, drive_floor: Ballot, backfilling: Option<Ballot>) {
-        let told = || self.entries.iter().rev().filter(|entry| entry.is_durable());
-        state_codec::put_count(bytes, told().count());
-        told().for_each(|entry| state_codec::put_head(bytes, &entry.head));
-        state_codec::put_state_end(bytes, self.committed, backfilling, self.floor.max(drive_floor));
+    pub fn put_state(&self, bytes: &mut Vec<u8>, drive_min_ballot: Ballot, backfilling: Option<Ballot>) {
+        let reported = || self.entries.iter().rev().filter(|entry| entry.is_durable());
+        state_codec::put_count(bytes, reported().count());
+        reported().for_each(|entry| state_codec::put_head(bytes, &entry.head));
+        state_codec::put_state_end(bytes, self.committed, backfilling, self.min_ballot.max(drive_min_ballot));
     }
 }
 
 /// The rule of `prepare`: a ballot above the floor is promised; the floor itself is promised again (it names its sender).
-pub(crate) fn may_promise(floor: Ballot, ballot: Ballot) -> bool {
-    ballot >= floor && ballot != Ballot::ZERO
+pub(crate) fn may_promise(min_ballot: Ballot, ballot: Ballot) -> bool {
+    ballot >= min_ballot && ballot != Ballot::ZERO
 }
 
 /// The clock rule: a ballot must not lie too far ahead of the drive's clock, unless it only counts on from a record that does already.

@@ -4,7 +4,7 @@
 use crate::device::io::DriveIo;
 use crate::format::{Extent, PAGE_BYTES, Place, round_to_page};
 use crate::protocol::Answer;
-use crate::space::{ExtentRegistry, ExtentSet, KEPT_FROM_INDEX};
+use crate::space::{ExtentRegistry, ExtentSet, WITHHELD_FROM_INDEX};
 use crate::volume::Volume;
 use bytes::{Bytes, BytesMut};
 use openlake_io::{AlignedBuffer, Durability};
@@ -66,7 +66,7 @@ impl Blob {
 pub(crate) struct BlobWriter {
     volume: Rc<Volume>,
     /// Free segments that it leaves to others.
-    kept_segments: u32,
+    withheld_segments: u32,
     extents: Rc<ExtentSet>,
     /// Not written yet.
     buffer: AlignedBuffer,
@@ -77,13 +77,13 @@ pub(crate) struct BlobWriter {
 impl BlobWriter {
     /// An empty blob that checkpoints need.
     pub fn new(volume: &Rc<Volume>) -> BlobWriter {
-        BlobWriter::keeping(volume, KEPT_FROM_INDEX)
+        BlobWriter::keeping(volume, WITHHELD_FROM_INDEX)
     }
-    /// An empty blob that can do without: it takes no segment when only `kept_segments` are free.
-    pub fn keeping(volume: &Rc<Volume>, kept_segments: u32) -> BlobWriter {
+    /// An empty blob that can do without: it takes no segment when only `withheld_segments` are free.
+    pub fn keeping(volume: &Rc<Volume>, withheld_segments: u32) -> BlobWriter {
         BlobWriter {
             volume: volume.clone(),
-            kept_segments,
+            withheld_segments,
             extents: ExtentSet::new(Vec::new(), volume.extents()),
             buffer: AlignedBuffer::with_stale_capacity(WRITE_BYTES),
             written: 0,
@@ -131,7 +131,8 @@ impl BlobWriter {
         let end = self.written + full.len() as u64;
         let held = self.extents.granules() * u64::from(granule_bytes);
         if held < end {
-            self.extents.extend(self.volume.allocate_own(end - held, self.kept_segments).await?);
+            self.extents
+                .extend(self.volume.allocate_own(end - held, self.withheld_segments).await?);
         }
         let places = self.extents.pieces(granule_bytes, self.written, full.len() as u64);
         let mut rest = full.freeze();

@@ -43,7 +43,7 @@ pub(crate) struct Staged {
     /// When the last part came.
     touched: Cell<Instant>,
     blocks: RefCell<Vec<StagedBlock>>,
-    writes_under_way: Cell<u32>,
+    writes_in_flight: Cell<u32>,
     /// Writes begun, and how many of them the last flush made durable.
     writes: Cell<u64>,
     flushed_writes: Cell<u64>,
@@ -68,7 +68,7 @@ impl Staged {
             shard_length: Cell::new(first.shard_length),
             touched: Cell::new(now),
             blocks: RefCell::default(),
-            writes_under_way: Cell::new(0),
+            writes_in_flight: Cell::new(0),
             writes: Cell::new(0),
             flushed_writes: Cell::new(0),
             failed_flushes,
@@ -120,14 +120,14 @@ impl Staged {
         let length = round_to_page(part.bytes.len()) as u64;
         let targets = pieces(&self.extents.to_vec(), granule, part.offset, length);
         let buffers = aligned(part.bytes);
-        self.writes_under_way.set(self.writes_under_way.get() + 1);
+        self.writes_in_flight.set(self.writes_in_flight.get() + 1);
         self.writes.set(self.writes.get() + 1);
         let (done, wait) = oneshot::channel();
         let (io, staged) = (io.clone(), self.clone());
         // A task of its own: if the caller goes away, the space must stay taken until the device is done with it.
         runtime.spawn(async move {
             let result = write_pieces(&io, targets, buffers).await;
-            staged.writes_under_way.set(staged.writes_under_way.get() - 1);
+            staged.writes_in_flight.set(staged.writes_in_flight.get() - 1);
             match &result {
                 Ok(()) => {
                     let mut held = staged.blocks.borrow_mut();
@@ -159,7 +159,7 @@ impl Staged {
         let length = length.unwrap_or(announced);
         let (last, whole) = blocks.split_last()?;
         let gapless = whole.iter().all(|block| u64::from(block.bytes) == 1 << self.block_shift) && last.bytes > 0;
-        let settled = self.writes_under_way.get() == 0 && !self.poisoned.get();
+        let settled = self.writes_in_flight.get() == 0 && !self.poisoned.get();
         let fits = held == length && block_shift == self.block_shift && block_count(length, block_shift) == blocks.len() as u64;
         let checksums = || {
             blocks

@@ -9,7 +9,7 @@ use crate::objects::ObjectReader;
 use bytes::Bytes;
 use openlake_checksum::{base64, md5};
 use openlake_object::{
-    AskedEncryption, BucketView, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, Metadata, ObjectInfo, SERVICE_KEY, TOLD_OF_ENCRYPTION,
+    AskedEncryption, BucketView, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, Metadata, ObjectInfo, SERVICE_KEY,
     opens_object,
 };
 
@@ -157,7 +157,7 @@ pub(crate) fn open<R: ObjectReader>(
 
 /// Tells how a new object or part is encrypted, by its metadata.
 pub(crate) fn tell_of_new<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
-    for name in TOLD_OF_ENCRYPTION {
+    for name in ENCRYPTION_REPLY_HEADERS {
         if let Some(value) = metadata.get(name) {
             reply.header(name, value);
         }

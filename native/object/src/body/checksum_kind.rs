@@ -1,6 +1,6 @@
 //! Which checksum an object carries, or an upload was created with, as lists show it.
 
-use crate::body::metadata::pairs_of;
+use crate::metadata::pairs_of;
 use openlake_checksum::Algorithm;
 
 /// What an upload was created with, and what the finished object's type of checksum is called.

@@ -3,9 +3,9 @@
 //! The metadata of an encrypted version has the pair `openlake-sealed`: its data key, wrapped (`native/encryption/src/envelope.rs`). Drives and
 //! healing know nothing of it: to them, its payload is bytes like any other. Only the payload is encrypted; size, ETag and metadata are not.
 
-use crate::body::metadata::{Metadata, value_of};
 use crate::body::wrapping_keys::{WantedKey, WrappingKeys};
 use crate::error::{BodyError, StoreError};
+use crate::metadata::{Metadata, value_of};
 use openlake_drive::{Key, WriteId};
 use openlake_encryption::{DataKey, Envelope, SALT_BYTES, Wrapping};
 use openlake_io::Runtime;
@@ -25,7 +25,7 @@ pub const CUSTOMER_ALGORITHM: &str = "x-amz-server-side-encryption-customer-algo
 /// Names the key of a key management service that an object is encrypted with.
 pub const SERVICE_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
 /// What clients are told of how an object is encrypted.
-pub const TOLD_OF_ENCRYPTION: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
+pub const ENCRYPTION_REPLY_HEADERS: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
 
 /// A key that a client sends with each request, and that is never stored.
 #[derive(Clone, PartialEq, Eq)]

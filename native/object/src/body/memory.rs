@@ -15,9 +15,9 @@ use std::time::Duration;
 /// Bodies up to this size do not wait behind larger ones, and part of the memory is kept for them.
 const SMALL_BYTES: usize = 64 << 10;
 /// That part: a quarter.
-const KEPT_FOR_SMALL: usize = 4;
+const RESERVED_FOR_SMALL: usize = 4;
 /// This part is kept for what bodies need; only the rest may be used to read ahead: a half.
-const KEPT_FOR_NEEDS: usize = 2;
+const RESERVED_FOR_NEEDS: usize = 2;
 
 /// Most that all bodies together may have read ahead of their clients: about a core's share of the processor's cache. Bytes that leave the
 /// cache before they are sent cost a fifth more processor time.
@@ -64,7 +64,9 @@ impl BodyBudget {
     /// Takes memory beyond what a body needs, if there is some to spare.
     pub fn take(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
         let is_short = !self.waiting.borrow().is_empty();
-        (!is_short).then(|| self.take_leaving(bytes, self.bytes / KEPT_FOR_NEEDS)).flatten()
+        (!is_short)
+            .then(|| self.take_leaving(bytes, self.bytes / RESERVED_FOR_NEEDS))
+            .flatten()
     }
     /// The same, to read ahead of a client.
     pub fn take_ahead(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
@@ -80,7 +82,7 @@ impl BodyBudget {
         is_first.then(|| self.take_need(bytes)).flatten()
     }
     /// The same, but waits for it. A caller that waits must hold no memory that others wait for.
-    pub async fn admit(self: &Rc<BodyBudget>, runtime: &Runtime, bytes: usize, patience: Duration) -> Option<Hold> {
+    pub async fn admit(self: &Rc<BodyBudget>, runtime: &Runtime, bytes: usize, timeout: Duration) -> Option<Hold> {
         if let Some(hold) = self.try_admit(bytes) {
             return Some(hold);
         }
@@ -89,7 +91,7 @@ impl BodyBudget {
         let _look = LookAgain(self);
         let began = runtime.now();
         loop {
-            let left = patience.saturating_sub(runtime.now().since(began));
+            let left = timeout.saturating_sub(runtime.now().since(began));
             match runtime.timeout(left.min(MAKE_ROOM_EVERY), &mut hold).await {
                 Ok(hold) => {
                     let mut hold = hold.ok()?;
@@ -105,11 +107,11 @@ impl BodyBudget {
     /// A body that needs more than half of all memory counts as if it needed half. So it gets its turn even if small bodies come all the
     /// time.
     fn take_need(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
-        let kept = if bytes <= SMALL_BYTES { 0 } else { self.bytes / KEPT_FOR_SMALL };
-        self.take_leaving(bytes.min(self.bytes / 2), kept)
+        let reserved = if bytes <= SMALL_BYTES { 0 } else { self.bytes / RESERVED_FOR_SMALL };
+        self.take_leaving(bytes.min(self.bytes / 2), reserved)
     }
-    fn take_leaving(self: &Rc<BodyBudget>, bytes: usize, kept: usize) -> Option<Hold> {
-        let left = self.left.get().checked_sub(bytes).filter(|left| *left >= kept)?;
+    fn take_leaving(self: &Rc<BodyBudget>, bytes: usize, reserved: usize) -> Option<Hold> {
+        let left = self.left.get().checked_sub(bytes).filter(|left| *left >= reserved)?;
         self.left.set(left);
         let budget = self.clone();
         Some(Hold {

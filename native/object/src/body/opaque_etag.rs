@@ -2,7 +2,7 @@
 //! SSE-C and SSE-KMS, as in S3, the ETag is not the MD5: here it is an HMAC of the MD5 under the object's data key.
 
 use crate::body::encryption::{CUSTOMER_ALGORITHM, SERVICE_KEY};
-use crate::body::metadata::Metadata;
+use crate::metadata::Metadata;
 
 /// Older nodes take the ETag of a copy's source for its MD5.
 const OPAQUE_ETAGS_SINCE: u8 = 3;

@@ -14,7 +14,7 @@ pub const BLOCK_SHIFT: u8 = 17;
 /// Longest shard that travels inside its record.
 pub const INLINE_BYTES: usize = 64 << 10;
 /// A shard shorter than a record's header is not worth cutting: every slot then holds the whole object.
-pub const WHOLE_BELOW_BYTES: u64 = 144;
+pub const REPLICATE_BELOW_BYTES: u64 = 144;
 
 /// How many shards it takes to read a version: 1 if every holder has all of it.
 pub fn shards_needed(head: &Head) -> usize {
@@ -23,7 +23,7 @@ pub fn shards_needed(head: &Head) -> usize {
 
 /// As [`shards_needed`], from the parts of a head or record.
 pub fn shards_needed_of(kind: Kind, payload_size: u64, coding: Coding) -> usize {
-    let single = kind == Kind::Tombstone || payload_size == 0 || coding.whole;
+    let single = kind == Kind::Tombstone || payload_size == 0 || coding.replicated;
     if single { 1 } else { usize::from(coding.data).max(1) }
 }
 
@@ -32,7 +32,7 @@ pub fn shards_needed_of(kind: Kind, payload_size: u64, coding: Coding) -> usize 
 pub struct Geometry {
     data: u64,
     slots: usize,
-    whole: bool,
+    replicated: bool,
     block_shift: u8,
     payload: u64,
 }
@@ -43,7 +43,7 @@ impl Geometry {
         Geometry {
             data: u64::from(coding.data.max(1)),
             slots: usize::from(coding.data) + usize::from(coding.parity),
-            whole: coding.whole,
+            replicated: coding.replicated,
             // A shift beyond 40 bits (a terabyte block) can only come from damage; it must not overflow.
             block_shift: coding.block_shift.min(40),
             payload,
@@ -55,7 +55,7 @@ impl Geometry {
     }
     /// Payload bytes of a full stripe.
     pub fn stripe(&self) -> u64 {
-        if self.whole { self.block() } else { self.block() * self.data }
+        if self.replicated { self.block() } else { self.block() * self.data }
     }
     /// Number of stripes, the last, shorter one included.
     pub fn stripes(&self) -> u64 {
@@ -68,12 +68,12 @@ impl Geometry {
     /// L: length of the longest block of stripe `index`, which every parity block has.
     pub fn block_span(&self, index: u64) -> u64 {
         let length = self.stripe_length(index);
-        if self.whole { length } else { length.div_ceil(self.data) }
+        if self.replicated { length } else { length.div_ceil(self.data) }
     }
     /// Bytes that `slot` holds of stripe `index`.
     pub fn block_length(&self, slot: usize, index: u64) -> u64 {
         let span = self.block_span(index);
-        if self.whole || slot as u64 >= self.data {
+        if self.replicated || slot as u64 >= self.data {
             return span;
         }
         self.stripe_length(index).saturating_sub(slot as u64 * span).min(span)
@@ -94,7 +94,7 @@ impl Geometry {
         if length == 0 || span == 0 {
             return 0..0;
         }
-        if self.whole {
+        if self.replicated {
             return 0..1;
         }
         let last = (first + length - 1).min(self.stripe_length(index).saturating_sub(1));
@@ -111,7 +111,7 @@ mod tests {
             data,
             parity,
             block_shift: 4,
-            whole: false,
+            replicated: false,
             manifest: false,
         }
     }
@@ -171,7 +171,7 @@ mod tests {
                 data: 0,
                 parity: 0,
                 block_shift: 255,
-                whole: false,
+                replicated: false,
                 manifest: false,
             },
             u64::MAX,

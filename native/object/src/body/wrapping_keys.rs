@@ -16,9 +16,9 @@ use std::time::Duration;
 /// S3's code for a key that the service does not have.
 pub const KMS_KEY_NOT_FOUND: &str = "KMS.NotFoundException";
 
-const KEPT: Duration = Duration::from_secs(60);
+const CACHE_TTL: Duration = Duration::from_secs(60);
 /// Each node makes a few keys an hour, so these are the ones of many objects.
-const MOST_KEPT: usize = 10_000;
+const MOST_CACHED: usize = 10_000;
 
 /// A key, and its form that only the service can open.
 #[derive(Clone, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub(crate) struct WrappingKeys {
     ring: Arc<KeyRing>,
     runtime: Runtime,
     service: OnceCell<Rc<dyn KeyService>>,
-    kept: RefCell<HashMap<WantedKey, (ServiceKey, Instant)>>,
+    cached: RefCell<HashMap<WantedKey, (ServiceKey, Instant)>>,
 }
 
 impl WrappingKeys {
@@ -63,7 +63,7 @@ impl WrappingKeys {
             ring,
             runtime: runtime.clone(),
             service: OnceCell::new(),
-            kept: RefCell::default(),
+            cached: RefCell::default(),
         }
     }
     /// Says who asks the service. It is set once.
@@ -80,20 +80,20 @@ impl WrappingKeys {
     /// A key of the service.
     pub async fn of_service(&self, wanted: WantedKey) -> Result<ServiceKey, StoreError> {
         let now = self.runtime.now();
-        let kept = self.kept.borrow().get(&wanted).cloned();
-        if let Some((key, _)) = kept.filter(|(_, until)| now < *until) {
+        let cached = self.cached.borrow().get(&wanted).cloned();
+        if let Some((key, _)) = cached.filter(|(_, until)| now < *until) {
             return Ok(key);
         }
         let none = || StoreError::Unavailable("this node has no way to a key management service".to_owned());
         let service = self.service.get().ok_or_else(none)?;
         let key = service.ask(wanted.clone()).await?;
         let now = self.runtime.now();
-        let mut kept = self.kept.borrow_mut();
-        if kept.len() >= MOST_KEPT {
-            kept.clear();
+        let mut cached = self.cached.borrow_mut();
+        if cached.len() >= MOST_CACHED {
+            cached.clear();
         }
-        kept.retain(|_, (_, until)| now < *until);
-        kept.insert(wanted, (key.clone(), now.after(KEPT)));
+        cached.retain(|_, (_, until)| now < *until);
+        cached.insert(wanted, (key.clone(), now.after(CACHE_TTL)));
         Ok(key)
     }
 }

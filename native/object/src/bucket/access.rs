@@ -10,7 +10,7 @@ use std::rc::Rc;
 pub const ACCESS_SETTINGS: [&str; 3] = ["policy", "acl", "public-access"];
 
 /// Nodes of the first release, whose protocol is older, know no policies.
-const JUDGED_SINCE: u8 = 2;
+const ENFORCED_SINCE: u8 = 2;
 
 /// Whether a setting is one of them.
 pub(crate) fn is_decided_by(setting: &str) -> bool {
@@ -19,7 +19,7 @@ pub(crate) fn is_decided_by(setting: &str) -> bool {
 
 /// Refuses to write such a setting while there are nodes that would not go by it.
 pub(crate) fn check(buckets: &Rc<Buckets>, setting: &str) -> Result<(), StoreError> {
-    if is_decided_by(setting) && buckets.coordinator.cluster_version() < JUDGED_SINCE {
+    if is_decided_by(setting) && buckets.coordinator.cluster_version() < ENFORCED_SINCE {
         let reason = "a node runs a release that knows no bucket policies, or was not reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }

@@ -3,7 +3,6 @@
 //!
 //! Record: key `departed/ID` (16 hex digits), no payload; for a hidden bucket the metadata pair `hidden`. It is as old as the deletion.
 
-use crate::body::metadata::{value_of, with_pairs};
 use crate::bucket::buckets::Buckets;
 use crate::bucket::copies::read::read_all;
 use crate::bucket::copies::write::update_copies;
@@ -11,6 +10,7 @@ use crate::bucket::listing::list_ids;
 use crate::bucket::record::HIDDEN;
 use crate::bucket::reserved::list_all;
 use crate::error::StoreError;
+use crate::metadata::{value_of, with_pairs};
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;

@@ -5,12 +5,12 @@
 //! default GOVERNANCE 30 days       COMPLIANCE, years: for versions that bring no retention. Without this line they get none
 //! ```
 
-use crate::body::object_lock::{Retention, RetentionMode};
 use crate::bucket::buckets::Buckets;
 use crate::bucket::lookup::live_record;
 use crate::bucket::settings;
 use crate::bucket::versioning::{self, OBJECT_LOCK};
 use crate::error::{BodyError, StoreError};
+use crate::metadata::object_lock::{Retention, RetentionMode};
 use crate::set::bucket_view::Versioning;
 use crate::write::condition::Condition;
 use bytes::Bytes;

@@ -35,8 +35,8 @@ pub(crate) async fn read_coalesced(buckets: &Rc<Buckets>, name: &str) -> Reading
         coordinator.runtime.spawn(read_until_idle(buckets.clone(), name.to_owned()));
     }
     let received = if is_busy {
-        let patience = coordinator.deadline * QUEUED_DEADLINES;
-        coordinator.runtime.timeout(patience, receiver).await.map_err(|_| overloaded())?
+        let timeout = coordinator.deadline * QUEUED_DEADLINES;
+        coordinator.runtime.timeout(timeout, receiver).await.map_err(|_| overloaded())?
     } else {
         receiver.await
     };

@@ -5,8 +5,8 @@
 //! `access` (16 hex digits, new with each change) once others than the owner may have been allowed something. Its ETag is random and new with every version, so that a condition on it means "this very version". The bucket's revision
 //! is the record's origin ballot.
 
-use crate::body::metadata::Metadata;
 use crate::error::StoreError;
+use crate::metadata::Metadata;
 use crate::set::bucket_view::{Access, BucketView, Versioning};
 use openlake_drive::Head;
 

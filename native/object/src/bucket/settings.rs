@@ -5,7 +5,6 @@
 //! (`sealed_text.rs`).
 
 use crate::body::encryption::SEALED;
-use crate::body::metadata::Metadata;
 use crate::bucket::access;
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name};
 use crate::bucket::copies::read::read_after_failure;
@@ -17,6 +16,7 @@ use crate::bucket::reserved::{StoredRecord, list_in_set, read_stored};
 use crate::bucket::revision::renew;
 use crate::bucket::sealed_text;
 use crate::error::StoreError;
+use crate::metadata::Metadata;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
@@ -47,14 +47,14 @@ pub struct BucketSettings {
 enum State {
     Written,
     Removed,
-    InForce,
+    Applied,
 }
 
 impl State {
     const ALL: [(State, &str); 3] = [
         (State::Written, "written"),
         (State::Removed, "removed"),
-        (State::InForce, "in force"),
+        (State::Applied, "in force"),
     ];
     fn name(self) -> &'static str {
         State::ALL.iter().find(|(state, _)| *state == self).map_or("", |(_, name)| name)
@@ -95,8 +95,8 @@ pub(crate) async fn read(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Res
 }
 
 /// The same, but fails where it cannot prove that the setting is in force.
-pub(crate) async fn read_in_force(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
-    Setting::of(buckets, bucket, name).await?.read_in_force().await
+pub(crate) async fn read_applied(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
+    Setting::of(buckets, bucket, name).await?.read_applied().await
 }
 
 /// Replaces a setting, or removes it. When this returns, it is in force on every node.
@@ -189,7 +189,7 @@ impl<'a> Setting<'a> {
         Operation::new(&self.buckets.coordinator, key, Some(self.view.for_owner().terms()))
     }
 
-    async fn read_in_force(&self) -> Result<Option<BucketSettings>, StoreError> {
+    async fn read_applied(&self) -> Result<Option<BucketSettings>, StoreError> {
         let (found, settled) = self.find_and_settle().await?;
         settled.map_err(StoreError::before_any_write)?;
         self.settings(found)
@@ -201,14 +201,14 @@ impl<'a> Setting<'a> {
         let pauses = if is_abandoned { 0 } else { PAUSES };
         for _ in 0..pauses {
             match self.find().await? {
-                Some(record) if record.state != State::InForce => self.buckets.coordinator.runtime.sleep(PAUSE).await,
+                Some(record) if record.state != State::Applied => self.buckets.coordinator.runtime.sleep(PAUSE).await,
                 found => return Ok((found, Ok(()))),
             }
         }
         let found = self.find().await?;
         let settled = match &found {
             // Checked first: each try that fails later has every node read the bucket again.
-            Some(record) if record.state != State::InForce && !is_on(Mutation::SettingNotInForce) => match self.check_change().await {
+            Some(record) if record.state != State::Applied && !is_on(Mutation::SettingNotApplied) => match self.check_change().await {
                 Ok(()) => self.settle(record).await,
                 refused => refused,
             },
@@ -228,7 +228,7 @@ impl<'a> Setting<'a> {
             loop {
                 runtime.sleep(RETRY_INTERVAL).await;
                 let Some(buckets) = weak.upgrade() else { return };
-                if let Ok(_) | Err(StoreError::NoSuchBucket) = read_in_force(&buckets, &bucket, &name).await {
+                if let Ok(_) | Err(StoreError::NoSuchBucket) = read_applied(&buckets, &bucket, &name).await {
                     buckets.unfinished.borrow_mut().remove(&record);
                     return;
                 }
@@ -290,7 +290,7 @@ impl<'a> Setting<'a> {
             return self.store(record, condition).await;
         }
         for _ in 0..MOST_RACES {
-            let found = self.read_in_force().await?;
+            let found = self.read_applied().await?;
             if !condition.holds(found.as_ref().map(|found| (found.etag, 0))) {
                 return Err(StoreError::PreconditionFailed);
             }
@@ -313,7 +313,7 @@ impl<'a> Setting<'a> {
             State::Removed => put_tombstone(&self.operation()?, &condition).await.map(drop),
             _ => {
                 let settled = Record {
-                    state: State::InForce,
+                    state: State::Applied,
                     text: record.text.clone(),
                     etag: record.etag,
                 };

@@ -20,7 +20,7 @@ const SETS_AT_ONCE: usize = 16;
 /// Buckets in one answer.
 const PAGE_BUCKETS: u32 = 4096;
 /// A drive that takes longer is passed over. It answers from memory.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// A sum is given out again for so long; up to the second limit while the next one is on its way.
 const FRESH: Duration = Duration::from_secs(5);
 const USABLE: Duration = Duration::from_secs(30);
@@ -103,16 +103,16 @@ async fn usage_in(coordinator: &Coordinator, set: &SetLayout, only: Option<u64>)
     let slots = (0..set.slots.len() as u8).map(|slot| SlotId { set: set.id, slot });
     let (reachable, others): (Vec<_>, Vec<_>) = slots.partition(|slot| coordinator.slots.is_reachable(*slot));
     let mut left = reachable.into_iter().chain(others);
-    let mut told = Vec::new();
-    while told.len() < COMPARED {
-        let asked: Vec<_> = left.by_ref().take(COMPARED - told.len()).collect();
+    let mut reported = Vec::new();
+    while reported.len() < COMPARED {
+        let asked: Vec<_> = left.by_ref().take(COMPARED - reported.len()).collect();
         if asked.is_empty() {
             break;
         }
         let answers = join_all(asked.into_iter().map(|slot| usage_by(coordinator, slot, only))).await;
-        told.extend(answers.into_iter().flatten());
+        reported.extend(answers.into_iter().flatten());
     }
-    middle(&told)
+    middle(&reported)
 }
 
 /// As one drive counts it; `None`: it does not know, or is older than this request.
@@ -124,8 +124,8 @@ async fn usage_by(coordinator: &Coordinator, slot: SlotId, only: Option<u64>) ->
         let Ok(Answer::Usage {
             buckets,
             has_more,
-            is_whole: true,
-        }) = coordinator.slots.call(slot, None, request, PATIENCE).await
+            is_complete: true,
+        }) = coordinator.slots.call(slot, None, request, TIMEOUT).await
         else {
             return None;
         };
@@ -139,10 +139,10 @@ async fn usage_by(coordinator: &Coordinator, slot: SlotId, only: Option<u64>) ->
 }
 
 /// Of each bucket the middle one of the answers, the higher one of two; `None` without any.
-fn middle(told: &[Usages]) -> Option<Usages> {
-    let buckets = told.iter().flat_map(|usages| usages.keys().copied());
+fn middle(reported: &[Usages]) -> Option<Usages> {
+    let buckets = reported.iter().flat_map(|usages| usages.keys().copied());
     let middle_of = |bucket: u64| {
-        let mut answers: Vec<_> = told
+        let mut answers: Vec<_> = reported
             .iter()
             .map(|usages| usages.get(&bucket).copied().unwrap_or_default().to_array())
             .collect();
@@ -150,5 +150,5 @@ fn middle(told: &[Usages]) -> Option<Usages> {
         let middle = answers.get(answers.len() / 2).copied().unwrap_or_default();
         (bucket, BucketUsage::from_array(middle))
     };
-    (!told.is_empty()).then(|| buckets.map(middle_of).collect())
+    (!reported.is_empty()).then(|| buckets.map(middle_of).collect())
 }

@@ -11,7 +11,7 @@ use crate::set::bucket_view::{BucketView, Versioning};
 use std::rc::Rc;
 
 /// Nodes of the first release, whose protocol is older, would overwrite what has to be kept.
-const KEPT_SINCE: u8 = 2;
+const VERSIONING_SINCE: u8 = 2;
 /// The setting of buckets whose versions can be locked.
 pub(crate) const OBJECT_LOCK: &str = "object-lock";
 
@@ -19,7 +19,7 @@ pub(crate) const OBJECT_LOCK: &str = "object-lock";
 /// whose versions can be locked keeps them for ever.
 pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versioning) -> Result<(), StoreError> {
     let mut old = live_record(buckets, name).await?;
-    if versioning != Versioning::Off && buckets.coordinator.cluster_version() < KEPT_SINCE {
+    if versioning != Versioning::Off && buckets.coordinator.cluster_version() < VERSIONING_SINCE {
         let reason = "a node runs a release that does not know versions of objects, or was not reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
@@ -42,8 +42,8 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
             Err(StoreError::ConditionalConflict) => old = live_record(buckets, name).await?,
             Err(error) => return Err(error),
             Ok(new) => {
-                let in_force = bring_into_force(buckets, name, new.view).await;
-                return in_force.map_err(StoreError::after_a_write);
+                let applied = bring_into_force(buckets, name, new.view).await;
+                return applied.map_err(StoreError::after_a_write);
             }
         }
     }

@@ -3,7 +3,6 @@
 //! The record `cluster` of the reserved bucket has no payload and the metadata `cluster`: 32 hex digits. The first node writes it, if it
 //! does not exist yet; all others compare.
 
-use crate::body::metadata::{Metadata, hex};
 use crate::bucket::buckets::Buckets;
 use crate::bucket::copies::read::read_head;
 use crate::bucket::deleted;
@@ -11,6 +10,7 @@ use crate::bucket::listing::load_all;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::{LocalSlot, register, write_record};
 use crate::error::StoreError;
+use crate::metadata::{Metadata, hex};
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;

@@ -1,6 +1,6 @@
 //! What all cores of a node share: its ballots, the buckets it knows, and how far joining has come.
 
-use crate::bucket::quota::QuotaLedger;
+use crate::bucket::quota_ledger::QuotaLedger;
 use crate::bucket::table::BucketTable;
 use crate::bucket::usage::LastUsage;
 use crate::set::ballots::Ballots;

@@ -1,11 +1,11 @@
 //! Which drive a slot belongs to, as records of the reserved bucket say: `slot/SET/SLOT`, without payload, with the metadata `drive` (32
 //! hex digits) and `generation`.
 
-use crate::body::metadata::{Metadata, hex, unhex};
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
 use crate::cluster::node_state::NodeState;
 use crate::error::StoreError;
+use crate::metadata::{Metadata, hex, unhex};
 use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;

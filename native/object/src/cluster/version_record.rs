@@ -2,11 +2,11 @@
 //!
 //! The record `cluster-version` of the reserved bucket has no payload and the metadata `version`: a decimal number that only grows.
 
-use crate::body::metadata::Metadata;
 use crate::bucket::copies::read::read_head;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::write_record;
 use crate::error::StoreError;
+use crate::metadata::Metadata;
 use crate::set::bucket_view::reserved_key;
 use crate::set::cluster_version::NEWEST_CLUSTER_VERSION;
 use crate::set::coordinator::Coordinator;

@@ -27,12 +27,12 @@ impl Healer {
             clock: answered.highest.clock.saturating_add(1),
             ..now
         };
-        let floor = if answered.highest < now { now } else { above };
+        let min_ballot = if answered.highest < now { now } else { above };
         // Drives whose clocks lie far behind this node's refuse. With this floor, they would take no writes until their clocks reach it.
         if !is_on(Mutation::HealBeforeAdoption) {
-            self.raise_barrier(floor).await?;
+            self.raise_barrier(min_ballot).await?;
         }
-        self.drive.adopt(floor, generation).await?;
+        self.drive.adopt(min_ballot, generation).await?;
         self.registered = false;
         Ok(())
     }

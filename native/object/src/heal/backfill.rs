@@ -2,7 +2,7 @@
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
-use crate::heal::walk::Window;
+use crate::heal::walk::KeyRange;
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Key, Space, Step};
@@ -11,12 +11,12 @@ use openlake_drive::{Ballot, Key, Space, Step};
 type Spot = ((u64, Space), Bytes);
 
 impl Healer {
-    /// Backfills the drive up to `floor`, from its cursor on. After an error, the next call goes on from there.
-    pub async fn backfill(&mut self, floor: Ballot) -> Result<(), HealError> {
+    /// Backfills the drive up to `min_ballot`, from its cursor on. After an error, the next call goes on from there.
+    pub async fn backfill(&mut self, min_ballot: Ballot) -> Result<(), HealError> {
         if is_on(Mutation::HealBeforeAdoption) {
             return self.fill_from_memory().await;
         }
-        let answered = self.raise_barrier(floor).await?;
+        let answered = self.raise_barrier(min_ballot).await?;
         self.report(|status| {
             status.shards_least = 0;
             status.objects_left = answered.keys;
@@ -28,10 +28,10 @@ impl Healer {
         let (slots, needed) = (operation.quorum.slots(), operation.quorum.slots() - 1);
         if answered.slots < needed || answered.backfilling > 0 {
             // Other drives lack something too: first heal what has the fewest shards left, wherever it is.
-            self.pass(floor, None, Some(slots - 2)).await?;
+            self.pass(min_ballot, None, Some(slots - 2)).await?;
         }
         let cursor = self.drive.heal_progress().healed;
-        if let Some(reason) = self.pass(floor, cursor, None).await? {
+        if let Some(reason) = self.pass(min_ballot, cursor, None).await? {
             return Err(reason);
         }
         self.drive.end_healing().await?;
@@ -42,23 +42,23 @@ impl Healer {
 
     /// One walk over all keys from `cursor` on. `endangered`: only objects with at most so many shards on the other drives; then the cursor
     /// does not move. Returns why a key could not be healed, if so. The cursor waits before such a key, but passes unrecoverable ones.
-    async fn pass(&self, floor: Ballot, cursor: Option<Key>, endangered: Option<usize>) -> Result<Option<HealError>, HealError> {
-        let barrier = self.barrier_of(floor);
+    async fn pass(&self, min_ballot: Ballot, cursor: Option<Key>, endangered: Option<usize>) -> Result<Option<HealError>, HealError> {
+        let barrier = self.barrier_of(min_ballot);
         let mut stuck: Option<HealError> = None;
         let mut spot: Option<Spot> = match cursor {
             Some(key) => Some(((key.bucket, key.space), key.name)),
             None => self.next_space(None).await?.map(|space| (space, Bytes::new())),
         };
         while let Some((space, from)) = spot {
-            let drive_floor = self.drive.floor();
-            let window = self.window(space, &from, barrier).await?;
-            let mut failed = self.heal_window(&window, drive_floor, endangered).await?;
+            let drive_min_ballot = self.drive.min_ballot();
+            let key_range = self.key_range(space, &from, barrier).await?;
+            let mut failed = self.heal_keys(&key_range, drive_min_ballot, endangered).await?;
             if endangered.is_none() {
-                failed = self.set_apart(failed, floor).await;
+                failed = self.set_apart(failed, min_ballot).await;
             }
             stuck = stuck.or(failed.into_iter().next().map(|(_, reason)| reason));
             self.heal_waiting().await;
-            spot = match window.next() {
+            spot = match key_range.next() {
                 Some(name) => Some((space, name)),
                 None => self.next_space(Some(space)).await?.map(|space| (space, Bytes::new())),
             };
@@ -70,7 +70,7 @@ impl Healer {
                 };
                 self.drive.note_healed(key).await?;
             }
-            let passed = window.keys.len() as u64;
+            let passed = key_range.keys.len() as u64;
             if endangered.is_none() {
                 self.report(|status| {
                     status.objects_left = status.objects_left.saturating_sub(passed);
@@ -82,23 +82,23 @@ impl Healer {
     }
 
     /// Heals the keys of a range, those with the fewest shards first. Returns those that could not be healed, and why.
-    pub async fn heal_window(
+    pub async fn heal_keys(
         &self,
-        window: &Window,
-        drive_floor: Ballot,
+        key_range: &KeyRange,
+        drive_min_ballot: Ballot,
         endangered: Option<usize>,
     ) -> Result<Vec<(Key, HealError)>, HealError> {
         let operation = self.set_operation()?;
-        let shards = |name: &Bytes| window.keys.get(name).map_or(0, |answers| self.shards_of(&operation, answers));
-        let mut names: Vec<(usize, &Bytes)> = window.keys.keys().map(|name| (shards(name), name)).collect();
+        let shards = |name: &Bytes| key_range.keys.get(name).map_or(0, |answers| self.shards_of(&operation, answers));
+        let mut names: Vec<(usize, &Bytes)> = key_range.keys.keys().map(|name| (shards(name), name)).collect();
         names.sort_unstable();
         let names = names
             .into_iter()
             .filter(|(shards, _)| endangered.is_none_or(|most| *shards <= most));
         let failed = self.heal_each(names, |(_, name)| async move {
-            let answers = window.keys.get(name).cloned().unwrap_or_default();
-            let key = window.key(name);
-            let healed = self.heal_key(&key, answers, drive_floor, false).await;
+            let answers = key_range.keys.get(name).cloned().unwrap_or_default();
+            let key = key_range.key(name);
+            let healed = self.heal_key(&key, answers, drive_min_ballot, false).await;
             healed.map_err(|reason| (key, reason))
         });
         let failed = failed.await;
@@ -109,8 +109,8 @@ impl Healer {
     /// A mutation: heals only from what was read before the adoption.
     async fn fill_from_memory(&mut self) -> Result<(), HealError> {
         for (key, answers) in std::mem::take(&mut self.early) {
-            let drive_floor = self.drive.floor();
-            self.heal_key(&key, answers, drive_floor, false).await.ok();
+            let drive_min_ballot = self.drive.min_ballot();
+            self.heal_key(&key, answers, drive_min_ballot, false).await.ok();
         }
         Ok(self.drive.end_healing().await?)
     }

@@ -17,13 +17,13 @@ pub(crate) struct Answered {
 }
 
 impl Healer {
-    /// Raises the others' floors to `floor`. Zero only asks.
-    pub async fn raise_barrier(&mut self, floor: Ballot) -> Result<Answered, HealError> {
+    /// Raises the others' floors to `min_ballot`. Zero only asks.
+    pub async fn raise_barrier(&mut self, min_ballot: Ballot) -> Result<Answered, HealError> {
         let operation = self.set_operation()?;
-        let floor = self.barrier_of(floor);
+        let min_ballot = self.barrier_of(min_ballot);
         let calls = self
             .others(operation.quorum)
-            .map(|slot| operation.call(slot, Request::Barrier { floor }));
+            .map(|slot| operation.call(slot, Request::Barrier { min_ballot }));
         let mut answered = Answered::default();
         let mut behind = 0;
         for result in futures_util::future::join_all(calls).await {
@@ -58,8 +58,8 @@ impl Healer {
         Ok(answered)
     }
     /// The floor that the others must have when a drive is backfilled from them.
-    pub fn barrier_of(&self, floor: Ballot) -> Ballot {
-        let without = is_on(Mutation::HealWithoutBarrier) || is_on(Mutation::BlankWithoutFloor);
-        if without { Ballot::ZERO } else { floor }
+    pub fn barrier_of(&self, min_ballot: Ballot) -> Ballot {
+        let without = is_on(Mutation::HealWithoutBarrier) || is_on(Mutation::BlankWithoutMinBallot);
+        if without { Ballot::ZERO } else { min_ballot }
     }
 }

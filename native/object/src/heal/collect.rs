@@ -1,10 +1,10 @@
 //! Collects tombstones: when every slot of a set holds nothing of a key but one old, marked tombstone, all of them forget it (protocol.md,
 //! "Collecting tombstones"). The healer of the set's first slot does this.
 
-use crate::body::version_id::is_delete_marker;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::list::set_cursor::after;
+use crate::metadata::version_id::is_delete_marker;
 use crate::set::clocks::earliest_clock;
 use crate::write::traces::finish_removal;
 use bytes::Bytes;
@@ -20,7 +20,7 @@ impl Healer {
             return Ok(());
         };
         self.now_ms = now_ms;
-        if !self.raise_floors().await? {
+        if !self.raise_min_ballots().await? {
             return Ok(());
         }
         let mut last = None;
@@ -57,17 +57,17 @@ impl Healer {
     /// Raises the floor of every slot above all tombstones that are old enough. Dropping them then raises no floor any more. Otherwise each
     /// drop would make a drive refuse what is being filled in, and large shards would be reconstructed in vain. No writer uses ballots this
     /// old. False: a slot does not answer.
-    async fn raise_floors(&self) -> Result<bool, HealError> {
+    async fn raise_min_ballots(&self) -> Result<bool, HealError> {
         let operation = self.set_operation()?;
         let grace_ms = u64::try_from(self.options.grace.as_millis()).unwrap_or(u64::MAX);
         // Twice: fills that began before the second call are refused, and those that begin later know what the first one ruled out.
         for node in [0, 1] {
-            let floor = Ballot {
+            let min_ballot = Ballot {
                 clock: self.now_ms.saturating_sub(grace_ms) << 16,
                 node,
                 boot: 0,
             };
-            let calls = operation.slots().map(|slot| operation.call(slot, Request::Barrier { floor }));
+            let calls = operation.slots().map(|slot| operation.call(slot, Request::Barrier { min_ballot }));
             let answers = join_all(calls).await;
             if answers.iter().any(|answer| !matches!(answer, Ok(Answer::Done { .. }))) {
                 return Ok(false);

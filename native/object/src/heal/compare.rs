@@ -94,17 +94,17 @@ impl Healer {
         let unrecoverable = self.drive.unrecoverable();
         let mut from = Some(from);
         while let Some(start) = from.filter(|start| to.is_none_or(|to| start <= to)) {
-            let drive_floor = self.drive.floor();
-            let mut window = self.window(space, &start, Ballot::ZERO).await?;
-            window.keys.retain(|name, _| to.is_none_or(|to| name <= to));
+            let drive_min_ballot = self.drive.min_ballot();
+            let mut key_range = self.key_range(space, &start, Ballot::ZERO).await?;
+            key_range.keys.retain(|name, _| to.is_none_or(|to| name <= to));
             unrecoverable
                 .iter()
                 .filter(|(key, _)| (key.bucket, key.space) == space)
-                .for_each(|(key, _)| drop(window.keys.remove(&key.name)));
-            let failed = self.heal_window(&window, drive_floor, None).await?;
+                .for_each(|(key, _)| drop(key_range.keys.remove(&key.name)));
+            let failed = self.heal_keys(&key_range, drive_min_ballot, None).await?;
             let waiting = self.set_apart(failed, Ballot::ZERO).await;
             stuck = stuck.or(waiting.into_iter().next().map(|(_, reason)| reason));
-            from = window.next();
+            from = key_range.next();
         }
         Ok(stuck)
     }

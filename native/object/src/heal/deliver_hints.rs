@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// How long a slot may take to note the keys of one message.
-const TELLING_TIME: Duration = Duration::from_secs(2);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tells every slot that can be reached.
 pub(crate) async fn deliver_hints(coordinator: &Rc<Coordinator>) {
@@ -23,7 +23,7 @@ async fn deliver_some(coordinator: &Rc<Coordinator>, slot: SlotId) -> bool {
         return false;
     };
     let request = Request::Missed { keys: keys.clone(), lost };
-    match coordinator.slots.call(slot, None, request, TELLING_TIME).await {
+    match coordinator.slots.call(slot, None, request, DELIVERY_TIMEOUT).await {
         Ok(Answer::Ack) => coordinator.hints.forget(slot, &keys),
         _ if lost => {
             coordinator.hints.note_lost(slot);

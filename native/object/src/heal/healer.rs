@@ -28,7 +28,7 @@ const SCRUBS_WHERE_CUT_SHORT: u32 = 8;
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 
 /// After this time, a drive no longer insists on hearing from those that would surely know whether it was replaced.
-const ADMISSION_PATIENCE: Duration = Duration::from_secs(5);
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Looks after one drive.
 pub(crate) struct Healer {
@@ -87,7 +87,7 @@ impl Healer {
         // A mutation serves at once, before it reads its registration.
         let waits = !is_on(Mutation::ServeUnasked);
         while waits && self.drive.is_held() && self.drive.identity().generation != 0 && !self.drive.is_closed() {
-            let is_late = self.coordinator.runtime.now().since(began) >= ADMISSION_PATIENCE;
+            let is_late = self.coordinator.runtime.now().since(began) >= ADMISSION_TIMEOUT;
             if let Err(reason) = self.admit(is_late).await {
                 self.report(|status| status.reason = reason.to_string());
                 self.coordinator.back_off(round, FIRST_PAUSE).await;
@@ -122,8 +122,8 @@ impl Healer {
         self.review_unrecoverable(false).await?;
         // Single keys first: another lost drive could make them unrecoverable.
         self.heal_waiting().await;
-        if let Some(floor) = self.drive.heal_progress().backfilling {
-            return self.backfill(floor).await;
+        if let Some(min_ballot) = self.drive.heal_progress().backfilling {
+            return self.backfill(min_ballot).await;
         }
         if !self.filled_announced {
             self.announce_filled().await?;
@@ -139,8 +139,8 @@ impl Healer {
         if lost || now >= self.compare_at || scrub {
             compared = self.compare(scrub).await;
             self.report(|status| status.compared |= compared.is_ok());
-            let is_whole = compared.is_ok();
-            let again = if is_whole {
+            let is_complete = compared.is_ok();
+            let again = if is_complete {
                 self.options.compare_every
             } else {
                 self.options.pause * 10
@@ -148,7 +148,7 @@ impl Healer {
             self.compare_at = self.coordinator.after(again);
             if scrub {
                 // A scrub reads the whole drive. If it failed, it is not repeated at once.
-                let share = if is_whole { 1 } else { SCRUBS_WHERE_CUT_SHORT };
+                let share = if is_complete { 1 } else { SCRUBS_WHERE_CUT_SHORT };
                 self.scrub_at = self.coordinator.after(self.options.scrub_every / share);
             }
         }

@@ -3,7 +3,7 @@
 use crate::body::stripe::Geometry;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
-use crate::protocol::judge::{Finding, judge};
+use crate::protocol::evaluate::{Finding, evaluate};
 use crate::protocol::proposal::Proposal;
 use crate::read::resolve::resolve;
 use crate::set::slot_mask::{SlotMask, bit, count};
@@ -17,9 +17,9 @@ const ROUNDS: u32 = 6;
 impl Healer {
     /// Asks the others for a key, and heals it. `replaces`: the drive's own bytes of it are damaged.
     pub async fn heal_asking(&self, key: &Key, replaces: bool) -> Result<(), HealError> {
-        let drive_floor = self.drive.floor();
+        let drive_min_ballot = self.drive.min_ballot();
         let answers = self.pace.step(self.ask(key)).await?;
-        self.heal_key(key, answers, drive_floor, replaces).await
+        self.heal_key(key, answers, drive_min_ballot, replaces).await
     }
 
     /// What the other drives know of a key. At least M of them must answer.
@@ -60,27 +60,27 @@ impl Healer {
         }
     }
 
-    /// Gives the drive the committed version that `answers` and its own state show. `drive_floor`: the drive's floor before the others were
+    /// Gives the drive the committed version that `answers` and its own state show. `drive_min_ballot`: the drive's floor before the others were
     /// asked.
     pub async fn heal_key(
         &self,
         key: &Key,
         mut answers: Vec<(u8, KeyState)>,
-        mut drive_floor: Ballot,
+        mut drive_min_ballot: Ballot,
         replaces: bool,
     ) -> Result<(), HealError> {
         for round in 0..ROUNDS {
             let operation = self.operation(key.clone())?;
             if round > 0 {
                 operation.back_off(round).await;
-                drive_floor = self.drive.floor();
+                drive_min_ballot = self.drive.min_ballot();
                 answers = self.pace.step(self.ask(key)).await?;
             }
             let own = self.pace.step(self.own_state(key)).await?;
             let finding = {
                 let states = answers.iter().map(|(slot, state)| (*slot, state));
                 let states: Vec<(u8, &KeyState)> = states.chain([(self.slot.slot, &own)]).collect();
-                judge(operation.quorum, &states)
+                evaluate(operation.quorum, &states)
             };
             let found = match finding {
                 Finding::Absent => None,
@@ -94,7 +94,7 @@ impl Healer {
             };
             let Some((head, holders)) = found else { return Ok(()) };
             let own = self.own_state(key).await?;
-            match self.bring_up(&head, key, (holders, &own), (drive_floor, replaces)).await {
+            match self.bring_up(&head, key, (holders, &own), (drive_min_ballot, replaces)).await {
                 Ok(true) => return Ok(()),
                 Ok(false) | Err(HealError::Overwritten) => {}
                 Err(error) => return Err(error),
@@ -109,7 +109,7 @@ impl Healer {
         head: &Head,
         key: &Key,
         (holders, own): (SlotMask, &KeyState),
-        (drive_floor, replaces): (Ballot, bool),
+        (drive_min_ballot, replaces): (Ballot, bool),
     ) -> Result<bool, HealError> {
         let slot = self.slot.slot;
         let held = own.records.iter().any(|record| record.ballot == head.ballot);
@@ -144,7 +144,7 @@ impl Healer {
             return Ok(false);
         };
         let filling = Filling {
-            drive_floor,
+            drive_min_ballot,
             replaces: replaces && held,
         };
         let answer = self.pace.step(self.drive.fill(key.clone(), record, filling)).await;

@@ -11,7 +11,7 @@ use std::time::Duration;
 /// With more requests a second, clients count as busy.
 const BUSY_REQUESTS: u64 = 20;
 /// The load is measured over this time.
-const WINDOW: Duration = Duration::from_millis(200);
+const INTERVAL: Duration = Duration::from_millis(200);
 /// More at once gains nothing.
 pub(crate) const MOST_AT_ONCE: usize = 16;
 /// No single rest is longer.
@@ -57,9 +57,9 @@ impl Pace {
     /// Does a step of work, then rests as the load demands.
     pub async fn step<T>(&self, work: impl Future<Output = T>) -> T {
         let began = self.coordinator.runtime.now();
-        let beside = self.drive.work_beside();
+        let background = self.drive.background_work();
         let result = work.await;
-        drop(beside);
+        drop(background);
         self.rest(began).await;
         result
     }
@@ -75,7 +75,7 @@ impl Pace {
     }
     fn measure(&self, now: Instant) {
         let elapsed = now.since(self.measured.get());
-        if elapsed < WINDOW {
+        if elapsed < INTERVAL {
             return;
         }
         let requests = self.drive.requests() + self.coordinator.client_requests.get();

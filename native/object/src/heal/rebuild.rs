@@ -92,7 +92,7 @@ impl Healer {
         let lengths = stripes.clone().map(|index| version.geometry.block_length(usize::from(slot), index));
         let mut span = AlignedBuffer::with_stale_capacity(lengths.sum::<u64>() as usize);
         for index in stripes.clone() {
-            for (_, block) in version.blocks_beside(index, bit(slot), &ahead).await? {
+            for (_, block) in version.blocks_with(index, bit(slot), &ahead).await? {
                 span.append(&block);
             }
         }

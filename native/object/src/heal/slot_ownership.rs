@@ -114,7 +114,7 @@ impl Healer {
     pub async fn announce_filled(&self) -> Result<(), HealError> {
         let identity = self.drive.identity();
         let (slot, generation) = (self.slot.slot, identity.generation);
-        let own = self.drive.standing().owners.into_iter().find(|owner| owner.slot == slot);
+        let own = self.drive.set_view().owners.into_iter().find(|owner| owner.slot == slot);
         let Some(owner) = own.filter(|owner| owner.generation == generation) else {
             return Ok(());
         };

@@ -1,11 +1,11 @@
 //! Unrecoverable keys: all slots of the set answer, and too few of them have sound bytes of the newest version. The drive notes such keys,
 //! and healing goes on without them. They are forgotten when the object is deleted or written again.
 
-use crate::body::metadata::hex;
 use crate::body::stripe::{Geometry, shards_needed};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
-use crate::protocol::judge::{Finding, Found, judge};
+use crate::metadata::hex;
+use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::count;
 use futures_util::future::join_all;
@@ -40,14 +40,14 @@ impl Healer {
     /// Returns the others, with their reasons.
     pub async fn set_apart(&self, failed: Vec<(Key, HealError)>, unknown: Ballot) -> Vec<(Key, HealError)> {
         let (mut found, mut waiting) = (Vec::new(), Vec::new());
-        let mut all_tell = true;
+        let mut all_answer = true;
         for (key, reason) in failed {
-            let newest = match all_tell && !matches!(reason, HealError::Own(_)) {
-                true => self.beyond_repair(&key).await,
+            let newest = match all_answer && !matches!(reason, HealError::Own(_)) {
+                true => self.unrecoverable_keys(&key).await,
                 false => Ok(None),
             };
             // The same slots would be silent for the other keys, and asking takes time.
-            all_tell &= newest.is_ok();
+            all_answer &= newest.is_ok();
             match newest.ok().flatten() {
                 Some(newest) => found.push((key, newest.max(unknown))),
                 None => waiting.push((key, reason)),
@@ -67,33 +67,33 @@ impl Healer {
 
     /// Forgets unrecoverable keys that were deleted or written again. `tries`: also tries to heal the others.
     pub async fn review_unrecoverable(&self, tries: bool) -> Result<(), HealError> {
-        let mut mended = Vec::new();
+        let mut repaired = Vec::new();
         for (key, unknown) in self.drive.unrecoverable() {
             let is_newer = self.own_state(&key).await.is_ok_and(|own| own.committed > Some(unknown));
-            if is_newer || tries && self.is_mended(&key, unknown).await {
-                mended.push(key);
+            if is_newer || tries && self.is_repaired(&key, unknown).await {
+                repaired.push(key);
             }
             if tries {
                 // Do not let keys wait that can be healed.
                 self.heal_waiting().await;
             }
         }
-        Ok(self.drive.forget_unrecoverable(&mended).await?)
+        Ok(self.drive.forget_unrecoverable(&repaired).await?)
     }
 
     /// Tries to heal a key like a backfill does, behind a barrier.
-    async fn is_mended(&self, key: &Key, unknown: Ballot) -> bool {
-        let drive_floor = self.drive.floor();
-        let window = self.window((key.bucket, key.space), &key.name, self.barrier_of(unknown)).await;
-        let Ok(mut window) = window else { return false };
-        match window.keys.remove(&key.name) {
-            Some(answers) => self.heal_key(key, answers, drive_floor, true).await.is_ok(),
+    async fn is_repaired(&self, key: &Key, unknown: Ballot) -> bool {
+        let drive_min_ballot = self.drive.min_ballot();
+        let key_range = self.key_range((key.bucket, key.space), &key.name, self.barrier_of(unknown)).await;
+        let Ok(mut key_range) = key_range else { return false };
+        match key_range.keys.remove(&key.name) {
+            Some(answers) => self.heal_key(key, answers, drive_min_ballot, true).await.is_ok(),
             None => true,
         }
     }
 
     /// The newest ballot of a key whose bytes are lost. `None`: they can be read. An error: some slot does not tell.
-    async fn beyond_repair(&self, key: &Key) -> Result<Option<Ballot>, HealError> {
+    async fn unrecoverable_keys(&self, key: &Key) -> Result<Option<Ballot>, HealError> {
         let operation = self.operation(key.clone())?;
         let mut answers = self.ask(key).await?;
         answers.push((self.slot.slot, self.own_state(key).await?));
@@ -101,7 +101,7 @@ impl Healer {
         if answers.len() < operation.quorum.slots() {
             return Err(HealError::Waiting("some slots do not answer".to_owned()));
         }
-        let (head, is_lost) = match judge(operation.quorum, &answers) {
+        let (head, is_lost) = match evaluate(operation.quorum, &answers) {
             Finding::Absent => return Ok(None),
             // Too many drives lost the key to know whether there was something newer.
             Finding::TooFew => (newest_of(&answers), true),

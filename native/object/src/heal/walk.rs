@@ -5,7 +5,7 @@
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::list::set_cursor::after;
-use crate::protocol::judge::{Finding, judge};
+use crate::protocol::evaluate::{Finding, evaluate};
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -17,7 +17,7 @@ use std::rc::Rc;
 const PAGE_ROWS: u32 = 512;
 
 /// What the others hold in a range of names.
-pub(crate) struct Window {
+pub(crate) struct KeyRange {
     pub bucket: u64,
     pub space: Space,
     /// Each key with the answers of the others. A drive whose page covers the key without a row has answered "nothing".
@@ -33,7 +33,7 @@ struct Page {
     backfilling: bool,
 }
 
-impl Window {
+impl KeyRange {
     pub fn key(&self, name: &Bytes) -> Key {
         Key {
             bucket: self.bucket,
@@ -69,7 +69,7 @@ impl Healer {
     }
 
     /// What the others hold from a name on. Only drives whose floor is at `barrier` may answer.
-    pub async fn window(&self, (bucket, space): (u64, Space), from: &Bytes, barrier: Ballot) -> Result<Window, HealError> {
+    pub async fn key_range(&self, (bucket, space): (u64, Space), from: &Bytes, barrier: Ballot) -> Result<KeyRange, HealError> {
         let operation = self.set_operation()?;
         let slots = self.others(operation.quorum);
         let pages = join_all(slots.map(|slot| self.page(&operation, slot, (bucket, space), from, barrier))).await;
@@ -99,7 +99,7 @@ impl Healer {
                 }
             }
         }
-        Ok(Window { bucket, space, keys, to })
+        Ok(KeyRange { bucket, space, keys, to })
     }
 
     async fn page(
@@ -120,7 +120,7 @@ impl Healer {
         let mut answer = operation.call(slot, request.clone()).await.ok()?;
         if matches!(answer, Answer::Failed(_)) && barrier != Ballot::ZERO {
             // This drive was away when the others' floors were raised.
-            let raised = operation.call(slot, Request::Barrier { floor: barrier }).await.ok()?;
+            let raised = operation.call(slot, Request::Barrier { min_ballot: barrier }).await.ok()?;
             if !matches!(raised, Answer::Done { .. }) {
                 return None;
             }
@@ -144,9 +144,9 @@ impl Healer {
         while let Some(space) = self.next_space(last).await? {
             let mut from = Some(Bytes::new());
             while let Some(name) = from {
-                let window = self.window(space, &name, barrier).await?;
-                from = window.next();
-                all.extend(window.keys.iter().map(|(name, answers)| (window.key(name), answers.clone())));
+                let key_range = self.key_range(space, &name, barrier).await?;
+                from = key_range.next();
+                all.extend(key_range.keys.iter().map(|(name, answers)| (key_range.key(name), answers.clone())));
             }
             last = Some(space);
         }
@@ -156,7 +156,7 @@ impl Healer {
     /// How many slots have the newest version.
     pub fn shards_of(&self, operation: &Operation, answers: &[(u8, KeyState)]) -> usize {
         let states: Vec<(u8, &KeyState)> = answers.iter().map(|(slot, state)| (*slot, state)).collect();
-        match judge(operation.quorum, &states) {
+        match evaluate(operation.quorum, &states) {
             Finding::Committed(found) | Finding::InDoubt(found) => crate::set::slot_mask::count(found.holders),
             Finding::Absent | Finding::TooFew => operation.quorum.slots(),
         }

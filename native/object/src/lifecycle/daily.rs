@@ -4,7 +4,7 @@
 
 use crate::bucket::buckets::{Buckets, MOST_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
-use crate::bucket::remembered::RememberedSettings;
+use crate::bucket::settings_cache::SettingsCache;
 use crate::error::StoreError;
 use crate::heal::healing::Healing;
 use crate::heal::pace::Pace;
@@ -49,7 +49,7 @@ struct Past {
 pub(crate) struct Lifecycle {
     healing: Rc<Healing>,
     buckets: Rc<Buckets>,
-    remembered: Rc<RememberedSettings>,
+    settings_cache: Rc<SettingsCache>,
     pub statuses: LifecycleStatuses,
     /// By set and bucket.
     past: RefCell<HashMap<(u32, u64), Past>>,
@@ -59,11 +59,11 @@ pub(crate) struct Lifecycle {
 type Ruled = (String, BucketView, Rc<str>);
 
 impl Lifecycle {
-    pub fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>, remembered: &Rc<RememberedSettings>) -> Lifecycle {
+    pub fn new(healing: &Rc<Healing>, buckets: &Rc<Buckets>, settings_cache: &Rc<SettingsCache>) -> Lifecycle {
         Lifecycle {
             healing: healing.clone(),
             buckets: buckets.clone(),
-            remembered: remembered.clone(),
+            settings_cache: settings_cache.clone(),
             statuses: LifecycleStatuses::default(),
             past: RefCell::default(),
         }
@@ -117,7 +117,7 @@ impl Lifecycle {
     pub async fn rules_of(&self, bucket: &str) -> Result<Option<(BucketView, Rc<str>)>, StoreError> {
         for _ in 0..MOST_RACES {
             let view = self.buckets.find(bucket).await?;
-            let text = self.remembered.recall(&self.buckets, bucket, SETTING).await?;
+            let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;
             // Rules that were changed meanwhile must not pass for those of the later revision.
             if self.buckets.find(bucket).await? == view {
                 return Ok(text.map(|text| (view, text)));

@@ -1,19 +1,19 @@
 //! One walk over a bucket's keys in one erasure set: finds what is due by the rules, and has it removed.
 
-use crate::body::info::last_modified_ms;
-use crate::body::version_id::{VersionId, VersionPlace};
 use crate::error::StoreError;
 use crate::heal::pace::{MOST_AT_ONCE, Pace};
 use crate::lifecycle::removal::{Doomed, RuledBucket};
 use crate::lifecycle::rules::Rules;
 use crate::lifecycle::status::Expired;
 use crate::list::set_cursor::{SetCursor, after};
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::part::upload_of;
 use crate::multipart::record::{Upload, UploadState};
 use crate::set::bucket_view::Versioning;
 use crate::set::operation::Operation;
-use crate::versions::kept::KeptVersions;
+use crate::versions::noncurrent::NoncurrentVersions;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Head, Key, Kind, Space};
@@ -70,7 +70,7 @@ impl Pass<'_> {
         let mut cursor = if keeps_versions { cursor.with_markers() } else { cursor };
         // Otherwise only whether an expired delete marker is alone.
         let looks_at_all = keeps_versions && self.rules.are_about_older_versions();
-        let mut kept = KeptVersions::new(set, if looks_at_all { PAGE } else { FEW_ROWS })?;
+        let mut noncurrent = NoncurrentVersions::new(set, if looks_at_all { PAGE } else { FEW_ROWS })?;
         while self.fill(&mut cursor).await? {
             let mut page = Vec::new();
             while let Some((key, head)) = cursor.pop() {
@@ -78,9 +78,9 @@ impl Pass<'_> {
                 if !is_expired && !looks_at_all {
                     continue;
                 }
-                let object = set.beside(self.key(Space::Object, key))?;
+                let object = set.sibling(self.key(Space::Object, key))?;
                 let doomed = match looks_at_all || head.kind == Kind::Tombstone {
-                    true => self.versions(&object, &mut kept, (&head, is_expired)).await,
+                    true => self.versions(&object, &mut noncurrent, (&head, is_expired)).await,
                     false => Ok(vec![current(&head)]),
                 };
                 match doomed {
@@ -98,7 +98,7 @@ impl Pass<'_> {
     async fn versions(
         &self,
         object: &Rc<Operation>,
-        kept: &mut KeptVersions,
+        noncurrent: &mut NoncurrentVersions,
         (newest, is_expired): (&Head, bool),
     ) -> Result<Vec<Doomed>, StoreError> {
         let Some(place) = VersionPlace::of(newest) else {
@@ -110,7 +110,7 @@ impl Pass<'_> {
             doomed.push(current(newest));
         }
         let (mut since_ms, mut newer) = (last_modified_ms(newest), 0);
-        let mut older = kept.of_object(object, place, None).await?;
+        let mut older = noncurrent.of_object(object, place, None).await?;
         while let Some((place, head)) = older.next().await? {
             let key = &object.key.name;
             if self.rules.is_noncurrent_expired(key, &head, (since_ms, newer), self.now_ms) {
@@ -152,7 +152,7 @@ impl Pass<'_> {
                 if let Ok(record) = Upload::of_head(&head)
                     && record.state == UploadState::Open
                 {
-                    let object = set.beside(self.key(Space::Object, key))?;
+                    let object = set.sibling(self.key(Space::Object, key))?;
                     let doomed = vec![Doomed::Upload { id, record }];
                     page.push(Found { object, doomed });
                 }
@@ -167,7 +167,7 @@ impl Pass<'_> {
         Key { bucket, space, name }
     }
     fn cursor(&self, set: &Rc<Operation>, space: Space, prefix: &Bytes) -> Result<SetCursor, StoreError> {
-        let operation = set.beside(self.key(space, prefix.clone()))?;
+        let operation = set.sibling(self.key(space, prefix.clone()))?;
         Ok(SetCursor::new(operation, prefix.clone(), prefix.clone()))
     }
 

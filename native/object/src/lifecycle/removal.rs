@@ -4,17 +4,17 @@
 //! Every change of a bucket's settings gives it a new revision, and drives refuse requests under an older one. So a removal that comes later
 //! learns of the change when it prepares, and goes no further.
 
-use crate::body::object_lock::is_locked;
-use crate::body::version_id::{VersionId, is_delete_marker};
 use crate::bucket::buckets::Buckets;
 use crate::error::StoreError;
+use crate::metadata::object_lock::is_locked;
+use crate::metadata::version_id::{VersionId, is_delete_marker};
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::operation::Operation;
 use crate::versions::removal::{MayGo, remove};
 use crate::write::condition::Condition;
-use crate::write::keep::keep;
+use crate::write::preserve::preserve;
 use crate::write::put::put_tombstone_as;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -79,8 +79,8 @@ impl RuledBucket {
 
     /// As a client's DELETE, if the object is still the version first proposed at `origin`.
     async fn delete(&self, object: &Rc<Operation>, origin: Ballot, is_null: bool) -> Result<bool, StoreError> {
-        let write = object.beside(object.key.clone())?;
-        write.keeping.go_by(self.view.versioning, keep);
+        let write = object.sibling(object.key.clone())?;
+        write.preservation.follow(self.view.versioning, preserve);
         let (bucket, is_for_good) = (self.clone(), self.view.versioning != Versioning::Enabled && is_null);
         write.set_permit(Box::new(move |found| {
             let allowed = bucket.must_be_as_read().and_then(|()| match found {

@@ -19,8 +19,8 @@
 //! ```
 //! In values, `%` and control characters are written as `%25` and the like, in a tag's key spaces too.
 
-use crate::body::info::{ObjectInfo, last_modified_ms};
-use crate::body::metadata::Metadata;
+use crate::metadata::Metadata;
+use crate::metadata::info::{ObjectInfo, last_modified_ms};
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
 

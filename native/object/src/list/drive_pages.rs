@@ -99,7 +99,12 @@ pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result
     }
     while pages.len() < needed {
         let reply = {
-            let alarm = pin!(operation.coordinator.runtime.sleep(operation.patience().min(operation.remaining())));
+            let alarm = pin!(
+                operation
+                    .coordinator
+                    .runtime
+                    .sleep(operation.hedge_delay().min(operation.remaining()))
+            );
             match select(pending.next(), alarm).await {
                 Either::Left((reply, _)) => reply,
                 Either::Right(_) => None,

@@ -2,7 +2,7 @@
 
 use crate::error::StoreError;
 use crate::list::drive_pages::{Page, ask, scan};
-use crate::protocol::judge::{Finding, judge};
+use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::resolve::resolve;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
@@ -23,7 +23,7 @@ pub async fn settle(
     asked: &[Page],
     mut open: BTreeMap<Bytes, Vec<(u8, KeyState)>>,
     is_shown: &dyn Fn(&Head) -> bool,
-    judged: &mut Vec<(Bytes, Head)>,
+    evaluated: &mut Vec<(Bytes, Head)>,
 ) -> Result<Option<(Bytes, StoreError)>, StoreError> {
     let known: SlotMask = asked.iter().fold(0, |mask, page| mask | bit(page.slot));
     let (Some(first), Some(last)) = (open.keys().next().cloned(), open.keys().next_back().cloned()) else {
@@ -56,8 +56,8 @@ pub async fn settle(
     }
     let mut unresolved = Vec::new();
     for (name, answers) in open {
-        match judge(operation.quorum, &answers) {
-            Finding::Committed(found) if is_shown(&found.head) => judged.push((name, found.head)),
+        match evaluate(operation.quorum, &answers) {
+            Finding::Committed(found) if is_shown(&found.head) => evaluated.push((name, found.head)),
             Finding::Committed(_) | Finding::Absent => {}
             Finding::InDoubt(_) | Finding::TooFew => unresolved.push(name),
         }
@@ -65,12 +65,12 @@ pub async fn settle(
     let key = &operation.key;
     let resolved: Vec<(Bytes, Result<Option<Head>, StoreError>)> = stream::iter(unresolved)
         .map(|name| async move {
-            let beside = operation.beside(Key {
+            let sibling = operation.sibling(Key {
                 bucket: key.bucket,
                 space: key.space,
                 name: name.clone(),
             });
-            let result = match beside {
+            let result = match sibling {
                 Ok(operation) => resolve(&operation).await.map(|located| located.map(|located| located.head)),
                 Err(error) => Err(error),
             };
@@ -82,7 +82,7 @@ pub async fn settle(
     let mut blocked: Option<(Bytes, StoreError)> = None;
     for (name, result) in resolved {
         match result {
-            Ok(head) => judged.extend(head.filter(is_shown).map(|head| (name, head))),
+            Ok(head) => evaluated.extend(head.filter(is_shown).map(|head| (name, head))),
             Err(StoreError::NoSuchBucket) => return Err(StoreError::NoSuchBucket),
             Err(error) if blocked.as_ref().is_none_or(|(first, _)| name < *first) => blocked = Some((name, error)),
             Err(_) => {}

@@ -4,10 +4,10 @@
 //! its keys.
 
 use crate::body::checksum_kind::ChecksumKind;
-use crate::body::info::last_modified_ms;
-use crate::body::metadata::{STORAGE_CLASS, value_of};
 use crate::error::StoreError;
 use crate::list::set_cursor::{MOST_ROWS, SetCursor, after};
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::{STORAGE_CLASS, value_of};
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -180,7 +180,7 @@ pub(crate) async fn walk(
         if let Some(name) = rested.filter(|rested| smallest.is_none_or(|smallest| smallest > rested)) {
             if common_prefix(&name, listing.prefix, listing.delimiter).as_ref() == Some(&name) {
                 // A page that starts behind the name of a folder starts behind all that is in it.
-                cursors.iter_mut().for_each(SetCursor::go_on);
+                cursors.iter_mut().for_each(SetCursor::advance);
                 continue;
             }
             page.next = Some(name);

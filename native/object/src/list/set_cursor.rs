@@ -3,11 +3,11 @@
 //! M drives that are not backfilling each send what a list shows: no deleted keys, and one key of each common prefix. These pages are merged
 //! up to the smallest name that all of them cover. Where that leaves a key in doubt, the next keys are judged by all that drives know.
 
-use crate::body::version_id::is_delete_marker;
 use crate::error::StoreError;
 use crate::list::drive_pages::{DriveRow, Page, clean_pages, common_cover, merged, scan, shown, to_states};
 use crate::list::open_keys;
-use crate::protocol::judge::{Finding, Shown, judge, judge_shown, newest_known};
+use crate::metadata::version_id::is_delete_marker;
+use crate::protocol::evaluate::{Finding, Shown, evaluate, evaluate_shown, newest_known};
 use crate::set::operation::Operation;
 use bytes::{BufMut, Bytes, BytesMut};
 use openlake_drive::{Head, KeyState, Kind, behind_prefix, common_prefix_bytes};
@@ -120,7 +120,7 @@ impl SetCursor {
         self.rested.as_ref().filter(|_| self.ready.is_empty())
     }
     /// Goes on after a rest.
-    pub fn go_on(&mut self) {
+    pub fn advance(&mut self) {
         self.rested = None;
     }
     /// Reads until a live key is there, or the end is reached, or a key cannot be resolved. `limit`: rows of the first request.
@@ -159,10 +159,10 @@ impl SetCursor {
             self.is_in_doubt = false;
             let limit = self.doubt_rows;
             self.doubt_rows = (limit * 4).min(MOST_ROWS);
-            self.judge_all(limit).await
+            self.evaluate_all(limit).await
         } else if self.shows_markers {
             // Drives take them for deleted keys, which a list does not show.
-            self.judge_all(limit).await
+            self.evaluate_all(limit).await
         } else {
             self.take_shown(limit).await
         }
@@ -185,7 +185,7 @@ impl SetCursor {
             if name < &self.from[..] || name < &behind[..] || !name.starts_with(&self.prefix) {
                 continue;
             }
-            match judge_shown(self.operation.quorum, &answers) {
+            match evaluate_shown(self.operation.quorum, &answers) {
                 Shown::Nothing => {}
                 Shown::Object(place) => {
                     let (page, row) = (pages.get(place), answers.get(place).and_then(|(_, row)| *row));
@@ -220,13 +220,13 @@ impl SetCursor {
     }
 
     /// Takes the next keys from all that drives know of them.
-    async fn judge_all(&mut self, limit: usize) -> Result<(), StoreError> {
+    async fn evaluate_all(&mut self, limit: usize) -> Result<(), StoreError> {
         let pages = clean_pages(&self.operation, &scan(&self.operation, &self.prefix, self.from.clone(), limit)).await?;
         let cover = common_cover(&self.operation, &pages, &self.from)?;
         let mut rows = merged(&pages);
         let mut answers: Vec<DriveRow<'_>> = Vec::with_capacity(pages.len());
         let mut open: BTreeMap<Bytes, Vec<(u8, KeyState)>> = BTreeMap::new();
-        let mut judged: Vec<(Bytes, Head)> = Vec::with_capacity(limit);
+        let mut evaluated: Vec<(Bytes, Head)> = Vec::with_capacity(limit);
         let shows_markers = self.shows_markers;
         let is_shown = |head: &Head| head.kind == Kind::Data || shows_markers && is_delete_marker(head);
         while let Some(name) = rows.next(&mut answers) {
@@ -242,32 +242,33 @@ impl SetCursor {
                 {
                     let head = head.to_head(rows.share(head.metadata()));
                     if is_shown(&head) {
-                        judged.push((rows.share(row.name), head));
+                        evaluated.push((rows.share(row.name), head));
                     }
                 }
                 continue;
             }
             let states = to_states(&answers);
             let name = Bytes::copy_from_slice(name);
-            match judge(self.operation.quorum, &states) {
-                Finding::Committed(found) if is_shown(&found.head) => judged.push((name, found.head)),
+            match evaluate(self.operation.quorum, &states) {
+                Finding::Committed(found) if is_shown(&found.head) => evaluated.push((name, found.head)),
                 Finding::Committed(_) | Finding::Absent => {}
                 Finding::InDoubt(_) | Finding::TooFew => drop(open.insert(name, states)),
             }
         }
         if !open.is_empty() {
-            self.blocked = open_keys::settle((&self.operation, &self.prefix), &pages, open, &is_shown, &mut judged).await?;
-            judged.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+            self.blocked = open_keys::settle((&self.operation, &self.prefix), &pages, open, &is_shown, &mut evaluated).await?;
+            evaluated.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
         }
         if let Some((name, _)) = &self.blocked {
             self.from = name.clone();
-            self.ready.extend(judged.into_iter().take_while(|(judged, _)| judged < name));
+            self.ready
+                .extend(evaluated.into_iter().take_while(|(evaluated, _)| evaluated < name));
             return Ok(());
         }
         if self.ready.is_empty() {
-            self.ready = judged.into();
+            self.ready = evaluated.into();
         } else {
-            self.ready.extend(judged);
+            self.ready.extend(evaluated);
         }
         match cover {
             None => self.ended = true,

@@ -3,12 +3,12 @@
 //! The upload's record names the write id, and a ballot that was promised for the object's key before anything was proposed under it. A
 //! Complete that finds such a record goes on with the same write, and can tell whether it was committed (`shared_write.rs`).
 
-use crate::body::info::ObjectInfo;
-use crate::body::metadata::{Metadata, hex};
-use crate::body::version_id::first_proposed;
 use crate::error::{BodyError, StoreError};
-use crate::multipart::kept::PARTS_OF;
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::version_id::first_proposed;
+use crate::metadata::{Metadata, hex};
 use crate::multipart::manifest::{Manifest, ManifestPart};
+use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
 use crate::multipart::part_checksum;
 use crate::multipart::record::{Upload, UploadState};
@@ -18,7 +18,7 @@ use crate::read::locate::{Need, locate};
 use crate::set::bucket_view::Versioning;
 use crate::set::operation::{Operation, Permit};
 use crate::write::condition::Condition;
-use crate::write::keep::keep;
+use crate::write::preserve::preserve;
 use crate::write::promises::begin_shared;
 use crate::write::put::{Label, put_payload_shared};
 use crate::write::traces::end_write;
@@ -214,13 +214,13 @@ impl UploadId<'_> {
     ) -> Result<Ballot, StoreError> {
         let object = self.operation(Space::Object, self.object.clone())?;
         object.set_permit(self.permit(write_id)?);
-        object.keeping.go_by(self.versioning, keep);
+        object.preservation.follow(self.versioning, preserve);
         let age_ms = self.coordinator.wall_ms().saturating_sub(shared.since.time_ms());
         if !shared.alone && age_ms > REPEATABLE_MS {
             let newest = locate(&object, Need::Head).await?.map(|located| located.head);
             let found = match newest.filter(|head| head.write_id == write_id) {
                 Some(newest) => Some(newest),
-                None => self.kept_version(None).await?,
+                None => self.noncurrent_version(None).await?,
             };
             if let Some(found) = found {
                 return Ok(first_proposed(&found.metadata, found.origin));
@@ -236,8 +236,10 @@ impl UploadId<'_> {
                 ))),
             // Another write may have kept it, and taken its place.
             Err(error @ StoreError::Unknown(_)) if self.versioning != Versioning::Off => {
-                let kept = self.kept_version(None).await.unwrap_or_default();
-                kept.map(|kept| first_proposed(&kept.metadata, kept.origin)).ok_or(error)
+                let noncurrent = self.noncurrent_version(None).await.unwrap_or_default();
+                noncurrent
+                    .map(|noncurrent| first_proposed(&noncurrent.metadata, noncurrent.origin))
+                    .ok_or(error)
             }
             Ok(origin) => {
                 end_write(&object);
@@ -344,12 +346,12 @@ mod tests {
         let metadata = |value: &str| Metadata {
             pairs: vec![(name.to_owned(), value.to_owned())],
         };
-        let judged = |found: &str, expected: (&str, &str)| must_have(&metadata(found), Some(expected)).is_ok();
+        let evaluated = |found: &str, expected: (&str, &str)| must_have(&metadata(found), Some(expected)).is_ok();
         assert!(must_have(&metadata("AAAAAA=="), None).is_ok());
-        assert!(judged("AAAAAA==", (name, "AAAAAA==")) && judged("AAAAAA==-3", (name, "AAAAAA==")));
-        assert!(!judged("AAAAAA==", (name, "BBBBBB==")) && !judged("AAAAAA==-3", (name, "BBBBBB==-3")));
+        assert!(evaluated("AAAAAA==", (name, "AAAAAA==")) && evaluated("AAAAAA==-3", (name, "AAAAAA==")));
+        assert!(!evaluated("AAAAAA==", (name, "BBBBBB==")) && !evaluated("AAAAAA==-3", (name, "BBBBBB==-3")));
         assert!(
-            !judged("AAAAAA==", ("x-amz-checksum-sha1", "AAAA")),
+            !evaluated("AAAAAA==", ("x-amz-checksum-sha1", "AAAA")),
             "what cannot be compared is no match"
         );
     }

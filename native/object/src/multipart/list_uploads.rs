@@ -3,10 +3,10 @@
 //! The records of ended uploads lie among them until they are swept. A page that would skip very many of them ends early.
 
 use crate::body::checksum_kind::ChecksumKind;
-use crate::body::metadata::{INITIATOR, STORAGE_CLASS, value_of};
 use crate::error::StoreError;
 use crate::list::page::{ListPage, ListRow, Listing, Walk, common_prefix, walk};
 use crate::list::set_cursor::after;
+use crate::metadata::{INITIATOR, STORAGE_CLASS, value_of};
 use crate::multipart::part::upload_name;
 use crate::multipart::record::{Upload, UploadState};
 use crate::set::bucket_view::BucketView;
@@ -25,7 +25,7 @@ pub(crate) async fn list_uploads(coordinator: &Rc<Coordinator>, bucket: BucketVi
     let rows = Walk {
         space: Space::Upload,
         start: start_of(listing),
-        wanted: Some(&is_under_way),
+        wanted: Some(&is_in_progress),
         shows_markers: false,
     };
     let page = walk(coordinator, bucket, listing, &rows).await?;
@@ -81,7 +81,7 @@ fn start_of(listing: &Listing<'_>) -> Option<Bytes> {
     Some(behind.freeze())
 }
 
-fn is_under_way(head: &Head) -> bool {
+fn is_in_progress(head: &Head) -> bool {
     let state = Upload::of_head(head).map(|upload| upload.state);
     matches!(
         state,

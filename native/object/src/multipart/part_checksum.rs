@@ -4,7 +4,7 @@
 //! combine into it. COMPOSITE is the checksum of the parts' checksums, written `VALUE-PARTS`.
 
 use crate::body::checksum_kind::{ALGORITHM, COMPOSITE, TYPE};
-use crate::body::metadata::{INITIATOR, Metadata};
+use crate::metadata::{INITIATOR, Metadata};
 use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher, base64, combine, combine_crc32, combine_crc32c};
 

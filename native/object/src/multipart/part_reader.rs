@@ -168,7 +168,7 @@ impl PartReader {
     async fn find_and_open(&self, range: &PartRange) -> Result<PayloadReader, ReadError> {
         let (object, name) = (&self.operation.key, (range.part.number, range.part.write_id));
         let key = part_key(object.bucket, object.placement_name(), self.upload, name);
-        let operation = self.operation.beside(key).map_err(ReadError::Failed)?;
+        let operation = self.operation.sibling(key).map_err(ReadError::Failed)?;
         let (first, length) = (range.first + self.taken, range.length - self.taken);
         let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
         let need = Need::Data {

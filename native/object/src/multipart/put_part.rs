@@ -1,10 +1,10 @@
 //! Stores a part. Each copy of a part that is sent again is a key of its own; the last one counts, and the others are removed.
 
-use crate::body::encryption::{Opening, SEALED, TOLD_OF_ENCRYPTION, key_of_part, place_of};
-use crate::body::metadata::with_pairs;
+use crate::body::encryption::{ENCRYPTION_REPLY_HEADERS, Opening, SEALED, key_of_part, place_of};
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::Body;
 use crate::error::StoreError;
+use crate::metadata::with_pairs;
 use crate::multipart::part::{PartInfo, upload_name};
 use crate::multipart::part_checksum;
 use crate::multipart::record::{Upload, UploadState};
@@ -58,10 +58,10 @@ impl UploadId<'_> {
                 return Err(error);
             }
         };
-        let floor = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
-        let (origin, mut label) = received.propose(&part, &Condition::None, floor).await?;
+        let min_ballot = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
+        let (origin, mut label) = received.propose(&part, &Condition::None, min_ballot).await?;
         // The part itself has no headers; its client hears those of the object about encryption.
-        let shown = TOLD_OF_ENCRYPTION.map(|name| Some((name, upload.metadata.get(name)?)));
+        let shown = ENCRYPTION_REPLY_HEADERS.map(|name| Some((name, upload.metadata.get(name)?)));
         label.metadata = with_pairs(&label.metadata, shown.into_iter().flatten());
         // The upload may have ended meanwhile. Then this part is not needed.
         match self.is_lost(number, write_id).await {

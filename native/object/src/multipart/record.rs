@@ -14,9 +14,9 @@
 //! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`). Nodes of
 //! the first release do not know that, and would take its parts for waste. They leave alone what is in a state that they do not know.
 
-use crate::body::metadata::{Metadata, hex, unhex};
-use crate::body::version_id::first_proposed;
 use crate::error::StoreError;
+use crate::metadata::version_id::first_proposed;
+use crate::metadata::{Metadata, hex, unhex};
 use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::read::locate::{Need, head, locate};
 use crate::read::version::ReadError;

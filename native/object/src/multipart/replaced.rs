@@ -3,16 +3,16 @@
 //! They may go once a newer version is committed and the upload can't become the object again. Its record says so: `done` is written only after
 //! the object was committed, and then no Complete writes it any more.
 
-use crate::body::metadata::{unhex, value_of};
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
-use crate::multipart::kept::PARTS_OF;
+use crate::metadata::{unhex, value_of};
+use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{upload_name, upload_of};
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::Versioning;
 use crate::set::coordinator::Coordinator;
-use crate::set::kept_version::twin;
+use crate::set::noncurrent_key::twin;
 use crate::set::operation::Operation;
 use bytes::{BufMut, BytesMut};
 use openlake_drive::mutation::{Mutation, is_on};
@@ -119,7 +119,7 @@ async fn uploads_of(coordinator: &Rc<Coordinator>, object: &Key) -> Result<Vec<(
         space: Space::Upload,
         name: prefix.clone(),
     };
-    let operation = Operation::new(coordinator, object.clone(), None)?.beside(records)?;
+    let operation = Operation::new(coordinator, object.clone(), None)?.sibling(records)?;
     let mut cursor = SetCursor::new(operation, prefix.clone(), prefix);
     let mut uploads = Vec::new();
     loop {

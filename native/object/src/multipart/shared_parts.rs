@@ -1,11 +1,11 @@
 //! Several versions of an object with the same parts, as when its tags are changed: only the manifest is written again.
 
-use crate::body::metadata::Metadata;
-use crate::body::version_id::first_proposed;
 use crate::error::StoreError;
+use crate::metadata::Metadata;
+use crate::metadata::version_id::first_proposed;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
-use crate::set::kept_version::twin;
+use crate::set::noncurrent_key::twin;
 use openlake_drive::Head;
 
 /// How often to look again at a record that was changed meanwhile.

@@ -3,9 +3,9 @@
 //! A part's key has its write id in it, so parts never change: a part that comes late does not replace one that a manifest names.
 
 use crate::body::checksum_kind::ChecksumKind;
-use crate::body::metadata::{Metadata, STORAGE_CLASS};
 use crate::error::StoreError;
 use crate::list::set_cursor::{MOST_ROWS, SetCursor};
+use crate::metadata::{Metadata, STORAGE_CLASS};
 use crate::multipart::list_uploads::begun_ms;
 use crate::multipart::manifest::{Manifest, read_manifest};
 use crate::multipart::part::{PartInfo, PartList, PartRange, part_key, upload_name};
@@ -145,8 +145,8 @@ impl UploadId<'_> {
     }
     async fn scan_parts(&self, prefix: Bytes, range: PartRange, rows: usize) -> Result<Vec<(PartInfo, Head)>, StoreError> {
         let operation = self.operation(Space::Part, prefix.clone())?;
-        // Parts lie in the set of their object's key, which `beside` keeps.
-        let operation = self.record()?.beside(operation.key.clone())?;
+        // Parts lie in the set of their object's key, which `sibling` keeps.
+        let operation = self.record()?.sibling(operation.key.clone())?;
         let first = range.after.saturating_add(1).to_be_bytes();
         let from = [&upload_name(self.object, self.upload)[..], &first].concat();
         let mut cursor = SetCursor::new(operation, prefix, from.into());
@@ -221,7 +221,7 @@ impl UploadId<'_> {
         let found = match found.filter(|head| head.write_id == write_id) {
             Some(head) => Some(head),
             // Another write took its place, and kept it.
-            None => self.kept_version(None).await?,
+            None => self.noncurrent_version(None).await?,
         };
         let Some(head) = found else {
             return upload.change(record, UploadState::Aborted).await.map_err(raced);
@@ -275,8 +275,8 @@ impl UploadId<'_> {
             None => u64::MAX,
         };
         // The object is kept before it is replaced, so it is looked for in this order.
-        let is_kept = replaced_ms > 0 && self.kept_version(origin).await?.is_some();
-        Ok(if is_kept { 0 } else { replaced_ms })
+        let is_preserved = replaced_ms > 0 && self.noncurrent_version(origin).await?.is_some();
+        Ok(if is_preserved { 0 } else { replaced_ms })
     }
 
     /// The manifest of the object, if that is still the one that this upload became.

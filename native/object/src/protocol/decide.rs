@@ -4,7 +4,7 @@
 //! followed; then the first value would return on top of it. So the writer looks at what the key holds, and at what may have become of each
 //! of its attempts.
 
-use crate::protocol::judge::{Finding, Found};
+use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::shared_write::SharedWrite;
 use crate::set::quorum::Quorum;
 use crate::set::slot_mask::{SlotMask, count};
@@ -96,11 +96,11 @@ fn cannot_return(writer: &Writer<'_>, attempt: &Attempt, found: &Found) -> bool 
 /// Whether too few drives can have accepted the attempt to be re-proposed.
 fn never_adopted(writer: &Writer<'_>, attempt: &Attempt) -> bool {
     let doubtful = count(attempt.refused & attempt.doubtful);
-    is_refused_beside(writer, attempt, doubtful.min(writer.quorum.blanks()))
+    is_refused_elsewhere(writer, attempt, doubtful.min(writer.quorum.blanks()))
 }
 
 /// The same if this many of the drives that refused were replaced since.
-fn is_refused_beside(writer: &Writer<'_>, attempt: &Attempt, blanks: usize) -> bool {
+fn is_refused_elsewhere(writer: &Writer<'_>, attempt: &Attempt, blanks: usize) -> bool {
     let not_refused = writer.quorum.slots().saturating_sub(count(attempt.refused));
     not_refused < writer.quorum.adoption(blanks, writer.needed)
 }
@@ -131,13 +131,13 @@ pub fn effect(writer: &Writer<'_>, finding: Option<&Finding>) -> Effect {
     let of_attempt = |attempt: &Attempt| {
         let above = committed.filter(|found| attempt.ballot < found.head.ballot);
         let is_overtaken = above.is_some_and(|found| found.head.base.is_some_and(|base| base < attempt.ballot));
-        if is_overtaken || is_refused_beside(writer, attempt, writer.quorum.blanks()) {
+        if is_overtaken || is_refused_elsewhere(writer, attempt, writer.quorum.blanks()) {
             return Effect::Never;
         }
         match (never_adopted(writer, attempt), above) {
             (true, Some(_)) => Effect::Never,
             (true, None) => Effect::NotYet,
-            (false, _) if is_refused_beside(writer, attempt, 0) => Effect::Doubtful,
+            (false, _) if is_refused_elsewhere(writer, attempt, 0) => Effect::Doubtful,
             (false, _) => Effect::Possible,
         }
     };

@@ -1,7 +1,7 @@
 //! A version on its way to the slots: one record for all, and for each slot the form in which its bytes travel.
 
 use crate::body::stripe::{Geometry, INLINE_BYTES, shards_needed_of};
-use crate::body::version_id::first_proposed;
+use crate::metadata::version_id::first_proposed;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
 use bytes::Bytes;

@@ -28,7 +28,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// If some slots refused a prepare, the others get so many times the usual time: they may let it wait behind other writers.
-const CONTENDED_PATIENCE: u32 = 8;
+const CONTENDED_TIMEOUT: u32 = 8;
 
 /// An answer, or why there is none.
 struct Reply {
@@ -41,7 +41,7 @@ struct Reply {
 /// The proposer of one write, or of what resolves a key.
 pub(crate) struct Proposer {
     operation: Rc<Operation>,
-    floor: Ballot,
+    min_ballot: Ballot,
     rounds: Vec<Round>,
     answers: Vec<(u8, KeyState)>,
     prepared: Ballot,
@@ -51,16 +51,16 @@ pub(crate) struct Proposer {
     witnessed: Option<Ballot>,
     shared: Option<SharedWrite>,
     /// Slow slots get so many times the usual time in a prepare.
-    patience: u32,
+    wait_factor: u32,
     replies: FuturesUnordered<LocalBoxFuture<'static, Reply>>,
 }
 
 impl Proposer {
-    /// `floor`: the highest ballot seen so far.
-    pub fn new(operation: Rc<Operation>, floor: Ballot) -> Proposer {
+    /// `min_ballot`: the highest ballot seen so far.
+    pub fn new(operation: Rc<Operation>, min_ballot: Ballot) -> Proposer {
         Proposer {
             operation,
-            floor,
+            min_ballot,
             rounds: Vec::new(),
             answers: Vec::new(),
             prepared: Ballot::ZERO,
@@ -69,36 +69,36 @@ impl Proposer {
             closed: 0,
             witnessed: None,
             shared: None,
-            patience: 1,
+            wait_factor: 1,
             replies: FuturesUnordered::new(),
         }
     }
     /// The same for a write that others may propose too. All ballots lie above the one that was promised before any coordinator proposed
     /// it.
-    pub fn of_shared(operation: Rc<Operation>, floor: Ballot, shared: Option<SharedWrite>) -> Proposer {
+    pub fn of_shared(operation: Rc<Operation>, min_ballot: Ballot, shared: Option<SharedWrite>) -> Proposer {
         let since = shared.map(|shared| shared.since);
         Proposer {
             shared,
             witnessed: since,
-            ..Proposer::new(operation, floor.max(since.unwrap_or(Ballot::ZERO)))
+            ..Proposer::new(operation, min_ballot.max(since.unwrap_or(Ballot::ZERO)))
         }
     }
     /// Gives slow slots more time in the next prepare, as the last one left something open.
-    pub fn be_patient(&mut self) {
-        self.patience = (self.patience * 4).min(256);
+    pub fn wait_for_contention(&mut self) {
+        self.wait_factor = (self.wait_factor * 4).min(256);
     }
     pub fn shared(&self) -> Option<SharedWrite> {
         self.shared
     }
     /// A new ballot, above all seen.
     pub fn next_ballot(&mut self) -> Ballot {
-        let ballot = self.operation.next_ballot(self.floor);
-        self.floor = self.floor.max(ballot);
+        let ballot = self.operation.next_ballot(self.min_ballot);
+        self.min_ballot = self.min_ballot.max(ballot);
         ballot
     }
     /// The highest ballot seen or used.
-    pub fn floor(&self) -> Ballot {
-        self.floor
+    pub fn min_ballot(&self) -> Ballot {
+        self.min_ballot
     }
     /// What is known of each attempt.
     pub fn attempts(&self) -> Vec<Attempt> {
@@ -173,7 +173,7 @@ impl Proposer {
                 RoundState::Refused => return Proposed::Refused,
                 RoundState::Silent if !self.rounds[index].awaits_more_untaken() => return Proposed::Silent,
                 RoundState::Doubtful | RoundState::Silent if until.is_none() => {
-                    until = Some(operation.coordinator.after(operation.patience()))
+                    until = Some(operation.coordinator.after(operation.hedge_delay()))
                 }
                 RoundState::Doubtful | RoundState::Silent | RoundState::Open => {}
             }
@@ -212,12 +212,12 @@ impl Proposer {
             }
             // With W promises, the others may only tell more. With fewer, they may be waiting behind other writers.
             if promised && !had_enough {
-                (until, had_enough) = (Some(operation.coordinator.after(operation.patience() * self.patience)), true);
+                (until, had_enough) = (Some(operation.coordinator.after(operation.hedge_delay() * self.wait_factor)), true);
             } else if until.is_none() && self.refusals != 0 {
                 until = Some(
                     operation
                         .coordinator
-                        .after(operation.patience() * self.patience * CONTENDED_PATIENCE),
+                        .after(operation.hedge_delay() * self.wait_factor * CONTENDED_TIMEOUT),
                 );
             }
             if !self.next_reply(until).await {

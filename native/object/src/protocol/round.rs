@@ -111,7 +111,7 @@ impl Round {
         if state.records.iter().any(|record| record.ballot == ballot) {
             return self.note_accepted(slot);
         }
-        if forgotten.max(state.committed) < Some(ballot) && state.floor > ballot {
+        if forgotten.max(state.committed) < Some(ballot) && state.min_ballot > ballot {
             self.any_refusal = true;
             self.closed |= bit(slot);
             self.refused |= bit(slot);

@@ -6,7 +6,7 @@
 //! committed, and the write may be proposed. A version proposed above that ballot was not committed when the write began. So the table in
 //! protocol.md, "Refused writes", holds with this ballot in place of the unknown ones.
 
-use crate::protocol::judge::Found;
+use crate::protocol::evaluate::Found;
 use openlake_drive::Ballot;
 
 /// What a coordinator knows of the others' proposals of its write.

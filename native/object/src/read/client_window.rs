@@ -127,7 +127,7 @@ impl Version {
             let mut brought = if missing == 0 {
                 Vec::new()
             } else {
-                self.blocks_beside(index, missing, &read).await?
+                self.blocks_with(index, missing, &read).await?
             }
             .into_iter();
             for place in &places {
@@ -161,9 +161,9 @@ impl Version {
                 None
             }
         };
-        let is_whole =
+        let is_complete =
             |blocks: &Vec<DeliveredBlock>| blocks.len() as u64 == count && blocks.iter().all(|one| u64::from(one.length) == block);
-        let delivered = delivered.filter(is_whole);
+        let delivered = delivered.filter(is_complete);
         if delivered.is_none() {
             window.declined.set(window.declined.get() | bit(slot));
         }

@@ -63,10 +63,10 @@ impl Fetches {
     pub fn is_empty(&self) -> bool {
         self.pending.is_empty()
     }
-    /// The next answer. `None`: none came for `patience` although all were asked, or the operation's time is up.
-    pub async fn next(&mut self, operation: &Operation, patience: Duration) -> Option<Reply> {
+    /// The next answer. `None`: none came for `hedge_delay` although all were asked, or the operation's time is up.
+    pub async fn next(&mut self, operation: &Operation, hedge_delay: Duration) -> Option<Reply> {
         let runtime = &operation.coordinator.runtime;
-        let mut until = runtime.now().after(patience);
+        let mut until = runtime.now().after(hedge_delay);
         loop {
             let alarm = pin!(runtime.sleep_until(until));
             if let Either::Left((reply, _)) = select(self.pending.next(), alarm).await {
@@ -74,10 +74,10 @@ impl Fetches {
             }
             let waits = self.sending.waiting.get() > 0;
             let sent = if waits { runtime.now() } else { self.sending.last.get() };
-            if sent.after(patience) <= until || operation.remaining().is_zero() {
+            if sent.after(hedge_delay) <= until || operation.remaining().is_zero() {
                 return None;
             }
-            until = sent.after(patience);
+            until = sent.after(hedge_delay);
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Finds a version of an object: the newest one, or the one that a client names.
 
-use crate::body::info::last_modified_ms;
-use crate::body::version_id::{VersionId, VersionPlace};
 use crate::error::{DeleteMarker, StoreError};
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::read::locate::{Need, locate};
 use crate::read::version::Located;
-use crate::set::kept_version::kept_key;
+use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
 use openlake_drive::{Ballot, Kind};
 use std::rc::Rc;
@@ -31,17 +31,17 @@ pub(crate) async fn find(
     if !place.keeps(version) {
         return Err(StoreError::NoSuchVersion);
     }
-    let kept = operation.beside(kept_key(&operation.key, version))?;
-    match locate(&kept, need).await? {
-        Some(located) if VersionPlace::of(&located.head).is_some() => live(&kept, located, StoreError::IsDeleteMarker),
+    let noncurrent = operation.sibling(noncurrent_key(&operation.key, version))?;
+    match locate(&noncurrent, need).await? {
+        Some(located) if VersionPlace::of(&located.head).is_some() => live(&noncurrent, located, StoreError::IsDeleteMarker),
         _ => Err(StoreError::NoSuchVersion),
     }
 }
 
 /// Whether the version that was first proposed at `origin` was kept by another write.
-pub(crate) async fn was_kept(operation: &Rc<Operation>, origin: Ballot) -> Result<bool, StoreError> {
-    let kept = operation.beside(kept_key(&operation.key, VersionId::Named(origin)))?;
-    let found = locate(&kept, Need::Head).await?;
+pub(crate) async fn was_preserved(operation: &Rc<Operation>, origin: Ballot) -> Result<bool, StoreError> {
+    let noncurrent = operation.sibling(noncurrent_key(&operation.key, VersionId::Named(origin)))?;
+    let found = locate(&noncurrent, Need::Head).await?;
     Ok(found.is_some_and(|located| VersionPlace::of(&located.head).is_some()))
 }
 

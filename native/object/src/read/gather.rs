@@ -1,6 +1,6 @@
 //! Asks the slots of a set what they hold of a key, and collects their answers.
 
-use crate::protocol::judge::{Finding, judge};
+use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, bit};
@@ -10,7 +10,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// When all slots were asked, slow ones get so many times the usual answer time before the key is resolved without them.
-pub(crate) const STRAGGLER_PATIENCE: u32 = 4;
+pub(crate) const STRAGGLER_FACTOR: u32 = 4;
 
 /// Answers to one `Read`, as they come.
 pub(crate) struct Gather {
@@ -71,9 +71,9 @@ impl Gather {
     pub fn pending(&self) -> usize {
         self.at_hand.len() + self.pending.as_ref().map_or(0, Fetches::len)
     }
-    pub fn judge(&self) -> Finding {
+    pub fn evaluate(&self) -> Finding {
         let answers: Vec<(u8, &KeyState)> = self.answers.iter().map(|(slot, state)| (*slot, state)).collect();
-        judge(self.operation.quorum, &answers)
+        evaluate(self.operation.quorum, &answers)
     }
     /// Waits for an answer. `Some(true)`: it counts; `Some(false)`: that slot does not tell; `None`: `wait` passed, or no slot is left to
     /// answer.
@@ -104,7 +104,7 @@ impl Gather {
         while !gather.is_idle() {
             let enough = gather.answers.len() >= operation.quorum.write();
             let wait = if enough {
-                operation.patience() * STRAGGLER_PATIENCE
+                operation.hedge_delay() * STRAGGLER_FACTOR
             } else {
                 operation.remaining()
             };

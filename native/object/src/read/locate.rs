@@ -16,8 +16,8 @@
 use crate::body::memory::Hold;
 use crate::body::stripe::{BLOCK_SHIFT, shards_needed};
 use crate::error::StoreError;
-use crate::protocol::judge::{Finding, Found};
-use crate::read::gather::{Gather, STRAGGLER_PATIENCE};
+use crate::protocol::evaluate::{Finding, Found};
+use crate::read::gather::{Gather, STRAGGLER_FACTOR};
 use crate::read::resolve::resolve;
 use crate::read::version::Located;
 use crate::set::operation::Operation;
@@ -74,14 +74,14 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
     let finding = loop {
         let reply = gather.next(time_to_wait(&gather, need, all_asked)).await;
         if reply == Some(true) && gather.answers.len() >= quorum.read() {
-            let finding = gather.judge();
+            let finding = gather.evaluate();
             if is_final(&finding, need) {
                 break finding;
             }
         }
         match reply {
-            None if all_asked => break gather.judge(),
-            Some(_) if all_asked && gather.is_idle() => break gather.judge(),
+            None if all_asked => break gather.evaluate(),
+            Some(_) if all_asked && gather.is_idle() => break gather.evaluate(),
             // One more slot for each that is late.
             None => {
                 let hedged = gather.ask_more(gather.pending().max(1));
@@ -103,14 +103,14 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
 fn time_to_wait(gather: &Gather, need: Need, all_asked: bool) -> Duration {
     let operation = &gather.operation;
     if !all_asked {
-        return operation.patience();
+        return operation.hedge_delay();
     }
     // Below W answers nothing can be resolved, and with too few shards nothing can be decoded. Only the late slots can help.
-    let lacks_shards = || matches!(gather.judge(), Finding::Committed(found) if !need.is_met_by(&found));
+    let lacks_shards = || matches!(gather.evaluate(), Finding::Committed(found) if !need.is_met_by(&found));
     if gather.answers.len() < operation.quorum.write() || lacks_shards() {
         return operation.remaining();
     }
-    operation.patience() * STRAGGLER_PATIENCE
+    operation.hedge_delay() * STRAGGLER_FACTOR
 }
 
 /// Whether more answers would change nothing.

@@ -1,8 +1,8 @@
 //! Reads a version to its end though others write the object. Where versions are kept, what was overwritten lies under another key by then.
 
-use crate::body::info::last_modified_ms;
-use crate::body::version_id::VersionPlace;
 use crate::error::StoreError;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::VersionPlace;
 use crate::read::find::find;
 use crate::read::locate::Need;
 use crate::read::version::{ReadError, Version};
@@ -40,7 +40,7 @@ async fn find_again(version: &Version) -> Result<Version, ReadError> {
     };
     // There may be another `null` by now. Time and ETag stay when a version is kept or its metadata changes.
     let identity = |head: &Head| (last_modified_ms(head), head.etag, head.coding, head.payload_size);
-    let object = version.operation.beside(Key {
+    let object = version.operation.sibling(Key {
         bucket: key.bucket,
         space: Space::Object,
         name: key.name.slice(..key.placement_name().len()),

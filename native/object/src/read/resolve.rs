@@ -14,7 +14,7 @@
 
 use crate::body::stripe::shards_needed;
 use crate::error::StoreError;
-use crate::protocol::judge::{Finding, Found, judge};
+use crate::protocol::evaluate::{Finding, Found, evaluate};
 use crate::protocol::outcome::{Prepared, Proposed};
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
@@ -56,17 +56,17 @@ pub(crate) async fn repropose_on_top(operation: &Rc<Operation>) -> Result<Option
     Err(operation.unavailable("resolve: other writers were faster each time"))
 }
 
-/// The same once, above `floor` and within the operation's deadline.
-pub(crate) async fn repropose_on_top_once(operation: &Rc<Operation>, floor: Ballot) -> Result<Option<Located>, ReadError> {
-    prepare_and_repropose(operation, Proposer::new(operation.clone(), floor), true).await
+/// The same once, above `min_ballot` and within the operation's deadline.
+pub(crate) async fn repropose_on_top_once(operation: &Rc<Operation>, min_ballot: Ballot) -> Result<Option<Located>, ReadError> {
+    prepare_and_repropose(operation, Proposer::new(operation.clone(), min_ballot), true).await
 }
 
 /// One try.
 async fn resolve_newest(operation: &Rc<Operation>) -> Result<Option<Located>, ReadError> {
-    operation.coordinator.runtime.sleep(operation.patience()).await;
+    operation.coordinator.runtime.sleep(operation.hedge_delay()).await;
     let gather = Gather::all(operation).await;
     let (write, slots) = (operation.quorum.write(), operation.quorum.slots());
-    let found = match gather.judge() {
+    let found = match gather.evaluate() {
         Finding::Absent => return Ok(None),
         Finding::Committed(found) => return Ok(Some(committed(operation, found))),
         Finding::InDoubt(found) if gather.answers.len() >= write => found,
@@ -75,8 +75,13 @@ async fn resolve_newest(operation: &Rc<Operation>) -> Result<Option<Located>, Re
             return Err(ReadError::Failed(operation.unavailable(&text)));
         }
     };
-    let floor = gather.answers.iter().map(|(_, state)| state.floor).max().unwrap_or(Ballot::ZERO);
-    let mut proposer = Proposer::new(operation.clone(), floor);
+    let min_ballot = gather
+        .answers
+        .iter()
+        .map(|(_, state)| state.min_ballot)
+        .max()
+        .unwrap_or(Ballot::ZERO);
+    let mut proposer = Proposer::new(operation.clone(), min_ballot);
     let shards = reconstruct_shards(operation, &found.head, found.holders).await?;
     let proposal = Proposal::of_head(&found.head, shards);
     match proposer.propose(proposal, found.accepted, false).await {
@@ -106,7 +111,7 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
             }
             Prepared::TooFew | Prepared::OwnCommitted(_) => return Err(failed(&too_few("resolve", write, slots))),
         };
-        let found = match judge_promises(operation, proposer.answers()) {
+        let found = match evaluate_promises(operation, proposer.answers()) {
             Finding::Absent if !always => return Ok(None),
             Finding::Absent => {
                 let nothing =
@@ -153,14 +158,14 @@ pub(crate) async fn reproposal_of(operation: &Rc<Operation>, found: &Found, ball
 }
 
 /// What the promises prove about the key.
-pub(crate) fn judge_promises(operation: &Operation, answers: &[(u8, KeyState)]) -> Finding {
+pub(crate) fn evaluate_promises(operation: &Operation, answers: &[(u8, KeyState)]) -> Finding {
     let answers: Vec<(u8, &KeyState)> = answers.iter().map(|(slot, state)| (*slot, state)).collect();
-    judge(operation.quorum, &answers)
+    evaluate(operation.quorum, &answers)
 }
 
 /// Whether the promises tell what the key holds, and have enough shards of it to re-propose it.
 pub(crate) fn is_decodable(operation: &Operation, answers: &[(u8, KeyState)]) -> bool {
-    match judge_promises(operation, answers) {
+    match evaluate_promises(operation, answers) {
         Finding::Absent => true,
         Finding::TooFew => false,
         Finding::Committed(found) | Finding::InDoubt(found) => count(found.holders) >= shards_needed(&found.head),

@@ -46,7 +46,7 @@ impl Version {
             if span.pending.is_empty() || self.operation.remaining().is_zero() {
                 return span.fetched;
             }
-            let Some((slot, result)) = span.pending.next(&self.operation, self.patience()).await else {
+            let Some((slot, result)) = span.pending.next(&self.operation, self.hedge_delay()).await else {
                 span.late |= span.in_flight;
                 continue;
             };

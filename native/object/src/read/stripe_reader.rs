@@ -50,7 +50,7 @@ pub(crate) struct StripeReader {
     deliveries: VecDeque<(oneshot::Receiver<Placed>, Hold)>,
     failed: bool,
     /// It was opened for all bytes of the version.
-    is_whole: bool,
+    is_complete: bool,
 }
 
 impl StripeReader {
@@ -60,7 +60,7 @@ impl StripeReader {
         let is_inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
         let end = first.saturating_add(length).min(version.head.payload_size);
         let mut reader = StripeReader {
-            is_whole: first == 0 && end == version.head.payload_size,
+            is_complete: first == 0 && end == version.head.payload_size,
             version: Rc::new(version),
             moved: FoundAgain::default(),
             position: first,
@@ -94,7 +94,7 @@ impl StripeReader {
     /// Where the bytes lie, if these are all of the version.
     pub fn stored(&self) -> Option<StoredBytes> {
         let Version { operation, head, .. } = &*self.version;
-        self.is_whole.then(|| StoredBytes {
+        self.is_complete.then(|| StoredBytes {
             set: operation.set().id,
             key: operation.key.clone(),
             head: head.clone(),
@@ -171,7 +171,7 @@ impl StripeReader {
         while !self.failed && self.deliveries.len() < DELIVERIES {
             let first = self.position / stripe;
             let last = (first + (DELIVERED_BYTES / stripe).max(1)).min(self.end / stripe);
-            if !self.position.is_multiple_of(stripe) || first >= last || self.version.head.coding.whole {
+            if !self.position.is_multiple_of(stripe) || first >= last || self.version.head.coding.replicated {
                 return;
             }
             // Nodes may decline, and then the bytes come here.

@@ -76,18 +76,18 @@ impl Version {
     }
 
     /// After this time, others are asked beside the slow ones.
-    pub fn patience(&self) -> Duration {
+    pub fn hedge_delay(&self) -> Duration {
         if self.unhurried {
             return self.operation.coordinator.deadline / 8;
         }
-        self.operation.patience()
+        self.operation.hedge_delay()
     }
 
     /// Payload bytes `first..first + length`. If that is more than a stripe, each drive gets one request for all its blocks.
     pub async fn read(&self, first: u64, length: u64) -> Result<Vec<Bytes>, ReadError> {
         let (stripe, end) = (self.geometry.stripe(), first + length);
         let stripes = first / stripe..end.div_ceil(stripe);
-        let ahead = if stripes.end - stripes.start > 1 && !self.head.coding.whole {
+        let ahead = if stripes.end - stripes.start > 1 && !self.head.coding.replicated {
             let data = (0..self.head.coding.data).fold(0, |mask, slot| mask | bit(slot));
             self.fetch(stripes.clone(), data).await
         } else {
@@ -105,7 +105,7 @@ impl Version {
     async fn read_stripe(&self, index: u64, first: u64, length: u64, ahead: &[(u8, ShardBytes)]) -> Result<Vec<Bytes>, ReadError> {
         let wanted = self.geometry.blocks_of_range(index, first, length);
         let mask = wanted.clone().fold(0, |mask, slot| mask | bit(slot as u8));
-        let blocks = self.blocks_beside(index, mask, ahead).await?;
+        let blocks = self.blocks_with(index, mask, ahead).await?;
         let span = self.geometry.block_span(index);
         let mut pieces = Vec::with_capacity(blocks.len());
         for (slot, block) in blocks {
@@ -121,11 +121,11 @@ impl Version {
 
     /// Blocks of one stripe, for the slots in `wanted`, in order of slot.
     pub async fn blocks(&self, index: u64, wanted: SlotMask) -> Result<Vec<(u8, Bytes)>, ReadError> {
-        self.blocks_beside(index, wanted, &[]).await
+        self.blocks_with(index, wanted, &[]).await
     }
 
     /// The same. `ahead`: blocks that were read already.
-    pub async fn blocks_beside(&self, index: u64, wanted: SlotMask, ahead: &[(u8, ShardBytes)]) -> Result<Vec<(u8, Bytes)>, ReadError> {
+    pub async fn blocks_with(&self, index: u64, wanted: SlotMask, ahead: &[(u8, ShardBytes)]) -> Result<Vec<(u8, Bytes)>, ReadError> {
         let mut stripe = self.start(index, ahead);
         let needed = shards_needed(&self.head);
         let mut hedged = false;
@@ -138,7 +138,7 @@ impl Version {
                 return Err(self.failed(&stripe, needed));
             }
             let pending = stripe.pending.get_or_insert_default();
-            match pending.next(&self.operation, self.patience()).await {
+            match pending.next(&self.operation, self.hedge_delay()).await {
                 Some((slot, result)) => self.take(&mut stripe, slot, result),
                 None if self.operation.remaining().is_zero() => return Err(self.failed(&stripe, needed)),
                 None => {
@@ -153,7 +153,7 @@ impl Version {
     fn start(&self, index: u64, ahead: &[(u8, ShardBytes)]) -> Stripe {
         let mut have = vec![None; self.geometry.slots()];
         for (slot, held) in have.iter_mut().enumerate() {
-            if !self.head.coding.whole && self.geometry.block_length(slot, index) == 0 {
+            if !self.head.coding.replicated && self.geometry.block_length(slot, index) == 0 {
                 *held = Some(Bytes::new());
             }
         }
@@ -207,8 +207,8 @@ impl Version {
     fn ask(&self, stripe: &mut Stripe, wanted: SlotMask, needed: usize, hedged: bool) {
         let slots = self.geometry.slots() as u8;
         let has = |stripe: &Stripe, slot: u8| stripe.have.get(usize::from(slot)).is_some_and(Option::is_some);
-        let whole = self.head.coding.whole;
-        if !hedged && !whole {
+        let replicated = self.head.coding.replicated;
+        if !hedged && !replicated {
             for slot in (0..slots).filter(|slot| wanted & self.holders & bit(*slot) != 0) {
                 if !has(stripe, slot)
                     && stripe.asked & bit(slot) == 0
@@ -274,7 +274,7 @@ impl Version {
         if present.len() < needed {
             return Ok(None);
         }
-        if self.head.coding.whole {
+        if self.head.coding.replicated {
             let any = stripe.have.iter().flatten().next().cloned().unwrap_or_default();
             return Ok(Some(wanted.into_iter().map(|slot| (slot, any.clone())).collect()));
         }

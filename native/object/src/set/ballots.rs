@@ -26,11 +26,11 @@ impl Ballots {
             far: Clock::default(),
         }
     }
-    /// A ballot above `floor` that was never used before. If the floor lies further ahead than any sound clock, only its counter goes on,
+    /// A ballot above `min_ballot` that was never used before. If the floor lies further ahead than any sound clock, only its counter goes on,
     /// and the node's clock does not follow.
-    pub fn next(&self, wall_ms: u64, floor: Ballot, node: u32, boot: u32) -> Ballot {
-        let least = floor.clock.min(LARGEST_CLOCK);
-        if floor.time_ms() > wall_ms + MAX_SKEW_MS {
+    pub fn next(&self, wall_ms: u64, min_ballot: Ballot, node: u32, boot: u32) -> Ballot {
+        let least = min_ballot.clock.min(LARGEST_CLOCK);
+        if min_ballot.time_ms() > wall_ms + MAX_SKEW_MS {
             return Ballot {
                 clock: self.far.next_above(0, least),
                 node,
@@ -48,8 +48,8 @@ impl Ballots {
         self.clock.sound_wall_ms(wall_ms, now)
     }
     /// A drive refused at this floor. The node's next ballots start above it, so that it refuses only once.
-    pub fn learn_floor(&self, wall_ms: u64, floor: Ballot) {
-        self.clock.merge(floor.clock, wall_ms);
+    pub fn learn_min_ballot(&self, wall_ms: u64, min_ballot: Ballot) {
+        self.clock.merge(min_ballot.clock, wall_ms);
     }
 }
 

@@ -1,6 +1,6 @@
 //! The bucket that a key is in, as an operation meets it.
 
-use crate::body::version_id::VersionId;
+use crate::metadata::version_id::VersionId;
 pub use openlake_drive::RESERVED_BUCKET;
 use openlake_drive::{Ballot, Key, Space};
 use openlake_peer::{Fence, Signer};

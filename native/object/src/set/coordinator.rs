@@ -29,7 +29,7 @@ pub(crate) trait BucketRevisions {
 }
 
 /// Enough for a few large versions, or some hundred small ones, at the same time.
-const KEEP_BYTES: usize = 32 << 20;
+const PRESERVE_BYTES: usize = 32 << 20;
 
 /// What a coordinator is, and may use.
 pub(crate) struct CoordinatorOptions {
@@ -70,7 +70,7 @@ pub(crate) struct Coordinator {
     pub hints: Hints,
     pub body_budget: Rc<BodyBudget>,
     /// Memory for versions that are being kept. Whoever keeps one has memory for its own body already, and must not wait for more of that.
-    pub keep_budget: Rc<BodyBudget>,
+    pub preserve_budget: Rc<BodyBudget>,
     /// Requests of clients that move bytes, so far: healing steps back while there are many.
     pub client_requests: Cell<u64>,
     /// Bytes that a drive sends with a head, by which reads ask for turns: nobody knows them before they come.
@@ -95,7 +95,7 @@ impl Coordinator {
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
             body_budget: BodyBudget::new(options.body_bytes),
-            keep_budget: BodyBudget::new(KEEP_BYTES),
+            preserve_budget: BodyBudget::new(PRESERVE_BYTES),
             client_requests: Cell::default(),
             first_blocks: RunningMean::default(),
             degraded_reads: RefCell::default(),
@@ -141,13 +141,13 @@ impl Coordinator {
         let hold = self.body_budget.admit(&self.runtime, bytes, self.deadline).await;
         hold.ok_or(StoreError::Busy)
     }
-    /// A ballot never used before, above `floor`.
-    pub fn next_ballot(&self, floor: Ballot) -> Ballot {
-        self.ballots.next(self.wall_ms(), floor, self.node, self.boot)
+    /// A ballot never used before, above `min_ballot`.
+    pub fn next_ballot(&self, min_ballot: Ballot) -> Ballot {
+        self.ballots.next(self.wall_ms(), min_ballot, self.node, self.boot)
     }
-    /// A drive refused because of `floor`.
-    pub fn learn_floor(&self, floor: Ballot) {
-        self.ballots.learn_floor(self.wall_ms(), floor);
+    /// A drive refused because of `min_ballot`.
+    pub fn learn_min_ballot(&self, min_ballot: Ballot) {
+        self.ballots.learn_min_ballot(self.wall_ms(), min_ballot);
     }
     /// 128 random bits.
     pub fn new_write_id(&self) -> WriteId {

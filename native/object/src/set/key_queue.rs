@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 
-type Waiting = Rc<RefCell<HashMap<Key, VecDeque<oneshot::Sender<Turn>>>>>;
+type Waiting = Rc<RefCell<HashMap<Key, VecDeque<oneshot::Sender<KeyGuard>>>>>;
 
 /// Queues by key. There is an entry while a write has its turn.
 #[derive(Clone, Default)]
@@ -15,7 +15,7 @@ pub(crate) struct KeyQueue {
 }
 
 /// A write's turn. Dropping it passes it on, also if the next waiter gave up meanwhile.
-pub(crate) struct Turn {
+pub(crate) struct KeyGuard {
     /// `None` after it was passed on.
     waiting: Option<Waiting>,
     key: Key,
@@ -23,7 +23,7 @@ pub(crate) struct Turn {
 
 impl KeyQueue {
     /// Waits for the turn on `key`.
-    pub async fn turn(&self, key: &Key) -> Turn {
+    pub async fn acquire(&self, key: &Key) -> KeyGuard {
         let ahead = {
             let mut waiting = self.waiting.borrow_mut();
             match waiting.get_mut(key) {
@@ -39,31 +39,31 @@ impl KeyQueue {
             }
         };
         if let Some(ahead) = ahead
-            && let Ok(turn) = ahead.await
+            && let Ok(acquire) = ahead.await
         {
-            return turn;
+            return acquire;
         }
-        Turn {
+        KeyGuard {
             waiting: Some(self.waiting.clone()),
             key: key.clone(),
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for KeyGuard {
     fn drop(&mut self) {
         let Some(waiting) = self.waiting.take() else { return };
         loop {
             let next = waiting.borrow_mut().get_mut(&self.key).and_then(VecDeque::pop_front);
             let Some(next) = next else { break };
-            let turn = Turn {
+            let acquire = KeyGuard {
                 waiting: Some(waiting.clone()),
                 key: self.key.clone(),
             };
-            match next.send(turn) {
+            match next.send(acquire) {
                 Ok(()) => return,
                 // That waiter gave up: try the next one.
-                Err(mut turn) => turn.waiting = None,
+                Err(mut acquire) => acquire.waiting = None,
             }
         }
         waiting.borrow_mut().remove(&self.key);

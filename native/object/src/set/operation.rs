@@ -1,12 +1,12 @@
 //! The context of one operation on one key: its erasure set, its deadline, its bucket's revision, and why slots did not answer.
 
-use crate::body::stripe::{BLOCK_SHIFT, WHOLE_BELOW_BYTES};
+use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, Terms};
 use crate::set::coordinator::Coordinator;
 use crate::set::degraded_reads::DegradedReads;
-use crate::set::keeping::Keeping;
 use crate::set::placement;
+use crate::set::preservation::Preservation;
 use crate::set::quorum::Quorum;
 use crate::set::silence::{Silence, describe};
 use crate::set::slot_mask::{SlotMask, bit};
@@ -40,14 +40,14 @@ pub(crate) struct Operation {
     reasons: RefCell<Vec<(u8, Silence)>>,
     permit: RefCell<Option<Permit>>,
     urgency: Cell<Urgency>,
-    pub keeping: Keeping<Keeper>,
+    pub preservation: Preservation<Preserver>,
 }
 
 /// Asked after each prepare whether the operation's own version may still be proposed, in the place of what the key holds.
 pub(crate) type Permit = Box<dyn Fn(Option<Head>) -> LocalBoxFuture<'static, Result<(), StoreError>>>;
 
 /// Keeps a version, found on these slots, that an operation takes the place of. `false`: the key holds another one by now.
-pub(crate) type Keeper = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
+pub(crate) type Preserver = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
 
 impl Operation {
     /// On `key`, in the set that it is placed in. `terms`: those of the client's request.
@@ -91,14 +91,14 @@ impl Operation {
             reasons: RefCell::default(),
             permit: RefCell::default(),
             urgency: Cell::new(Urgency::Read),
-            keeping: Keeping::nothing(),
+            preservation: Preservation::nothing(),
         }))
     }
     /// The same for another key of this set (a part of the object).
-    pub fn beside(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
-        let beside = Operation::in_set(&self.coordinator, key, self.terms.get(), self.layout.clone(), self.position)?;
-        beside.urgency.set(self.urgency.get());
-        Ok(beside)
+    pub fn sibling(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
+        let sibling = Operation::in_set(&self.coordinator, key, self.terms.get(), self.layout.clone(), self.position)?;
+        sibling.urgency.set(self.urgency.get());
+        Ok(sibling)
     }
     /// What the bytes that it reads are for.
     pub fn urgency(&self) -> Urgency {
@@ -128,7 +128,7 @@ impl Operation {
             data: set.data,
             parity: set.parity,
             block_shift: BLOCK_SHIFT,
-            whole: length > 0 && length / u64::from(set.data) < WHOLE_BELOW_BYTES,
+            replicated: length > 0 && length / u64::from(set.data) < REPLICATE_BELOW_BYTES,
             manifest,
         }
     }
@@ -160,7 +160,7 @@ impl Operation {
         Duration::from_nanos(self.deadline.get().0.saturating_sub(self.coordinator.runtime.now().0))
     }
     /// How long a slow slot is worth waiting for: the 95th percentile of the slowest slot's answer times, between 2 and 200 ms.
-    pub fn patience(&self) -> Duration {
+    pub fn hedge_delay(&self) -> Duration {
         let longest = self
             .slots()
             .map(|slot| self.coordinator.slots.hedge_after(self.slot_id(slot)))
@@ -171,11 +171,11 @@ impl Operation {
     }
     /// Waits before another round, longer each time.
     pub async fn back_off(&self, round: u32) {
-        self.coordinator.back_off(round, self.patience()).await;
+        self.coordinator.back_off(round, self.hedge_delay()).await;
     }
-    /// A new ballot above `floor`.
-    pub fn next_ballot(&self, floor: Ballot) -> Ballot {
-        self.coordinator.next_ballot(floor)
+    /// A new ballot above `min_ballot`.
+    pub fn next_ballot(&self, min_ballot: Ballot) -> Ballot {
+        self.coordinator.next_ballot(min_ballot)
     }
     /// Tells slots that the version at `ballot` is committed.
     pub fn send_committed(&self, ballot: Ballot, slots: SlotMask) {
@@ -311,7 +311,7 @@ impl Operation {
             }
             match self.coordinator.renewed_view(old.bucket).await {
                 // This write would not keep what it has to keep by now. Its client may send it again.
-                Ok(view) if view.id == old.bucket && self.keeping.is_out_of_date(view.versioning) => return false,
+                Ok(view) if view.id == old.bucket && self.preservation.is_out_of_date(view.versioning) => return false,
                 // Nobody knows whether it would still be allowed.
                 Ok(view) if view.id == old.bucket && terms.are_out_of_date(view) => return false,
                 Ok(view) if view.id == old.bucket && view.revision != old.revision => {

@@ -18,17 +18,17 @@ impl Store {
         Box::pin(async move { settings::read(&self.buckets, bucket, name).await })
     }
     /// The same, but fails while a change of it is half done and cannot be finished. These reads are linearizable.
-    pub fn read_bucket_settings_in_force<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
-        Box::pin(async move { settings::read_in_force(&self.buckets, bucket, name).await })
+    pub fn read_applied_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
+        Box::pin(async move { settings::read_applied(&self.buckets, bucket, name).await })
     }
     /// A setting's text, as of the bucket's revision that this node knows. Remembered, so that each request may ask. `current`: as of the
     /// revision that is in force now, which costs a quorum read.
-    pub fn recall_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'static str, current: bool) -> Pending<'a, Option<Rc<str>>> {
+    pub fn cached_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'static str, current: bool) -> Pending<'a, Option<Rc<str>>> {
         Box::pin(async move {
             if current {
                 live_record(&self.buckets, bucket).await?;
             }
-            self.remembered.recall(&self.buckets, bucket, name).await
+            self.settings_cache.get(&self.buckets, bucket, name).await
         })
     }
     /// Rises whenever this node hears that a bucket was made, or that a setting changed. What was recalled before still holds if it did not.

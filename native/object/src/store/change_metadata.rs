@@ -2,21 +2,21 @@
 //!
 //! The new record takes effect only in place of the one that was read, so nothing that was written meanwhile is lost.
 
-use crate::body::info::{ObjectInfo, last_modified_ms};
-use crate::body::metadata::{METADATA_BYTES, Metadata, STORED_MS, value_of};
-use crate::body::version_id::{VERSION, VersionId, as_same_version};
 use crate::error::{BodyError, StoreError};
+use crate::metadata::info::{ObjectInfo, last_modified_ms};
+use crate::metadata::version_id::{VERSION, VersionId, as_same_version};
+use crate::metadata::{METADATA_BYTES, Metadata, STORED_MS, value_of};
 use crate::multipart::manifest::read_manifest;
 use crate::read::find::find;
 use crate::read::locate::Need;
 use crate::read::version::{Located, ReadError};
 use crate::set::bucket_view::BucketView;
-use crate::set::kept_version::kept_version_of;
+use crate::set::noncurrent_key::noncurrent_version_of;
 use crate::set::operation::Operation;
 use crate::store::{Pending, Store};
 use crate::write::condition::Condition;
 use crate::write::copy_version::copy_version;
-use crate::write::keep::only_while_kept;
+use crate::write::preserve::only_while_preserved;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, Space};
 use std::rc::Rc;
@@ -87,10 +87,10 @@ impl Store {
                 return Err(ReadError::Vanished);
             }
         }
-        let again = operation.beside(operation.key.clone()).map_err(ReadError::Failed)?;
-        if let Some((_, version)) = kept_version_of(&operation.key.name).filter(|_| operation.key.space == Space::Version) {
+        let again = operation.sibling(operation.key.clone()).map_err(ReadError::Failed)?;
+        if let Some((_, version)) = noncurrent_version_of(&operation.key.name).filter(|_| operation.key.space == Space::Version) {
             let object = self.operation(bucket, key).map_err(ReadError::Failed)?;
-            only_while_kept(&again, &object, version, |_| Ok(()));
+            only_while_preserved(&again, &object, version, |_| Ok(()));
         }
         let unchanged = Condition::Version(head.origin);
         let record = (self.coordinator.new_write_id(), metadata.clone());

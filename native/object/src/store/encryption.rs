@@ -6,9 +6,9 @@
 use crate::body::encryption::{
     AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, SEALED, SERVICE_KEY, Sealing, place_of, seal_new,
 };
-use crate::body::metadata::Metadata;
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
 use crate::error::{BodyError, StoreError};
+use crate::metadata::Metadata;
 use crate::set::bucket_view::BucketView;
 use crate::store::{Pending, Store};
 use bytes::Bytes;
@@ -35,7 +35,7 @@ impl Store {
     ) -> Pending<'a, Option<Sealing>> {
         Box::pin(async move {
             let asked = match asked {
-                AskedEncryption::ByBucket => match self.recall_bucket_settings(name, SETTING, false).await?.as_deref() {
+                AskedEncryption::ByBucket => match self.cached_bucket_settings(name, SETTING, false).await?.as_deref() {
                     None => return Ok(None),
                     Some(text) => read_setting(text)?,
                 },

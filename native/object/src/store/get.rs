@@ -2,8 +2,8 @@
 
 use crate::body::encryption::Opening;
 use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
-use crate::body::version_id::VersionId;
 use crate::error::StoreError;
+use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest::read_manifest;
 use crate::multipart::part::part_key;
 use crate::multipart::part_checksum::with_checksum_of;
@@ -136,7 +136,7 @@ pub(crate) async fn part_span(
         if let Some(part) = manifest.parts.iter().find(|part| with_checksum && part.number == number) {
             let name = (part.number, part.write_id);
             let key = part_key(operation.key.bucket, operation.key.placement_name(), manifest.upload, name);
-            head.metadata = match locate::head(&operation.beside(key)?).await {
+            head.metadata = match locate::head(&operation.sibling(key)?).await {
                 Ok(part) => with_checksum_of(&head.metadata, &part.metadata),
                 // The object was overwritten, and its parts were removed.
                 Err(StoreError::NoSuchKey) => continue,

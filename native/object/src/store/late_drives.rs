@@ -2,7 +2,7 @@
 
 use crate::cluster::registration::slot_record;
 use crate::heal::options::HealOptions;
-use crate::heal::tend;
+use crate::heal::supervise;
 use crate::store::Store;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::Drive;
@@ -12,7 +12,7 @@ impl Store {
     /// Begins to look after a drive.
     pub fn add_drive(&self, drive: &Drive, options: HealOptions) {
         self.healing.drives.borrow_mut().push(drive.clone());
-        tend::begin_added(&self.healing, drive, options);
+        supervise::begin_added(&self.healing, drive, options);
     }
     /// Closes the drive of a slot. Requests that it is working on fail.
     pub fn remove_drive(&self, slot: SlotId) {

@@ -1,13 +1,13 @@
 //! Multipart uploads.
 
-use crate::body::info::ObjectInfo;
-use crate::body::metadata::Metadata;
 use crate::body::stream::Body;
-use crate::body::version_id::VersionId;
-use crate::bucket::quota::Amount;
+use crate::bucket::quota_ledger::Amount;
 use crate::bucket::{deleted, settings};
 use crate::error::StoreError;
 use crate::list::page::{ListPage, Listing};
+use crate::metadata::Metadata;
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::version_id::VersionId;
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::sweep::Sweep;

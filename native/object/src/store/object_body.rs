@@ -14,7 +14,7 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 /// How long a client that goes on after a pause waits for memory: as long as many programs wait for bytes.
-const RESUME_PATIENCE: Duration = Duration::from_secs(60);
+const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a reply: verified bytes of one version.
 pub struct ObjectBody {
@@ -129,7 +129,7 @@ impl ObjectBody {
             Source::Empty => return true,
         };
         let budget = &coordinator.body_budget;
-        let hold = budget.admit(&coordinator.runtime, self.given_back, RESUME_PATIENCE).await;
+        let hold = budget.admit(&coordinator.runtime, self.given_back, RESUME_TIMEOUT).await;
         let Some((place, hold)) = self.place.as_mut().zip(hold) else {
             return false;
         };

@@ -1,10 +1,10 @@
 //! Locks of versions, and of what a bucket gives to all of them.
 
-use crate::body::info::ObjectInfo;
-use crate::body::object_lock::{AskedLock, LockChange, cannot_lock};
-use crate::body::version_id::VersionId;
 use crate::bucket::object_lock;
 use crate::bucket::versioning::OBJECT_LOCK;
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::object_lock::{AskedLock, LockChange, cannot_lock};
+use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::store::{Pending, Store};
 use bytes::Bytes;
@@ -23,7 +23,7 @@ impl Store {
                 retention.must_end_after(now_ms)?;
             }
             let settings = match bucket.versioning {
-                Versioning::Enabled => self.recall_bucket_settings(name, OBJECT_LOCK, false).await?,
+                Versioning::Enabled => self.cached_bucket_settings(name, OBJECT_LOCK, false).await?,
                 Versioning::Off | Versioning::Suspended => None,
             };
             let Some(settings) = settings else {

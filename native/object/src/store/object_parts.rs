@@ -1,8 +1,8 @@
 //! The parts that an object was uploaded in.
 
-use crate::body::info::ObjectInfo;
-use crate::body::version_id::VersionId;
 use crate::error::StoreError;
+use crate::metadata::info::ObjectInfo;
+use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest::read_manifest;
 use crate::multipart::part::{PartInfo, PartRange};
 use crate::read::find::find;

@@ -1,7 +1,7 @@
 //! Statistics: usage and quotas of buckets, and counters of degraded reads.
 
 use crate::bucket::listing::BucketQuery;
-use crate::bucket::quota::{Admission, Amount};
+use crate::bucket::quota_ledger::{Admission, Amount};
 use crate::bucket::usage;
 use crate::error::StoreError;
 use crate::multipart::open_parts::open_part_bytes;

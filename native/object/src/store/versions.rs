@@ -1,10 +1,10 @@
 //! Versions of objects, and whether a bucket keeps them.
 
-use crate::body::object_lock::is_locked;
-use crate::body::version_id::VersionId;
 use crate::bucket::versioning;
 use crate::error::StoreError;
 use crate::list::page::Listing;
+use crate::metadata::object_lock::is_locked;
+use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::store::{Pending, Store};
 use crate::versions::list::{self, VersionMarker, VersionPage};

@@ -2,16 +2,16 @@
 //!
 //! Objects and their delete markers are walked as for any list. The kept versions of each one lie beside it, in the same erasure set.
 
-use crate::body::version_id::{VersionId, VersionPlace};
 use crate::error::StoreError;
 use crate::list::page::{HeadPage, ListRow, Listing, Walk, start_of, walk};
+use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::read::locate::{Need, locate};
 use crate::read::version::Located;
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
-use crate::set::kept_version::kept_key;
+use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
-use crate::versions::kept::KeptVersions;
+use crate::versions::noncurrent::NoncurrentVersions;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, Key, Kind, Space};
 use std::collections::HashMap;
@@ -108,7 +108,7 @@ struct Pages<'list> {
     bucket: BucketView,
     limit: usize,
     /// By erasure set.
-    walks: HashMap<u32, KeptVersions>,
+    walks: HashMap<u32, NoncurrentVersions>,
     /// The place of the page's last version among those of its key.
     last_order: Ballot,
     page: VersionPage,
@@ -166,7 +166,7 @@ impl Pages<'_> {
         if self.push(key, head, (newest, true)) {
             return Ok(true);
         }
-        self.push_kept(&self.operation(key)?, newest, None).await
+        self.push_noncurrent(&self.operation(key)?, newest, None).await
     }
 
     /// Adds the versions of an object that are older than `behind`.
@@ -180,15 +180,15 @@ impl Pages<'_> {
         };
         let place = match behind {
             _ if behind == newest.id => Some(newest),
-            VersionId::Named(order) => Some(VersionPlace::kept(behind, order)),
+            VersionId::Named(order) => Some(VersionPlace::noncurrent(behind, order)),
             VersionId::Null => {
-                let kept = operation.beside(kept_key(&operation.key, behind))?;
-                let found = locate(&kept, Need::Head).await?;
+                let noncurrent = operation.sibling(noncurrent_key(&operation.key, behind))?;
+                let found = locate(&noncurrent, Need::Head).await?;
                 found.as_ref().and_then(|found| VersionPlace::of(&found.head))
             }
         };
         match place {
-            Some(place) if place.order <= newest.order => self.push_kept(&operation, newest, Some(place)).await,
+            Some(place) if place.order <= newest.order => self.push_noncurrent(&operation, newest, Some(place)).await,
             // A null version that was removed as a noncurrent one has left no place. It is the oldest unless versioning was suspended.
             None if !newest.is_null_gone => Ok(false),
             // The last page was removed since: what came behind it is the newest now.
@@ -196,7 +196,7 @@ impl Pages<'_> {
         }
     }
 
-    async fn push_kept(
+    async fn push_noncurrent(
         &mut self,
         operation: &Rc<Operation>,
         newest: VersionPlace,
@@ -208,11 +208,11 @@ impl Pages<'_> {
         let is_odd = key.contains(&0);
         let mut walk = match self.walks.remove(&set).filter(|_| !is_odd) {
             Some(walk) => walk,
-            None => KeptVersions::new(operation, (self.limit + 1).min(MOST_ROWS))?,
+            None => NoncurrentVersions::new(operation, (self.limit + 1).min(MOST_ROWS))?,
         };
         let mut is_full = false;
-        let mut kept = walk.of_object(operation, newest, behind).await?;
-        while !is_full && let Some((place, head)) = kept.next().await? {
+        let mut noncurrent = walk.of_object(operation, newest, behind).await?;
+        while !is_full && let Some((place, head)) = noncurrent.next().await? {
             is_full = self.push(&key, &head, (place, false));
         }
         self.walks.insert(set, walk);

@@ -6,19 +6,19 @@
 //! ```
 //! So of two removals that meet, the one that comes second to the object's key looks again.
 
-use crate::body::info::last_modified_ms;
-use crate::body::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
 use crate::error::StoreError;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::{VersionId, VersionPlace, as_restored, as_same_version, with_removal};
 use crate::protocol::proposal::Proposal;
 use crate::read::locate::{Need, locate};
 use crate::read::resolve::repropose_on_top;
 use crate::read::version::{Located, ReadError};
-use crate::set::kept_version::{kept_key, twin};
+use crate::set::noncurrent_key::{noncurrent_key, twin};
 use crate::set::operation::Operation;
-use crate::versions::kept::KeptVersions;
+use crate::versions::noncurrent::NoncurrentVersions;
 use crate::write::condition::Condition;
 use crate::write::copy_version::copy_version;
-use crate::write::keep::only_while_kept;
+use crate::write::preserve::only_while_preserved;
 use crate::write::put::propose_tombstone;
 use crate::write::traces::{finish_removal, forget};
 use bytes::Bytes;
@@ -73,16 +73,16 @@ async fn remove_once(object: &Rc<Operation>, version: VersionId, may_go: &MayGo)
     if place.id == version {
         remove_newest(object, &newest.head, place, may_go).await
     } else if place.keeps(version) {
-        remove_kept(object, version, may_go).await
+        remove_noncurrent(object, version, may_go).await
     } else {
         // If its removal was cut short, it ends here.
         finish_removal(object, &newest.head).await.map(|()| None)
     }
 }
 
-async fn remove_kept(object: &Rc<Operation>, version: VersionId, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
-    let kept = object.beside(kept_key(&object.key, version))?;
-    let Some(found) = locate(&kept, Need::Head).await? else {
+async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
+    let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
+    let Some(found) = locate(&noncurrent, Need::Head).await? else {
         return Ok(None);
     };
     if VersionPlace::of(&found.head).is_none() {
@@ -91,9 +91,9 @@ async fn remove_kept(object: &Rc<Operation>, version: VersionId, may_go: &MayGo)
     let was_marker = found.head.kind == Kind::Tombstone;
     may_go(&found.head)?;
     let may_go = may_go.clone();
-    only_while_kept(&kept, object, version, move |found| may_go(found));
-    let nothing = Proposal::tombstone(&kept, kept.coordinator.new_write_id(), true);
-    propose_tombstone(&kept, nothing, &Condition::None).await?;
+    only_while_preserved(&noncurrent, object, version, move |found| may_go(found));
+    let nothing = Proposal::tombstone(&noncurrent, noncurrent.coordinator.new_write_id(), true);
+    propose_tombstone(&noncurrent, nothing, &Condition::None).await?;
     Ok(Some(Removed { was_marker }))
 }
 
@@ -102,16 +102,16 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
     // What this one's record says of another removal is not said any more afterwards.
     finish_removal(object, newest).await?;
     let next = next_older(object, place).await?;
-    let write = object.beside(object.key.clone())?;
-    write.keeping.look_first();
+    let write = object.sibling(object.key.clone())?;
+    write.preservation.look_first();
     let write_id = match &next {
         Some((_, located)) => twin(located.head.write_id),
         None => write.coordinator.new_write_id(),
     };
-    let kept = next.as_ref().map(|(kept, located)| (kept.clone(), located.head.origin));
+    let noncurrent = next.as_ref().map(|(noncurrent, located)| (noncurrent.clone(), located.head.origin));
     let (may_go, expected) = (may_go.clone(), newest.origin);
     write.set_permit(Box::new(move |found| {
-        let (kept, may_go) = (kept.clone(), may_go.clone());
+        let (noncurrent, may_go) = (noncurrent.clone(), may_go.clone());
         async move {
             match found {
                 Some(found) if found.origin == expected => may_go(&found)?,
@@ -119,8 +119,8 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
                 Some(found) if found.write_id == write_id => {}
                 _ => return Err(StoreError::ConditionalConflict),
             }
-            match kept {
-                Some((kept, origin)) => must_be_there(&kept, origin).await,
+            match noncurrent {
+                Some((noncurrent, origin)) => must_be_there(&noncurrent, origin).await,
                 None => Ok(()),
             }
         }
@@ -131,13 +131,13 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
             let nothing = Proposal::tombstone(&write, write_id, false).with_metadata(with_removal(&Bytes::new(), place.id));
             propose_tombstone(&write, nothing, &Condition::None).await?;
         }
-        Some((kept, located)) => {
+        Some((noncurrent, located)) => {
             let head = located.head.clone();
             let metadata = with_removal(&as_same_version(&head, &head.metadata, last_modified_ms(&head)), place.id);
             // Drives of older releases would count the record without regard to the mark, and keep that count.
             let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
             let metadata = if is_marked { as_restored(&metadata) } else { metadata };
-            let copied = copy_version(&kept, located, &write, (write_id, metadata), &Condition::None).await;
+            let copied = copy_version(&noncurrent, located, &write, (write_id, metadata), &Condition::None).await;
             copied.map_err(|error| match error {
                 ReadError::Vanished => StoreError::ConditionalConflict,
                 ReadError::Failed(error) => error,
@@ -153,20 +153,20 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
 
 /// The youngest version below the newest one, and the operation on its key.
 async fn next_older(object: &Rc<Operation>, newest: VersionPlace) -> Result<Option<(Rc<Operation>, Located)>, StoreError> {
-    let mut walk = KeptVersions::new(object, FEW_ROWS)?;
+    let mut walk = NoncurrentVersions::new(object, FEW_ROWS)?;
     let Some((next, _)) = walk.of_object(object, newest, Some(newest)).await?.next().await? else {
         return Ok(None);
     };
-    let kept = object.beside(kept_key(&object.key, next.id))?;
-    match locate(&kept, Need::Data { first: 0, count: 1 }).await? {
-        Some(located) if VersionPlace::of(&located.head).is_some() => Ok(Some((kept, located))),
+    let noncurrent = object.sibling(noncurrent_key(&object.key, next.id))?;
+    match locate(&noncurrent, Need::Data { first: 0, count: 1 }).await? {
+        Some(located) if VersionPlace::of(&located.head).is_some() => Ok(Some((noncurrent, located))),
         _ => Err(StoreError::ConditionalConflict),
     }
 }
 
 /// `ConditionalConflict` if a kept version is being removed. Written again on top of itself, it has a removal that was prepared before refused.
-async fn must_be_there(kept: &Rc<Operation>, origin: Ballot) -> Result<(), StoreError> {
-    match repropose_on_top(kept).await? {
+async fn must_be_there(noncurrent: &Rc<Operation>, origin: Ballot) -> Result<(), StoreError> {
+    match repropose_on_top(noncurrent).await? {
         Some(located) if located.head.origin == origin => Ok(()),
         _ => Err(StoreError::ConditionalConflict),
     }

@@ -7,7 +7,7 @@
 
 use crate::error::StoreError;
 use crate::protocol::decide::{Effect, effect};
-use crate::protocol::judge::Finding;
+use crate::protocol::evaluate::Finding;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
 use crate::read::gather::Gather;
@@ -66,9 +66,9 @@ async fn ensure_committed_above(operation: &Rc<Operation>, proposer: &mut Propos
     for _ in 0..2 {
         let answers = Gather::all(operation).await;
         proposer.note_answers(&answers.answers);
-        match known_effect(operation, proposer, draft, Some(&answers.judge())) {
+        match known_effect(operation, proposer, draft, Some(&answers.evaluate())) {
             Effect::Never => return true,
-            Effect::NotYet if repropose_on_top_once(operation, proposer.floor()).await.is_ok() => {}
+            Effect::NotYet if repropose_on_top_once(operation, proposer.min_ballot()).await.is_ok() => {}
             _ => return false,
         }
     }

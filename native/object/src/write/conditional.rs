@@ -3,10 +3,10 @@
 //! After W promises nothing older can be committed, and a newer writer meets a refusal. So what the condition was checked against stays
 //! true.
 
-use crate::body::version_id::first_proposed;
 use crate::error::StoreError;
+use crate::metadata::version_id::first_proposed;
 use crate::protocol::decide::{Decision, Effect, decide};
-use crate::protocol::judge::{Finding, Found};
+use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
@@ -18,7 +18,7 @@ use crate::set::operation::Operation;
 use crate::write::abandon::{abandon, known_effect};
 use crate::write::call_mark::is_same_call;
 use crate::write::condition::Condition;
-use crate::write::promises::{Promises, needed_of, promises, tells, writer_of};
+use crate::write::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
 use crate::write::unconditional::{may_propose, must_commit_first, write};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Head, Kind};
@@ -42,40 +42,44 @@ pub(crate) async fn write_if(
     operation: &Rc<Operation>,
     draft: Proposal,
     condition: &Condition,
-    floor: Ballot,
+    min_ballot: Ballot,
     shared: Option<SharedWrite>,
 ) -> Result<Ballot, StoreError> {
     if is_on(Mutation::ConditionOnRead) {
         let head = locate(operation, Need::Head).await?.map(|located| located.head);
         return if allows(condition, head.as_ref()) {
-            write(operation, draft, floor, None).await
+            write(operation, draft, min_ballot, None).await
         } else {
             Err(StoreError::PreconditionFailed)
         };
     }
-    let mut proposer = Proposer::of_shared(operation.clone(), floor, shared);
+    let mut proposer = Proposer::of_shared(operation.clone(), min_ballot, shared);
     let mut last: Option<Finding> = None;
     for round in 0.. {
         if round > 0 {
             proposer.abandon_prepare();
             operation.back_off(round).await;
         }
-        let (ballot, finding) = match promises(operation, &mut proposer, |proposer| tells(operation, proposer, &draft, false)).await {
+        let (ballot, finding) = match promises(operation, &mut proposer, |proposer| {
+            is_conclusive(operation, proposer, &draft, false)
+        })
+        .await
+        {
             Promises::Found(ballot, finding) => (ballot, finding),
             Promises::OwnCommitted(origin) => return Ok(origin),
             Promises::None => return Err(out_of_time(operation, &mut proposer, &draft, last.as_ref(), round > 0).await),
         };
         let out_of_looks = operation.remaining() < operation.coordinator.deadline / 4;
-        let (proposal, goal) = match judge(operation, &mut proposer, &draft, condition, ballot, &finding).await? {
-            Judgement::Done(origin) => return Ok(origin),
-            Judgement::Propose(proposal, goal) => (proposal, goal),
-            Judgement::Again => continue,
+        let (proposal, goal) = match evaluate(operation, &mut proposer, &draft, condition, ballot, &finding).await? {
+            Evaluation::Done(origin) => return Ok(origin),
+            Evaluation::Propose(proposal, goal) => (proposal, goal),
+            Evaluation::Again => continue,
             // A slow drive may tell next time.
-            Judgement::Unknown if !out_of_looks => {
-                proposer.be_patient();
+            Evaluation::Unknown if !out_of_looks => {
+                proposer.wait_for_contention();
                 continue;
             }
-            Judgement::Unknown => {
+            Evaluation::Unknown => {
                 let reason = operation.unavailable("prepare: what the key holds cannot be told from the answers");
                 return Err(abandon(operation, &mut proposer, &draft, Some(&finding), reason).await);
             }
@@ -107,7 +111,7 @@ pub(crate) async fn write_if(
 }
 
 #[expect(clippy::large_enum_variant, reason = "made once a round, moved at once")]
-enum Judgement {
+enum Evaluation {
     Done(Ballot),
     Propose(Proposal, Goal),
     /// The version found was overwritten meanwhile.
@@ -118,14 +122,14 @@ enum Judgement {
 
 /// What to do after a prepare: first what became of own attempts (protocol.md, "Refused writes"; nothing counts as overwritten here), then
 /// the condition.
-async fn judge(
+async fn evaluate(
     operation: &Rc<Operation>,
     proposer: &mut Proposer,
     draft: &Proposal,
     condition: &Condition,
     ballot: Ballot,
     finding: &Finding,
-) -> Result<Judgement, StoreError> {
+) -> Result<Evaluation, StoreError> {
     if let Finding::Committed(found) = finding {
         operation.send_committed(found.head.ballot, found.accepted);
     }
@@ -135,9 +139,9 @@ async fn judge(
     let base = Some(found.map_or(Ballot::ZERO, |found| found.head.ballot));
     let reusing = || draft.clone().reusing(proposer.answers());
     match (decide(&writer, finding, needed_of(finding)), found) {
-        (Decision::Done, Some(found)) => return Ok(Judgement::Done(first_proposed(&found.head.metadata, found.head.origin))),
+        (Decision::Done, Some(found)) => return Ok(Evaluation::Done(first_proposed(&found.head.metadata, found.head.origin))),
         (Decision::ReproposeOwn, Some(found)) => {
-            return Ok(Judgement::Propose(
+            return Ok(Evaluation::Propose(
                 reusing()
                     .with_metadata(found.head.metadata.clone())
                     .reproposed_at(ballot, found.head.origin, base),
@@ -148,14 +152,14 @@ async fn judge(
         _ if known_effect(operation, proposer, draft, Some(finding)) == Effect::Possible => {
             return Err(operation.unknown("write: refused, and it cannot be told whether this write took effect"));
         }
-        _ => return Ok(Judgement::Unknown),
+        _ => return Ok(Evaluation::Unknown),
     }
     if holds(condition, found) {
         return match found.filter(|_| must_commit_first(operation, finding)) {
-            None => Ok(Judgement::Propose(reusing().proposed_at(ballot, base), Goal::Propose)),
+            None => Ok(Evaluation::Propose(reusing().proposed_at(ballot, base), Goal::Propose)),
             Some(found) => match reproposal_of(operation, found, ballot).await {
-                Ok(proposal) => Ok(Judgement::Propose(proposal, Goal::CommitFound)),
-                Err(ReadError::Vanished) => Ok(Judgement::Again),
+                Ok(proposal) => Ok(Evaluation::Propose(proposal, Goal::CommitFound)),
+                Err(ReadError::Vanished) => Ok(Evaluation::Again),
                 Err(ReadError::Failed(reason)) => Err(abandon(operation, proposer, draft, Some(finding), reason).await),
             },
         };
@@ -173,13 +177,13 @@ async fn judge(
     let own_are_dead = known_effect(operation, proposer, draft, Some(finding)) == Effect::Never;
     match (finding, found) {
         (Finding::Committed(_) | Finding::Absent, _) if own_are_dead => match earlier {
-            Some(head) => Ok(Judgement::Done(first_proposed(&head.metadata, head.origin))),
+            Some(head) => Ok(Evaluation::Done(first_proposed(&head.metadata, head.origin))),
             None => Err(StoreError::PreconditionFailed),
         },
         (_, Some(found)) => match reproposal_of(operation, found, ballot).await {
-            Ok(proposal) if earlier.is_some() => Ok(Judgement::Propose(proposal, Goal::EarlierTry)),
-            Ok(proposal) => Ok(Judgement::Propose(proposal, Goal::Fail)),
-            Err(ReadError::Vanished) => Ok(Judgement::Again),
+            Ok(proposal) if earlier.is_some() => Ok(Evaluation::Propose(proposal, Goal::EarlierTry)),
+            Ok(proposal) => Ok(Evaluation::Propose(proposal, Goal::Fail)),
+            Err(ReadError::Vanished) => Ok(Evaluation::Again),
             Err(ReadError::Failed(reason)) => Err(abandon(operation, proposer, draft, Some(finding), reason).await),
         },
         (_, None) => Err(abandon(operation, proposer, draft, Some(finding), StoreError::PreconditionFailed).await),

@@ -3,11 +3,11 @@
 use crate::body::stored::StoredBytes;
 use crate::body::stream::Finish;
 use crate::body::stripe::{Geometry, INLINE_BYTES};
-use crate::body::version_id::VersionId;
+use crate::metadata::version_id::VersionId;
 use crate::protocol::proposal::Proposal;
 use crate::read::stripe_reader::{StripeReader, read_all};
 use crate::read::version::{Located, ReadError, Version};
-use crate::set::kept_version::kept_key;
+use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::copied_body::CopiedBody;
@@ -44,7 +44,7 @@ pub(crate) async fn copy_version(
     // Full drives take what lies beside an upload.
     let upload = Key {
         space: Space::Upload,
-        ..kept_key(&to.key, VersionId::Null)
+        ..noncurrent_key(&to.key, VersionId::Null)
     };
     let label = Label {
         etag: head.etag,

@@ -19,7 +19,7 @@ pub(crate) fn inline_shards(
     if payload.is_empty() && !is_copy {
         return Ok(vec![Some(Shard::None); slots]);
     }
-    if coding.whole || payload.is_empty() {
+    if coding.replicated || payload.is_empty() {
         return Ok(vec![Some(form(payload.clone())); slots]);
     }
     let blocks = encode_stripe(operation, coding, payload)?;

@@ -3,11 +3,11 @@
 use crate::body::stripe::shards_needed;
 use crate::error::StoreError;
 use crate::protocol::decide::{Attempt, Decision, Writer, decide};
-use crate::protocol::judge::Finding;
+use crate::protocol::evaluate::Finding;
 use crate::protocol::outcome::Prepared;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
-use crate::read::resolve::{judge_promises, repropose_on_top, repropose_on_top_once};
+use crate::read::resolve::{evaluate_promises, repropose_on_top, repropose_on_top_once};
 use crate::set::operation::Operation;
 use openlake_drive::{Ballot, Head, KeyState};
 use std::rc::Rc;
@@ -29,14 +29,14 @@ pub(crate) async fn promises(operation: &Rc<Operation>, proposer: &mut Proposer,
     if proposer.take_unresolved() {
         // Writes that failed fill the key. They go when a committed version lies above them. If this fails, the next round tells.
         proposer.abandon_prepare();
-        let _ = repropose_on_top_once(operation, proposer.floor()).await;
+        let _ = repropose_on_top_once(operation, proposer.min_ballot()).await;
     }
     for round in 0.. {
         if operation.remaining().is_zero() || silent == SILENT_ROUNDS || operation.is_bucket_gone() {
             break;
         }
         match proposer.prepare(&enough).await {
-            Prepared::Promised(ballot) => return Promises::Found(ballot, judge_promises(operation, proposer.answers())),
+            Prepared::Promised(ballot) => return Promises::Found(ballot, evaluate_promises(operation, proposer.answers())),
             Prepared::OwnCommitted(origin) => return Promises::OwnCommitted(origin),
             Prepared::Refused => {}
             Prepared::TooFew => silent += 1,
@@ -47,8 +47,8 @@ pub(crate) async fn promises(operation: &Rc<Operation>, proposer: &mut Proposer,
 }
 
 /// Whether the promises so far decide what the writer may do.
-pub(crate) fn tells(operation: &Operation, proposer: &Proposer, draft: &Proposal, unconditional: bool) -> bool {
-    let finding = judge_promises(operation, proposer.answers());
+pub(crate) fn is_conclusive(operation: &Operation, proposer: &Proposer, draft: &Proposal, unconditional: bool) -> bool {
+    let finding = evaluate_promises(operation, proposer.answers());
     let attempts = proposer.attempts();
     let writer = writer_of(operation, proposer, draft, unconditional, &attempts);
     decide(&writer, &finding, needed_of(&finding)) != Decision::Unknown

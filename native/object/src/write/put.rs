@@ -2,12 +2,12 @@
 
 use crate::body::lease::Client;
 use crate::body::memory::Hold;
-use crate::body::metadata::Metadata;
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::{Body, HeldBody, ResumedBody, check_length};
 use crate::body::stripe::{Geometry, INLINE_BYTES};
-use crate::body::version_id::as_new_version;
 use crate::error::StoreError;
+use crate::metadata::Metadata;
+use crate::metadata::version_id::as_new_version;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::shared_write::SharedWrite;
 use crate::read::gather::Gather;
@@ -115,7 +115,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
         etag: finish.etag,
         metadata: finish.metadata,
         size: body.plain_length(),
-        is_copy: source.is_some_and(|source| source.key == operation.key) && operation.keeping.versioning() == Versioning::Off,
+        is_copy: source.is_some_and(|source| source.key == operation.key) && operation.preservation.versioning() == Versioning::Off,
         ..Label::default()
     };
     Ok(ReceivedBody {
@@ -162,18 +162,23 @@ impl ReceivedBody {
             staged.discard(operation);
         }
     }
-    /// Makes it a version, whose origin lies above `floor`.
-    pub async fn propose(self, operation: &Rc<Operation>, condition: &Condition, floor: Ballot) -> Result<(Ballot, Label), StoreError> {
+    /// Makes it a version, whose origin lies above `min_ballot`.
+    pub async fn propose(
+        self,
+        operation: &Rc<Operation>,
+        condition: &Condition,
+        min_ballot: Ballot,
+    ) -> Result<(Ballot, Label), StoreError> {
         operation.restart_clock();
         let (write_id, label) = (self.write_id, self.label);
         let origin = match &self.bytes {
-            ReceivedBytes::Small(payload) => put_payload_above(operation, write_id, payload, &label, condition, floor).await?,
+            ReceivedBytes::Small(payload) => put_payload_above(operation, write_id, payload, &label, condition, min_ballot).await?,
             ReceivedBytes::Staged(coding, staged) => {
                 let draft = Proposal::new(
                     template(operation, write_id, (*coding, self.length), &label, condition),
                     staged.shards.clone(),
                 );
-                propose_staged(operation, draft, condition, staged, (floor, None)).await?
+                propose_staged(operation, draft, condition, staged, (min_ballot, None)).await?
             }
         };
         Ok((origin, label))
@@ -205,17 +210,17 @@ pub(crate) async fn put_payload(
     put_payload_above(operation, write_id, payload, label, condition, Ballot::ZERO).await
 }
 
-/// The same as a version whose origin lies above `floor`.
+/// The same as a version whose origin lies above `min_ballot`.
 async fn put_payload_above(
     operation: &Rc<Operation>,
     write_id: WriteId,
     payload: &Bytes,
     label: &Label,
     condition: &Condition,
-    floor: Ballot,
+    min_ballot: Ballot,
 ) -> Result<Ballot, StoreError> {
     let draft = PayloadDraft { write_id, payload, label };
-    draft.put(operation, condition, (floor, None)).await
+    draft.put(operation, condition, (min_ballot, None)).await
 }
 
 /// The same for a write that other coordinators may propose under the same write id.
@@ -249,7 +254,7 @@ impl PayloadDraft<'_> {
         if Geometry::new(coding, length).shard_length(0) > INLINE_BYTES as u64 {
             // Drives go by the key when they look for space.
             let place = match &self.label.manifest_of {
-                Some(record) => operation.beside(record.clone())?,
+                Some(record) => operation.sibling(record.clone())?,
                 None => operation.clone(),
             };
             let staged = stage(&place, self.write_id, coding, &mut HeldBody::new(payload.clone())).await?;
@@ -276,10 +281,10 @@ async fn propose_staged(
     draft: Proposal,
     condition: &Condition,
     staged: &Rc<Staged>,
-    (floor, shared): Bounds,
+    (min_ballot, shared): Bounds,
 ) -> Result<Ballot, StoreError> {
     let is_shared = shared.is_some();
-    let result = propose(operation, draft, condition, (floor.max(staged.floor), shared)).await;
+    let result = propose(operation, draft, condition, (min_ballot.max(staged.min_ballot), shared)).await;
     match &result {
         // The bytes are not needed any more.
         Err(error) if !matches!(error, StoreError::Unknown(_)) => staged.discard(operation),
@@ -311,7 +316,7 @@ pub(crate) async fn put_tombstone(operation: &Rc<Operation>, condition: &Conditi
 /// The same under a write id of the caller's. Where versions are kept, it is a delete marker.
 pub(crate) async fn put_tombstone_as(operation: &Rc<Operation>, write_id: WriteId, condition: &Condition) -> Result<Ballot, StoreError> {
     let draft = Proposal::tombstone(operation, write_id, *condition == Condition::None);
-    let draft = match operation.keeping.versioning() {
+    let draft = match operation.preservation.versioning() {
         Versioning::Off => draft,
         versioning => draft.with_metadata(as_new_version(&Bytes::new(), versioning == Versioning::Suspended)),
     };
@@ -323,10 +328,15 @@ pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal
     propose(operation, draft, condition, (Ballot::ZERO, None)).await
 }
 
-async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Condition, (floor, shared): Bounds) -> Result<Ballot, StoreError> {
+async fn propose(
+    operation: &Rc<Operation>,
+    draft: Proposal,
+    condition: &Condition,
+    (min_ballot, shared): Bounds,
+) -> Result<Ballot, StoreError> {
     // One write at a time for each key. The body was read before, so a slow client blocks no other write.
-    let turn = operation.coordinator.key_queue.turn(&operation.key);
-    let Ok(_turn) = operation.coordinator.runtime.timeout(operation.remaining(), turn).await else {
+    let turn = operation.coordinator.key_queue.acquire(&operation.key);
+    let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), turn).await else {
         return Err(operation.unavailable("write: others of the same key were first, and the time is up"));
     };
     operation.restart_clock();
@@ -335,8 +345,8 @@ async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Conditi
     }
     match condition {
         // What depends on the version found may not count as overwritten by another write.
-        Condition::None if !operation.keeping.depends_on_found() => write(operation, draft, floor, shared).await,
-        condition => write_if(operation, draft, condition, floor, shared).await,
+        Condition::None if !operation.preservation.depends_on_found() => write(operation, draft, min_ballot, shared).await,
+        condition => write_if(operation, draft, condition, min_ballot, shared).await,
     }
 }
 
@@ -344,8 +354,8 @@ async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Conditi
 /// nothing.
 async fn reaches_write_quorum(operation: &Rc<Operation>) -> bool {
     let coordinator = &operation.coordinator;
-    let is_away = |id| coordinator.slot_health.is_down(id) || !coordinator.slots.is_reachable(id);
-    let down = operation.slots().filter(|slot| is_away(operation.slot_id(*slot))).count();
+    let is_unavailable = |id| coordinator.slot_health.is_down(id) || !coordinator.slots.is_reachable(id);
+    let down = operation.slots().filter(|slot| is_unavailable(operation.slot_id(*slot))).count();
     if operation.quorum.slots() - down >= operation.quorum.write() {
         return true;
     }
@@ -353,7 +363,7 @@ async fn reaches_write_quorum(operation: &Rc<Operation>) -> bool {
 }
 
 fn template(operation: &Operation, write_id: WriteId, (coding, length): (Coding, u64), label: &Label, condition: &Condition) -> Record {
-    let metadata = match operation.keeping.versioning() {
+    let metadata = match operation.preservation.versioning() {
         Versioning::Enabled => as_new_version(&label.metadata, false),
         Versioning::Off | Versioning::Suspended => label.metadata.clone(),
     };

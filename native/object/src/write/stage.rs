@@ -22,7 +22,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// A slot may be so many stripes behind before the body waits for it: enough to hide a round trip.
-const WINDOW_STRIPES: usize = 3;
+const IN_FLIGHT_STRIPES: usize = 3;
 /// A body is received in pieces of so many blocks.
 const PIECE_BLOCKS: usize = 2;
 /// How long the body waits for slots that are behind.
@@ -40,13 +40,17 @@ pub(crate) struct Staged {
     /// The form for the record of each slot. `None`: the slot did not take all of it.
     pub shards: Vec<Option<Shard>>,
     /// The highest floor that any slot reported.
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
 }
 
 impl Staged {
     /// The shards that slots hold of a write.
-    pub fn new(write_id: WriteId, shards: Vec<Option<Shard>>, floor: Ballot) -> Staged {
-        Staged { write_id, shards, floor }
+    pub fn new(write_id: WriteId, shards: Vec<Option<Shard>>, min_ballot: Ballot) -> Staged {
+        Staged {
+            write_id,
+            shards,
+            min_ballot,
+        }
     }
     /// Frees the staged bytes: nothing will be proposed.
     pub fn discard(&self, operation: &Operation) {
@@ -69,7 +73,7 @@ struct Lanes {
     /// Slots that took everything so far.
     alive: SlotMask,
     behind: Vec<usize>,
-    floor: Ballot,
+    min_ballot: Ballot,
     replies: FuturesUnordered<Reply>,
 }
 
@@ -82,7 +86,7 @@ pub(crate) async fn stage(operation: &Rc<Operation>, write_id: WriteId, coding: 
         holds: Vec::new(),
         alive,
         behind: vec![0; slots],
-        floor: Ballot::ZERO,
+        min_ballot: Ballot::ZERO,
         replies: FuturesUnordered::new(),
     };
     let result = feed(&mut lanes, write_id, coding, body).await;
@@ -100,7 +104,7 @@ pub(crate) async fn stage(operation: &Rc<Operation>, write_id: WriteId, coding: 
     Ok(Staged {
         write_id,
         shards: shards.collect(),
-        floor: lanes.floor,
+        min_ballot: lanes.min_ballot,
     })
 }
 
@@ -138,8 +142,8 @@ async fn feed(lanes: &mut Lanes, write_id: WriteId, coding: Coding, body: &mut d
             operation.restart_clock();
             lanes.send(write_id, coding, cut.as_ref(), index, &stripe)?;
             index += 1;
-            let window = lanes.window(stripe_bytes);
-            lanes.drain(window).await?;
+            let in_flight_limit = lanes.in_flight_limit(stripe_bytes);
+            lanes.drain(in_flight_limit).await?;
             lanes.look()?;
         }
         if ended {
@@ -176,7 +180,7 @@ impl Lanes {
     }
 
     /// How many stripes slots may be behind before the next one is read.
-    fn window(&mut self, stripe_bytes: usize) -> usize {
+    fn in_flight_limit(&mut self, stripe_bytes: usize) -> usize {
         let is_alive = |slot: &usize| self.alive & bit(*slot as u8) != 0;
         let behind = self
             .behind
@@ -188,7 +192,7 @@ impl Lanes {
         self.holds.truncate(most);
         let slots = self.operation.quorum.slots();
         let bytes = stripe_bytes / self.operation.quorum.data().max(1) * slots;
-        while self.holds.len() < most.min(WINDOW_STRIPES) {
+        while self.holds.len() < most.min(IN_FLIGHT_STRIPES) {
             match self.operation.coordinator.body_budget.take(bytes) {
                 Some(hold) => self.holds.push(hold),
                 None => break,
@@ -225,13 +229,14 @@ impl Lanes {
         self.check()
     }
 
-    /// Waits until no slot is more than `window` stripes behind. Slots that take too long are left out.
-    async fn drain(&mut self, window: usize) -> Result<(), StoreError> {
+    /// Waits until no slot is more than `in_flight_limit` stripes behind. Slots that take too long are left out.
+    async fn drain(&mut self, in_flight_limit: usize) -> Result<(), StoreError> {
         let runtime = self.operation.coordinator.runtime.clone();
         let mut alarm = pin!(runtime.sleep(STRAGGLER_WAIT.min(self.operation.remaining())));
         loop {
-            let is_late =
-                |slot: &u8| self.alive & bit(*slot) != 0 && self.behind.get(usize::from(*slot)).is_some_and(|behind| *behind > window);
+            let is_late = |slot: &u8| {
+                self.alive & bit(*slot) != 0 && self.behind.get(usize::from(*slot)).is_some_and(|behind| *behind > in_flight_limit)
+            };
             let late: SlotMask = self.operation.slots().filter(is_late).fold(0, |mask, slot| mask | bit(slot));
             if late == 0 {
                 break;
@@ -258,7 +263,7 @@ impl Lanes {
         let most = self.behind.iter().max().copied().unwrap_or(0);
         self.holds.truncate(most);
         match result {
-            Ok(Answer::Staged { floor }) => self.floor = self.floor.max(floor),
+            Ok(Answer::Staged { min_ballot }) => self.min_ballot = self.min_ballot.max(min_ballot),
             _ => self.alive &= !bit(slot),
         }
     }

@@ -14,7 +14,7 @@ const BLOCKS_AT_ONCE: u32 = 32;
 
 /// What became of one slot's shard.
 enum Copied {
-    Whole(Ballot),
+    Complete(Ballot),
     /// The slot did not answer: it would miss any other write too.
     Missing,
     /// It lacks some of the bytes, or knows no such request. They have to be sent.
@@ -32,20 +32,20 @@ pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, cod
         .slots()
         .map(|slot| copy_shard(operation, slot, write_id, source, length(slot).div_ceil(cut.block())));
     let copied = join_all(copies).await;
-    let whole = copied.iter().filter(|copied| matches!(copied, Copied::Whole(_))).count();
-    if whole < operation.quorum.write() || copied.iter().any(|copied| matches!(copied, Copied::Impossible)) {
+    let complete = copied.iter().filter(|copied| matches!(copied, Copied::Complete(_))).count();
+    if complete < operation.quorum.write() || copied.iter().any(|copied| matches!(copied, Copied::Impossible)) {
         return None;
     }
-    let floors = copied.iter().map(|copied| match copied {
-        Copied::Whole(floor) => *floor,
+    let min_ballots = copied.iter().map(|copied| match copied {
+        Copied::Complete(min_ballot) => *min_ballot,
         _ => Ballot::ZERO,
     });
-    let floor = floors.max().unwrap_or(Ballot::ZERO);
+    let min_ballot = min_ballots.max().unwrap_or(Ballot::ZERO);
     let shards = operation.slots().zip(&copied).map(|(slot, copied)| {
-        let is_whole = matches!(copied, Copied::Whole(_));
-        is_whole.then(|| Shard::Staged { length: length(slot) })
+        let is_complete = matches!(copied, Copied::Complete(_));
+        is_complete.then(|| Shard::Staged { length: length(slot) })
     });
-    Some(Staged::new(write_id, shards.collect(), floor))
+    Some(Staged::new(write_id, shards.collect(), min_ballot))
 }
 
 async fn copy_shard(operation: &Rc<Operation>, slot: u8, write_id: WriteId, source: &StoredBytes, blocks: u64) -> Copied {
@@ -62,12 +62,12 @@ async fn copy_shard(operation: &Rc<Operation>, slot: u8, write_id: WriteId, sour
             count,
         };
         match operation.call(slot, request).await {
-            Ok(Answer::Staged { floor }) => highest = highest.max(floor),
+            Ok(Answer::Staged { min_ballot }) => highest = highest.max(min_ballot),
             Ok(_) => return Copied::Impossible,
             Err(_) => return Copied::Missing,
         }
         operation.restart_clock();
         first += count;
     }
-    Copied::Whole(highest)
+    Copied::Complete(highest)
 }

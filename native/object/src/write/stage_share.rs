@@ -22,7 +22,7 @@ struct Shares {
     staged: SlotMask,
     /// They do not hold the shard.
     lacking: SlotMask,
-    floor: Ballot,
+    min_ballot: Ballot,
 }
 
 /// Whether the operation's record can share the shards of `source`.
@@ -37,7 +37,7 @@ pub(crate) async fn try_share(operation: &Rc<Operation>, write_id: WriteId, sour
         return None;
     }
     let shares = share(operation, write_id, source).await;
-    (count(shares.staged) >= operation.quorum.write()).then(|| staged(operation, write_id, source, shares.staged, shares.floor))
+    (count(shares.staged) >= operation.quorum.write()).then(|| staged(operation, write_id, source, shares.staged, shares.min_ballot))
 }
 
 /// Stages the shards of `source` under `write_id`. Slots that lack theirs are left to healing, unless the write quorum needs them. After an
@@ -45,7 +45,7 @@ pub(crate) async fn try_share(operation: &Rc<Operation>, write_id: WriteId, sour
 pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Result<Staged, ReadError> {
     operation.note_storing();
     let write = operation.quorum.write();
-    let from = operation.beside(source.key.clone()).map_err(ReadError::Failed)?;
+    let from = operation.sibling(source.key.clone()).map_err(ReadError::Failed)?;
     let mut shares = share(operation, write_id, source).await;
     let located = Located {
         head: source.head.clone(),
@@ -60,7 +60,7 @@ pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, so
         shares = share(operation, write_id, source).await;
     }
     let whole = shares.staged | supplied.as_ref().map_or(0, |supplied| *supplied);
-    let staged = staged(operation, write_id, source, whole, shares.floor);
+    let staged = staged(operation, write_id, source, whole, shares.min_ballot);
     if count(whole) >= write {
         return Ok(staged);
     }
@@ -70,13 +70,13 @@ pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, so
     Err(ReadError::Failed(operation.unavailable(&what)))
 }
 
-fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots: SlotMask, floor: Ballot) -> Staged {
+fn staged(operation: &Operation, write_id: WriteId, source: &StoredBytes, slots: SlotMask, min_ballot: Ballot) -> Staged {
     let geometry = Geometry::new(source.head.coding, source.head.payload_size);
     let shard = |slot: u8| {
         let length = geometry.shard_length(usize::from(slot));
         (slots & bit(slot) != 0).then_some(Shard::Staged { length })
     };
-    Staged::new(write_id, operation.slots().map(shard).collect(), floor)
+    Staged::new(write_id, operation.slots().map(shard).collect(), min_ballot)
 }
 
 /// Asks all slots. A slow one is waited for, as healing it afterwards would cost the whole shard; one that is known to be down is not.
@@ -97,9 +97,9 @@ async fn share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredByte
     while let Some((slot, result)) = calls.next().await {
         answered |= bit(slot);
         match result {
-            Ok(Answer::Staged { floor }) => {
+            Ok(Answer::Staged { min_ballot }) => {
                 shares.staged |= bit(slot);
-                shares.floor = shares.floor.max(floor);
+                shares.min_ballot = shares.min_ballot.max(min_ballot);
             }
             Ok(Answer::Gone | Answer::Blocks(_)) => shares.lacking |= bit(slot),
             _ => {}

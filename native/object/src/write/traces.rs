@@ -1,11 +1,11 @@
 //! Removes what is kept of versions that are gone: a writer may have kept one while another request removed it, or replaced it.
 
-use crate::body::version_id::{VersionId, VersionPlace, removed_below};
 use crate::error::StoreError;
+use crate::metadata::version_id::{VersionId, VersionPlace, removed_below};
 use crate::protocol::proposal::Proposal;
 use crate::read::gather::Gather;
 use crate::set::bucket_view::Versioning;
-use crate::set::kept_version::kept_key;
+use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::promises::is_blank_for_good;
@@ -18,7 +18,7 @@ use std::rc::Rc;
 async fn newest_of(object: &Rc<Operation>) -> Result<Option<Head>, StoreError> {
     object.restart_clock();
     let answers = Gather::all(object).await;
-    let finding = answers.judge();
+    let finding = answers.evaluate();
     match finding.found() {
         Some(found) => Ok(Some(found.head.clone())),
         None if answers.answers.len() >= object.quorum.read() => Ok(None),
@@ -55,18 +55,18 @@ pub(crate) async fn finish_removal(object: &Rc<Operation>, newest: &Head) -> Res
 ///
 /// If others wrote since, they have done this before, and there may be another version of this id.
 pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result<(), StoreError> {
-    let kept = object.beside(kept_key(&object.key, version))?;
-    if is_blank_for_good(&kept).await? {
+    let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
+    if is_blank_for_good(&noncurrent).await? {
         return Ok(());
     }
-    kept.keeping.look_first();
-    let object = object.beside(object.key.clone())?;
-    kept.set_permit(Box::new(move |_| {
+    noncurrent.preservation.look_first();
+    let object = object.sibling(object.key.clone())?;
+    noncurrent.set_permit(Box::new(move |_| {
         let object = object.clone();
         async move { must_be_gone(&object, version).await }.boxed_local()
     }));
-    let nothing = Proposal::tombstone(&kept, kept.coordinator.new_write_id(), true);
-    match propose_tombstone(&kept, nothing, &Condition::None).await {
+    let nothing = Proposal::tombstone(&noncurrent, noncurrent.coordinator.new_write_id(), true);
+    match propose_tombstone(&noncurrent, nothing, &Condition::None).await {
         Ok(_) | Err(StoreError::ConditionalConflict) => Ok(()),
         Err(error) => Err(error),
     }
@@ -74,7 +74,7 @@ pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result
 
 /// To be called when a client's write has succeeded. In a suspended bucket it replaced the null version, which may have been a kept one.
 pub(crate) fn end_write(operation: &Rc<Operation>) {
-    if operation.keeping.versioning() != Versioning::Suspended {
+    if operation.preservation.versioning() != Versioning::Suspended {
         return;
     }
     let operation = operation.clone();

@@ -8,21 +8,21 @@
 //!    +--> propose again    +--> re-propose what is there    +--> it succeeded already    +--> outcome unknown
 //! ```
 
-use crate::body::version_id::first_proposed;
 use crate::error::StoreError;
+use crate::metadata::version_id::first_proposed;
 use crate::protocol::decide::{Attempt, Decision, decide};
-use crate::protocol::judge::{Finding, Found};
+use crate::protocol::evaluate::{Finding, Found};
 use crate::protocol::outcome::Proposed;
 use crate::protocol::proposal::Proposal;
 use crate::protocol::proposer::Proposer;
 use crate::protocol::shared_write::SharedWrite;
-use crate::read::find::was_kept;
+use crate::read::find::was_preserved;
 use crate::read::resolve::reproposal_of;
 use crate::read::version::ReadError;
 use crate::set::bucket_view::Versioning;
 use crate::set::operation::Operation;
 use crate::write::abandon::{abandon, abandon_unfinished};
-use crate::write::promises::{Promises, needed_of, promises, tells, writer_of};
+use crate::write::promises::{Promises, is_conclusive, needed_of, promises, writer_of};
 use openlake_drive::Ballot;
 use openlake_drive::mutation::{Mutation, is_on};
 use std::rc::Rc;
@@ -40,17 +40,17 @@ enum Goal {
     CommitFound,
 }
 
-/// Proposes `draft` until it is committed, or its outcome stays unknown. `floor`: the highest floor that staging met. `shared`: others may
+/// Proposes `draft` until it is committed, or its outcome stays unknown. `min_ballot`: the highest floor that staging met. `shared`: others may
 /// propose it too, so it always begins with a prepare. Returns when the version was first proposed.
 pub(crate) async fn write(
     operation: &Rc<Operation>,
     draft: Proposal,
-    floor: Ballot,
+    min_ballot: Ballot,
     shared: Option<SharedWrite>,
 ) -> Result<Ballot, StoreError> {
-    let mut proposer = Proposer::of_shared(operation.clone(), floor, shared);
+    let mut proposer = Proposer::of_shared(operation.clone(), min_ballot, shared);
     let first = shared.map_or_else(|| proposer.next_ballot(), |shared| shared.since);
-    let mut next = if shared.is_some() || operation.keeping.must_look_first() {
+    let mut next = if shared.is_some() || operation.preservation.must_look_first() {
         after_prepare(operation, &mut proposer, &draft, first).await?
     } else {
         Next::Propose(draft.proposed_at(first, None), Goal::Propose, None)
@@ -98,12 +98,12 @@ pub(crate) async fn write(
 
 /// Another write took this one's place at once, which counts as success. Where versions are kept, the other one must have kept this one.
 async fn overwritten(operation: &Rc<Operation>, attempts: &[Attempt], first: Ballot) -> Result<Ballot, StoreError> {
-    if operation.keeping.versioning() != Versioning::Enabled {
+    if operation.preservation.versioning() != Versioning::Enabled {
         return Ok(first);
     }
     for attempt in attempts {
-        let kept = was_kept(operation, attempt.ballot).await;
-        if kept.map_err(StoreError::after_a_write)? {
+        let noncurrent = was_preserved(operation, attempt.ballot).await;
+        if noncurrent.map_err(StoreError::after_a_write)? {
             return Ok(attempt.ballot);
         }
     }
@@ -112,7 +112,7 @@ async fn overwritten(operation: &Rc<Operation>, attempts: &[Attempt], first: Bal
 
 /// Whether the version found has to be kept, and is in doubt.
 pub(crate) fn must_commit_first(operation: &Operation, finding: &Finding) -> bool {
-    operation.keeping.keeper().is_some() && matches!(finding, Finding::InDoubt(_))
+    operation.preservation.preserver().is_some() && matches!(finding, Finding::InDoubt(_))
 }
 
 /// Whether this write may still be proposed on top of `found`: asks the operation's permit, and keeps the version found if the bucket wants
@@ -125,8 +125,8 @@ pub(crate) async fn may_propose(
 ) -> Result<bool, StoreError> {
     let other = found.filter(|found| found.head.write_id != draft.write_id());
     let mut allowed = operation.ask_permit(found.map(|found| found.head.clone())).await.map(|()| true);
-    if let (Ok(_), Some(found), Some(keeper)) = (&allowed, other, operation.keeping.keeper()) {
-        allowed = keeper(operation.clone(), found.head.clone(), found.holders).await;
+    if let (Ok(_), Some(found), Some(preserver)) = (&allowed, other, operation.preservation.preserver()) {
+        allowed = preserver(operation.clone(), found.head.clone(), found.holders).await;
     }
     match allowed {
         Ok(is_newest) => Ok(is_newest),
@@ -151,7 +151,7 @@ async fn after_prepare(operation: &Rc<Operation>, proposer: &mut Proposer, draft
             proposer.abandon_prepare();
             operation.back_off(look).await;
         }
-        let (ballot, finding) = match promises(operation, proposer, |proposer| tells(operation, proposer, draft, true)).await {
+        let (ballot, finding) = match promises(operation, proposer, |proposer| is_conclusive(operation, proposer, draft, true)).await {
             Promises::Found(ballot, finding) => (ballot, finding),
             Promises::OwnCommitted(origin) => return Ok(Next::Done(origin)),
             Promises::None => return Err(abandon_unfinished(operation, proposer, draft).await),

@@ -23,7 +23,7 @@ struct Version {
 
 #[derive(Clone, Default)]
 struct Versions {
-    floor: Ballot,
+    min_ballot: Ballot,
     committed: Option<Ballot>,
     /// Newest first.
     records: Vec<Version>,
@@ -36,7 +36,7 @@ struct Versions {
 pub struct Acceptor {
     keys: BTreeMap<Key, Versions>,
     staged: HashMap<WriteId, BTreeMap<u64, Bytes>>,
-    drive_floor: Ballot,
+    drive_min_ballot: Ballot,
     backfilling: Option<Ballot>,
     /// It took another drive's place, with this floor.
     pub adopted_at: Option<Ballot>,
@@ -45,9 +45,9 @@ pub struct Acceptor {
     /// Publishes of objects fail; uploads and parts are taken.
     pub refuses_objects: bool,
     /// The turn of another writer lasts: publishes without a prepare have to settle first, and prepares wait.
-    pub is_anothers_turn: bool,
+    pub is_leased: bool,
     /// It knows lists and copies only in the forms that the first release gives them: a scan, and blocks that nobody has.
-    pub is_first_release: bool,
+    pub is_release_0_1: bool,
     /// No room for bytes; tombstones and everything else go on.
     pub full: bool,
 }
@@ -65,15 +65,15 @@ impl Acceptor {
     /// A blank drive in its place, adopted with a floor (protocol.md, "Blank drives").
     pub fn replace_by_blank(&mut self, adopted_at: Ballot) {
         *self = Acceptor {
-            drive_floor: adopted_at,
+            drive_min_ballot: adopted_at,
             backfilling: Some(adopted_at),
             adopted_at: Some(adopted_at),
             ..Acceptor::default()
         };
     }
     /// Raises the floor of every key.
-    pub fn raise_barrier(&mut self, floor: Ballot) {
-        self.drive_floor = self.drive_floor.max(floor);
+    pub fn raise_barrier(&mut self, min_ballot: Ballot) {
+        self.drive_min_ballot = self.drive_min_ballot.max(min_ballot);
     }
     /// All that is complete was filled in: there is nothing more to it where the others hold no more than this drive.
     pub fn end_healing(&mut self) {
@@ -85,8 +85,12 @@ impl Acceptor {
         let newest = versions.records.first()?;
         Some((newest.record.ballot, versions.committed == Some(newest.record.ballot)))
     }
-    pub fn highest_floor(&self) -> Ballot {
-        self.keys.values().map(|versions| versions.floor).max().unwrap_or(self.drive_floor)
+    pub fn highest_min_ballot(&self) -> Ballot {
+        self.keys
+            .values()
+            .map(|versions| versions.min_ballot)
+            .max()
+            .unwrap_or(self.drive_min_ballot)
     }
     /// Names of a space whose newest record is no tombstone.
     pub fn live_names(&self, space: Space) -> Vec<Bytes> {
@@ -121,9 +125,11 @@ impl Acceptor {
                 ..
             } => {
                 self.staged.entry(write_id).or_default().insert(offset, bytes);
-                Answer::Staged { floor: self.floor(&key) }
+                Answer::Staged {
+                    min_ballot: self.min_ballot(&key),
+                }
             }
-            Request::StageCopy { .. } | Request::StageShare { .. } if self.is_first_release => Answer::Gone,
+            Request::StageCopy { .. } | Request::StageShare { .. } if self.is_release_0_1 => Answer::Gone,
             Request::StageCopy {
                 key,
                 write_id,
@@ -140,7 +146,9 @@ impl Acceptor {
                 let bytes = |blocks: u32| version.bytes.len().min((blocks as usize) << shift);
                 let copied = version.bytes.slice(bytes(first)..bytes(first + count));
                 self.staged.entry(write_id).or_default().insert(u64::from(first) << shift, copied);
-                Answer::Staged { floor: self.floor(&key) }
+                Answer::Staged {
+                    min_ballot: self.min_ballot(&key),
+                }
             }
             Request::StageShare {
                 key,
@@ -152,7 +160,9 @@ impl Acceptor {
                     return Answer::Gone;
                 };
                 self.staged.insert(write_id, BTreeMap::from([(0, bytes)]));
-                Answer::Staged { floor: self.floor(&key) }
+                Answer::Staged {
+                    min_ballot: self.min_ballot(&key),
+                }
             }
             Request::Unstage { write_id } => {
                 self.staged.remove(&write_id);
@@ -162,7 +172,7 @@ impl Acceptor {
             Request::Accept { key, .. } if self.refuses_objects && key.space == Space::Object => {
                 Answer::Failed("as the test says".to_owned())
             }
-            Request::Accept { record, .. } if self.is_anothers_turn && record.base.is_none() => Answer::ResolveFirst,
+            Request::Accept { record, .. } if self.is_leased && record.base.is_none() => Answer::ResolveFirst,
             Request::Accept { key, record }
                 if self.full
                     && key.bucket != openlake_drive::RESERVED_BUCKET
@@ -183,7 +193,7 @@ impl Acceptor {
                 Answer::Nothing
             }
             Request::Drop { key, ballot } => Answer::Refuse {
-                floor: self.floor(&key),
+                min_ballot: self.min_ballot(&key),
                 committed: Some(ballot),
                 backfilling: None,
             },
@@ -209,7 +219,7 @@ impl Acceptor {
                 from,
                 limit,
             } => {
-                let delimiter = Some(&delimiter).filter(|_| !self.is_first_release);
+                let delimiter = Some(&delimiter).filter(|_| !self.is_release_0_1);
                 self.scan(bucket, space, &prefix, from, limit as usize, delimiter)
             }
         }
@@ -219,10 +229,10 @@ impl Acceptor {
         self.keys.get(key)?.records.iter().find(|v| v.record.write_id == write_id)
     }
 
-    fn floor(&self, key: &Key) -> Ballot {
+    fn min_ballot(&self, key: &Key) -> Ballot {
         self.keys
             .get(key)
-            .map_or(self.drive_floor, |versions| versions.floor.max(self.drive_floor))
+            .map_or(self.drive_min_ballot, |versions| versions.min_ballot.max(self.drive_min_ballot))
     }
 
     fn state(&self, key: &Key) -> KeyState {
@@ -234,33 +244,33 @@ impl Acceptor {
             records: records.unwrap_or_default(),
             committed: self.keys.get(key).and_then(|versions| versions.committed),
             backfilling: self.backfilling,
-            floor: self.floor(key),
+            min_ballot: self.min_ballot(key),
         }
     }
 
     fn prepare(&mut self, key: &Key, ballot: Ballot) -> Answer {
-        let floor = self.floor(key);
-        if ballot < floor || ballot == self.drive_floor {
+        let min_ballot = self.min_ballot(key);
+        if ballot < min_ballot || ballot == self.drive_min_ballot {
             return Answer::Refuse {
-                floor,
+                min_ballot,
                 committed: self.keys.get(key).and_then(|versions| versions.committed),
                 backfilling: self.backfilling,
             };
         }
         // An equal ballot is the same sender's, as ballots are never reused.
-        self.keys.entry(key.clone()).or_default().floor = ballot;
+        self.keys.entry(key.clone()).or_default().min_ballot = ballot;
         Answer::Promise(self.state(key))
     }
 
     fn publish(&mut self, key: Key, record: Record) -> Answer {
-        let floor = self.floor(&key);
+        let min_ballot = self.min_ballot(&key);
         let versions = self.keys.entry(key).or_default();
         if versions.records.iter().any(|v| v.record.ballot == record.ballot) {
             return Answer::Ack;
         }
-        if record.ballot < floor || versions.committed.is_some_and(|committed| record.ballot <= committed) {
+        if record.ballot < min_ballot || versions.committed.is_some_and(|committed| record.ballot <= committed) {
             return Answer::Refuse {
-                floor,
+                min_ballot,
                 committed: versions.committed,
                 backfilling: self.backfilling,
             };
@@ -299,7 +309,7 @@ impl Acceptor {
                 bytes.freeze()
             }
         };
-        versions.floor = record.ballot;
+        versions.min_ballot = record.ballot;
         versions.records.insert(0, Version { record, bytes });
         Answer::Ack
     }

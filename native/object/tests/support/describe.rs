@@ -49,13 +49,15 @@ pub fn describe_answer(answer: &Answer) -> String {
             "[{}] committed {:?} floor {}",
             records.join(", "),
             state.committed.map(|b| b.to_string()),
-            state.floor
+            state.min_ballot
         )
     };
     match answer {
         Answer::State { state: known, .. } => state(known),
         Answer::Promise(known) => format!("promise {}", state(known)),
-        Answer::Refuse { floor, committed, .. } => format!("REFUSE floor {floor} committed {:?}", committed.map(|b| b.to_string())),
+        Answer::Refuse { min_ballot, committed, .. } => {
+            format!("REFUSE floor {min_ballot} committed {:?}", committed.map(|b| b.to_string()))
+        }
         Answer::Ack => "ack".to_owned(),
         Answer::NotStaged => "not staged".to_owned(),
         Answer::ResolveFirst => "settle first".to_owned(),

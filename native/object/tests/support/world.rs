@@ -46,9 +46,9 @@ pub struct World {
     down: RefCell<HashSet<SlotId>>,
     deaf: RefCell<Vec<u32>>,
     slow: RefCell<HashMap<u8, Duration>>,
-    told_late: RefCell<HashMap<u32, Duration>>,
+    answer_delay: RefCell<HashMap<u32, Duration>>,
     behind: RefCell<HashMap<u32, Duration>>,
-    chance: Cell<u64>,
+    randomness: Cell<u64>,
     pub calls: Cell<u64>,
     /// After so many calls, these slots are down.
     outage: RefCell<(u64, Vec<u8>)>,
@@ -56,7 +56,7 @@ pub struct World {
     pub deadline: Cell<Duration>,
     pub body_bytes: Cell<usize>,
     /// Whether links say at once that a slot is down; otherwise only asking shows it.
-    pub links_tell: Cell<bool>,
+    pub links_report_down: Cell<bool>,
     /// The oldest version of the protocol that a node speaks.
     pub oldest_version: Cell<u8>,
     /// Where answers arrive, if they go by turns.
@@ -115,15 +115,15 @@ impl World {
             down: RefCell::default(),
             deaf: RefCell::default(),
             slow: RefCell::default(),
-            told_late: RefCell::default(),
+            answer_delay: RefCell::default(),
             behind: RefCell::default(),
-            chance: Cell::new(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) | 1),
+            randomness: Cell::new(seed.wrapping_mul(0x2545_f491_4f6c_dd1d) | 1),
             calls: Cell::new(0),
             outage: RefCell::new((u64::MAX, Vec::new())),
             boots: Cell::new(1),
             deadline: Cell::new(Duration::from_secs(2)),
             body_bytes: Cell::new(64 << 20),
-            links_tell: Cell::new(false),
+            links_report_down: Cell::new(false),
             oldest_version: Cell::new(u8::MAX),
             port: RefCell::default(),
             log: RefCell::default(),
@@ -167,11 +167,11 @@ impl World {
         slots
     }
     pub fn random(&self, below: u64) -> u64 {
-        let mut state = self.chance.get();
+        let mut state = self.randomness.get();
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
-        self.chance.set(state);
+        self.randomness.set(state);
         (state >> 16) % below.max(1)
     }
     fn happens(&self, in_thousand: u64) -> bool {
@@ -201,8 +201,8 @@ impl World {
         self.slow.borrow_mut().insert(slot, by);
     }
     /// From now on answers reach this node so late; what it asks for happens at once.
-    pub fn tell_late(&self, node: u32, by: Duration) {
-        self.told_late.borrow_mut().insert(node, by);
+    pub fn delay_answers(&self, node: u32, by: Duration) {
+        self.answer_delay.borrow_mut().insert(node, by);
     }
     /// From now on this node says that it is so much earlier.
     pub fn set_behind(&self, node: u32, by: Duration) {
@@ -305,8 +305,8 @@ impl Slots for Link {
         let (sender, receiver) = oneshot::channel();
         let faults = world.faults.get();
         let slow = world.slow.borrow().get(&slot.slot).copied().unwrap_or_default();
-        let told_late = world.told_late.borrow().get(&self.node).copied().unwrap_or_default();
-        let (there, back) = (world.delay() + slow, world.delay() + told_late);
+        let answer_delay = world.answer_delay.borrow().get(&self.node).copied().unwrap_or_default();
+        let (there, back) = (world.delay() + slow, world.delay() + answer_delay);
         let (lose_request, lose_answer) = (world.happens(faults.lose_request), world.happens(faults.lose_answer));
         let far = world.clone();
         // Delivery does not depend on the caller: it may have given up long before.
@@ -319,7 +319,7 @@ impl Slots for Link {
                 return;
             }
             // It answers so late that nobody listens any more.
-            if matches!(request, Request::Prepare { .. }) && far.drives[&slot].borrow().is_anothers_turn {
+            if matches!(request, Request::Prepare { .. }) && far.drives[&slot].borrow().is_leased {
                 far.runtime.sleep(far.deadline.get() * 2).await;
             }
             let answer = if lose_request {
@@ -357,7 +357,7 @@ impl Slots for Link {
         Some(async move { port.turn(slot.slot.into(), urgency, bytes).await }.boxed_local())
     }
     fn is_reachable(&self, slot: SlotId) -> bool {
-        !(self.world.links_tell.get() && self.world.is_down(slot))
+        !(self.world.links_report_down.get() && self.world.is_down(slot))
     }
     fn all_speak(&self, version: u8) -> bool {
         self.world.oldest_version.get() >= version

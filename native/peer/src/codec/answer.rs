@@ -92,9 +92,9 @@ impl Wire for Answer {
                 writer.u8(2);
                 shard.encode(writer);
             }
-            Answer::Staged { floor } => {
+            Answer::Staged { min_ballot } => {
                 writer.u8(3);
-                floor.encode(writer);
+                min_ballot.encode(writer);
             }
             Answer::Promise(state) => {
                 writer.u8(4);
@@ -102,12 +102,12 @@ impl Wire for Answer {
             }
             Answer::Ack => writer.u8(5),
             Answer::Refuse {
-                floor,
+                min_ballot,
                 committed,
                 backfilling,
             } => {
                 writer.u8(6);
-                floor.encode(writer);
+                min_ballot.encode(writer);
                 committed.encode(writer);
                 backfilling.encode(writer);
             }
@@ -161,12 +161,12 @@ impl Wire for Answer {
             Answer::Usage {
                 buckets,
                 has_more,
-                is_whole,
+                is_complete,
             } => {
                 writer.u8(21);
                 buckets.encode(writer);
                 writer.u8(u8::from(*has_more));
-                writer.u8(u8::from(*is_whole));
+                writer.u8(u8::from(*is_complete));
             }
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
         }
@@ -179,12 +179,12 @@ impl Wire for Answer {
             },
             2 => Answer::Blocks(Wire::decode(cursor)?),
             3 => Answer::Staged {
-                floor: Wire::decode(cursor)?,
+                min_ballot: Wire::decode(cursor)?,
             },
             4 => Answer::Promise(Wire::decode(cursor)?),
             5 => Answer::Ack,
             6 => Answer::Refuse {
-                floor: Wire::decode(cursor)?,
+                min_ballot: Wire::decode(cursor)?,
                 committed: Wire::decode(cursor)?,
                 backfilling: Wire::decode(cursor)?,
             },
@@ -219,7 +219,7 @@ impl Wire for Answer {
             21 => Answer::Usage {
                 buckets: Wire::decode(cursor)?,
                 has_more: cursor.flag("has more")?,
-                is_whole: cursor.flag("is whole")?,
+                is_complete: cursor.flag("is whole")?,
             },
             value => {
                 return Err(DecodeError::Unknown {

@@ -87,7 +87,7 @@ impl Wire for Coding {
     const MIN_BYTES: usize = 4;
     fn encode(&self, writer: &mut Writer<'_>) {
         writer.raw(&[self.data, self.parity, self.block_shift]);
-        writer.u8(if self.whole { WHOLE } else { 0 } | if self.manifest { MANIFEST } else { 0 });
+        writer.u8(if self.replicated { WHOLE } else { 0 } | if self.manifest { MANIFEST } else { 0 });
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<Coding, DecodeError> {
         let [data, parity, block_shift, flags] = cursor.array()?;
@@ -96,7 +96,7 @@ impl Wire for Coding {
             data,
             parity,
             block_shift,
-            whole: flags & WHOLE != 0,
+            replicated: flags & WHOLE != 0,
             manifest: flags & MANIFEST != 0,
         })
     }

@@ -208,9 +208,9 @@ impl Wire for Request {
                 writer.bytes(from);
                 writer.u32(*limit);
             }
-            Request::Barrier { floor } => {
+            Request::Barrier { min_ballot } => {
                 writer.u8(10);
-                floor.encode(writer);
+                min_ballot.encode(writer);
             }
             Request::NextSpace { after } => {
                 writer.u8(11);
@@ -308,7 +308,7 @@ impl Wire for Request {
                 ballot: Wire::decode(cursor)?,
             },
             10 => Request::Barrier {
-                floor: Wire::decode(cursor)?,
+                min_ballot: Wire::decode(cursor)?,
             },
             11 => Request::NextSpace {
                 after: decode_spot(cursor)?,

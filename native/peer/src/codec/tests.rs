@@ -46,11 +46,11 @@ fn kind() -> impl Strategy<Value = Kind> {
 }
 
 fn coding() -> impl Strategy<Value = Coding> {
-    any::<(u8, u8, u8, bool, bool)>().prop_map(|(data, parity, block_shift, whole, manifest)| Coding {
+    any::<(u8, u8, u8, bool, bool)>().prop_map(|(data, parity, block_shift, replicated, manifest)| Coding {
         data,
         parity,
         block_shift,
-        whole,
+        replicated,
         manifest,
     })
 }
@@ -178,7 +178,7 @@ fn request() -> impl Strategy<Value = Request> {
                 limit,
             }
         }),
-        ballot().prop_map(|floor| Request::Barrier { floor }),
+        ballot().prop_map(|min_ballot| Request::Barrier { min_ballot }),
         option::of((any::<u64>(), space())).prop_map(|after| Request::NextSpace { after }),
         (any::<u64>(), space(), name(), any::<u32>(), ballot()).prop_map(|(bucket, space, from, limit, barrier)| Request::HealScan {
             bucket,
@@ -200,12 +200,12 @@ fn request() -> impl Strategy<Value = Request> {
 }
 
 fn state() -> impl Strategy<Value = KeyState> {
-    (vec(head(), 0..3), option::of(ballot()), option::of(ballot()), ballot()).prop_map(|(records, committed, backfilling, floor)| {
+    (vec(head(), 0..3), option::of(ballot()), option::of(ballot()), ballot()).prop_map(|(records, committed, backfilling, min_ballot)| {
         KeyState {
             records,
             committed,
             backfilling,
-            floor,
+            min_ballot,
         }
     })
 }
@@ -225,10 +225,10 @@ fn answer() -> impl Strategy<Value = Answer> {
     prop_oneof![
         (state(), option::of(shard_bytes())).prop_map(|(state, shard)| Answer::State { state, shard }),
         shard_bytes().prop_map(Answer::Blocks),
-        ballot().prop_map(|floor| Answer::Staged { floor }),
+        ballot().prop_map(|min_ballot| Answer::Staged { min_ballot }),
         state().prop_map(Answer::Promise),
-        (ballot(), option::of(ballot()), option::of(ballot())).prop_map(|(floor, committed, backfilling)| Answer::Refuse {
-            floor,
+        (ballot(), option::of(ballot()), option::of(ballot())).prop_map(|(min_ballot, committed, backfilling)| Answer::Refuse {
+            min_ballot,
             committed,
             backfilling
         }),

@@ -53,7 +53,7 @@ impl SlotServer for Slot {
                     Answer::Blocks(ShardBytes { write_id, first, blocks })
                 }
                 Request::Stage { shard_length: NEVER, .. } => std::future::pending().await,
-                Request::Stage { .. } => Answer::Staged { floor: Ballot::ZERO },
+                Request::Stage { .. } => Answer::Staged { min_ballot: Ballot::ZERO },
                 Request::Unstage { .. } | Request::MarkCommitted { .. } => Answer::Nothing,
                 Request::Prepare { .. } => std::future::pending().await,
                 Request::Accept { record, .. } => {

@@ -60,7 +60,9 @@ fn long_bytes_arrive_whole_and_aligned() {
             .collect();
         let answers = join_all(bodies.iter().map(|body| nodes[0].ask(1, stage(body.clone())))).await;
         assert!(
-            answers.iter().all(|answer| *answer == Ok(Answer::Staged { floor: Ballot::ZERO })),
+            answers
+                .iter()
+                .all(|answer| *answer == Ok(Answer::Staged { min_ballot: Ballot::ZERO })),
             "{answers:?}"
         );
         let seen = nodes[1].seen.borrow();

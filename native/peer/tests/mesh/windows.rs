@@ -42,7 +42,7 @@ fn exchange(world: &World, round: u8) {
     assert_eq!(world.ask(2, blocks(), 5 * SECOND), Ok(Answer::Blocks(expected)));
     let body = Bytes::from(vec![round; 300_000]);
     let staged = world.ask(2, stage(body.clone()), 5 * SECOND);
-    assert_eq!(staged, Ok(Answer::Staged { floor: Ballot::ZERO }));
+    assert_eq!(staged, Ok(Answer::Staged { min_ballot: Ballot::ZERO }));
     let seen = world.nodes[1].seen.borrow();
     assert!(matches!(seen.last(), Some(Request::Stage { bytes, .. }) if *bytes == body));
 }

@@ -23,7 +23,7 @@ pub async fn audit(shift: Rc<Shift>, expected: Option<Contents>) {
     for (key, state) in &contents {
         let result = shift.model.borrow_mut().key(key).recovered(state);
         shift.check(&format!("at the start {}", show(key)), result);
-        let justified = shift.model.borrow().check_floor(state.floor);
+        let justified = shift.model.borrow().check_min_ballot(state.min_ballot);
         shift.check(&format!("at the start {}", show(key)), justified);
         if state.backfilling.is_some() && !is_damaged {
             shift.check(

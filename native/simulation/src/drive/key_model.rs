@@ -42,7 +42,7 @@ struct Promise {
 pub struct Before {
     pub held: Vec<Ballot>,
     pub committed: Option<Ballot>,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     /// Everything up to this was dropped for good.
     dropped: Option<Ballot>,
 }
@@ -68,7 +68,7 @@ pub struct KeyModel {
     /// Up to this, nothing is held any more.
     dropped: Option<Ballot>,
     /// Highest floor told by a promise, a refusal or an acknowledgement. Others are hints: they may rest on what is not durable yet.
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     /// The device is unfaithful, so the drive may have lost anything; it still must not tell what was never sent.
     pub is_doubtful: bool,
 }
@@ -90,7 +90,7 @@ impl KeyModel {
                 .filter(|ballot| Some(*ballot) >= self.committed)
                 .collect(),
             committed: self.committed,
-            floor: self.floor,
+            min_ballot: self.min_ballot,
             dropped: self.dropped,
         }
     }
@@ -106,7 +106,7 @@ impl KeyModel {
     /// It is gone.
     pub fn drop_done(&mut self, ballot: Ballot) {
         self.dropped = self.dropped.max(Some(ballot));
-        self.floor = self.floor.max(ballot);
+        self.min_ballot = self.min_ballot.max(ballot);
     }
     /// Whether a version may be gone because its key's tombstone was told to go.
     pub fn may_be_gone(&self, ballot: Ballot) -> bool {
@@ -155,29 +155,31 @@ impl KeyModel {
         if let Some(promise) = forbidding {
             return Err(format!("{ballot} was acknowledged, but {} was promised without it", promise.ballot));
         }
-        if is_first && ballot < before.floor {
-            return Err(format!("{ballot} was accepted below the floor {}", before.floor));
+        if is_first && ballot < before.min_ballot {
+            return Err(format!("{ballot} was accepted below the floor {}", before.min_ballot));
         }
-        self.floor = self.floor.max(ballot);
+        self.min_ballot = self.min_ballot.max(ballot);
         Ok(())
     }
     /// `ballot` was refused, for this floor and mark.
     ///
     /// # Errors
     /// It had to be taken, or was held.
-    pub fn refused(&mut self, ballot: Ballot, before: &Before, floor: Ballot, committed: Option<Ballot>) -> Result<(), String> {
+    pub fn refused(&mut self, ballot: Ballot, before: &Before, min_ballot: Ballot, committed: Option<Ballot>) -> Result<(), String> {
         if self.is_doubtful {
             return Ok(());
         }
-        if ballot >= floor && committed < Some(ballot) {
-            return Err(format!("{ballot} was refused for the floor {floor} and the mark {committed:?}"));
+        if ballot >= min_ballot && committed < Some(ballot) {
+            return Err(format!(
+                "{ballot} was refused for the floor {min_ballot} and the mark {committed:?}"
+            ));
         }
         self.check_mark(before, committed)?;
-        self.check_floor(before, floor)?;
+        self.check_min_ballot(before, min_ballot)?;
         if before.held.contains(&ballot) && committed <= Some(ballot) && !self.may_be_gone(ballot) {
             return Err(format!("{ballot} was refused, but is held (mark {committed:?})"));
         }
-        self.floor = self.floor.max(floor);
+        self.min_ballot = self.min_ballot.max(min_ballot);
         Ok(())
     }
     /// A promise was given.
@@ -185,11 +187,11 @@ impl KeyModel {
     /// # Errors
     /// It was forbidden, or says something wrong.
     pub fn promised(&mut self, ballot: Ballot, before: &Before, state: &KeyState) -> Result<(), String> {
-        if ballot < before.floor && !self.is_doubtful {
-            return Err(format!("{ballot} was promised below the floor {}", before.floor));
+        if ballot < before.min_ballot && !self.is_doubtful {
+            return Err(format!("{ballot} was promised below the floor {}", before.min_ballot));
         }
         self.told(before, state)?;
-        self.floor = self.floor.max(ballot);
+        self.min_ballot = self.min_ballot.max(ballot);
         if self.promises.len() == PROMISES_KEPT {
             self.promises.remove(0);
         }
@@ -219,7 +221,7 @@ impl KeyModel {
         }
         // What is promised for a collected key is kept beside the rows, where a read does not look.
         if self.going.is_none() {
-            self.check_floor(before, state.floor)?;
+            self.check_min_ballot(before, state.min_ballot)?;
         }
         self.check_mark(before, state.committed)?;
         if state.committed.is_some_and(|committed| told.last() != Some(&committed)) && !self.is_doubtful {
@@ -251,10 +253,10 @@ impl KeyModel {
         Ok(())
     }
     /// Floors never fall in a life. An unfaithful device may take a promise with the last batch of a life, and nothing on it tells so.
-    fn check_floor(&self, before: &Before, floor: Ballot) -> Result<(), String> {
-        (floor >= before.floor)
+    fn check_min_ballot(&self, before: &Before, min_ballot: Ballot) -> Result<(), String> {
+        (min_ballot >= before.min_ballot)
             .then_some(())
-            .ok_or(format!("the floor fell from {} to {floor}", before.floor))
+            .ok_or(format!("the floor fell from {} to {min_ballot}", before.min_ballot))
     }
     fn check_mark(&self, before: &Before, committed: Option<Ballot>) -> Result<(), String> {
         if committed.is_some_and(|committed| !self.marks.contains(&committed)) && !self.is_doubtful {
@@ -280,12 +282,12 @@ impl KeyModel {
     /// What cannot be.
     pub fn recovered(&mut self, state: &KeyState) -> Result<(), String> {
         if self.is_doubtful {
-            self.floor = self.floor.min(state.floor);
+            self.min_ballot = self.min_ballot.min(state.min_ballot);
         }
         let before = self.before();
         let result = self.told(&before, state);
         self.durable_committed = self.durable_committed.max(state.committed);
-        self.floor = self.floor.max(state.floor);
+        self.min_ballot = self.min_ballot.max(state.min_ballot);
         if self.going.is_some() && !state.records.iter().any(|head| Some(head.ballot) <= self.going) {
             self.dropped = self.going;
         }

@@ -73,13 +73,13 @@ impl Model {
     }
     /// A ballot around what the key has seen, never used before: mostly above, sometimes below its floor, rarely too far ahead.
     pub fn new_ballot(&mut self, key: &Key, now_ms: u64, random: &mut Random) -> Ballot {
-        let floor = self.key(key).floor;
+        let min_ballot = self.key(key).min_ballot;
         self.ballots += 1;
         let clock = match random.below(100) {
-            0..12 => floor.clock.saturating_sub(random.below(3)).max(1),
+            0..12 => min_ballot.clock.saturating_sub(random.below(3)).max(1),
             12..30 => (now_ms << 16) + random.below(9),
             30 => (now_ms + FAR_MS + random.below(2000)) << 16,
-            _ => floor.clock.max(now_ms << 16) + 1 + random.below(3),
+            _ => min_ballot.clock.max(now_ms << 16) + 1 + random.below(3),
         };
         let ballot = Ballot {
             clock,
@@ -100,12 +100,12 @@ impl Model {
     ///
     /// # Errors
     /// It rose for no reason.
-    pub fn check_floor(&self, floor: Ballot) -> Result<(), String> {
+    pub fn check_min_ballot(&self, min_ballot: Ballot) -> Result<(), String> {
         let limit = self.highest_sent.clock.saturating_add(BOUND_AHEAD_MS << 16) | 0xffff;
         let limit = limit.max(self.risen);
-        (self.is_doubtful || floor.clock <= limit)
+        (self.is_doubtful || min_ballot.clock <= limit)
             .then_some(())
-            .ok_or_else(|| format!("the floor is {floor}, but nothing above {} was ever sent", self.highest_sent))
+            .ok_or_else(|| format!("the floor is {min_ballot}, but nothing above {} was ever sent", self.highest_sent))
     }
     /// A record sent for a key, to be sent again.
     pub fn sent_before(&self, key: &Key, random: &mut Random) -> Option<(Record, Payload)> {

@@ -169,7 +169,7 @@ impl DrivePlan {
             world,
             tuning: Tuning {
                 segment_bytes: Some(segment_bytes),
-                without_turns: Some(true),
+                without_contention_queue: Some(true),
                 ..tuning(&mut random)
             },
             capacity_bytes,

@@ -30,7 +30,7 @@ impl Worker {
         };
         let mut result = {
             let mut model = self.shift.model.borrow_mut();
-            model.key(key).told(&before, &state).and(model.check_floor(state.floor))
+            model.key(key).told(&before, &state).and(model.check_min_ballot(state.min_ballot))
         };
         let newest = state.records.first().filter(|head| head.kind == Kind::Data && want != Want::Heads);
         match (newest, shard) {

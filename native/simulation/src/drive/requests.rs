@@ -39,7 +39,7 @@ pub fn record(ballot: Ballot, write: (WriteId, Payload), shard: Shard, load: &Lo
         data: random.between(1, 8) as u8,
         parity: random.between(1, 4) as u8,
         block_shift: if random.percent(10) { 0 } else { random.between(12, 16) as u8 },
-        whole: random.percent(20),
+        replicated: random.percent(20),
         manifest: random.percent(10),
     };
     Record {

@@ -69,7 +69,7 @@ pub fn brief(answer: &Answer) -> String {
             format!(
                 "{told:?} committed {:?} floor {} shard {}",
                 state.committed,
-                state.floor,
+                state.min_ballot,
                 shard.is_some()
             )
         }

@@ -108,11 +108,14 @@ impl Worker {
             .await;
         let mut model = self.shift.model.borrow_mut();
         let result = match answer {
-            Answer::Promise(state) => model.key(key).promised(ballot, &before, &state).and(model.check_floor(state.floor)),
-            Answer::Refuse { floor, .. } if floor <= ballot => Err(format!("refused for the floor {floor}")),
-            Answer::Refuse { floor, committed, .. } => {
-                let justified = model.check_floor(floor);
-                model.key(key).refused(ballot, &before, floor, committed).and(justified)
+            Answer::Promise(state) => model
+                .key(key)
+                .promised(ballot, &before, &state)
+                .and(model.check_min_ballot(state.min_ballot)),
+            Answer::Refuse { min_ballot, .. } if min_ballot <= ballot => Err(format!("refused for the floor {min_ballot}")),
+            Answer::Refuse { min_ballot, committed, .. } => {
+                let justified = model.check_min_ballot(min_ballot);
+                model.key(key).refused(ballot, &before, min_ballot, committed).and(justified)
             }
             Answer::Clock { .. } => (ballot.time_ms() > now_ms + CLOCK_LIMIT_MS)
                 .then_some(())

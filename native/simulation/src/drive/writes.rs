@@ -178,10 +178,10 @@ impl Worker {
         let mut model = self.shift.model.borrow_mut();
         let result = match answer {
             Answer::Ack => model.key(key).acknowledged(ballot, &before, is_first),
-            Answer::Refuse { floor, committed, .. } => {
-                let justified = model.check_floor(floor);
+            Answer::Refuse { min_ballot, committed, .. } => {
+                let justified = model.check_min_ballot(min_ballot);
                 let model = model.key(key);
-                let result = model.refused(ballot, &before, floor, committed);
+                let result = model.refused(ballot, &before, min_ballot, committed);
                 model.not_taken(ballot);
                 result.and(justified)
             }

@@ -42,7 +42,7 @@ impl SlotServer for StandIn {
                 }
                 Request::Stage { .. } => {
                     runtime.sleep(Duration::from_micros(delay)).await;
-                    Answer::Staged { floor: Ballot::ZERO }
+                    Answer::Staged { min_ballot: Ballot::ZERO }
                 }
                 _ => Answer::State {
                     state: KeyState::default(),

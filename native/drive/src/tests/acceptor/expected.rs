@@ -38,7 +38,7 @@ pub struct Sent {
 /// One key.
 #[derive(Clone, Default)]
 pub struct KeyModel {
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     pub committed: Option<Ballot>,
     /// Held.
     pub records: BTreeMap<Ballot, Sent>,
@@ -51,7 +51,7 @@ pub struct KeyModel {
 #[derive(Default)]
 pub struct Acceptor {
     pub keys: BTreeMap<String, KeyModel>,
-    pub drive_floor: Ballot,
+    pub drive_min_ballot: Ballot,
     /// Highest ballot of anything that was taken, ever and in this life. A drive does not look through its index for the highest one at a
     /// start, so only the latter is sure to be told.
     pub highest: Ballot,
@@ -69,8 +69,11 @@ impl Acceptor {
     pub fn key(&mut self, name: &str) -> &mut KeyModel {
         self.keys.entry(name.to_owned()).or_default()
     }
-    pub fn floor(&self, name: &str) -> Ballot {
-        self.keys.get(name).map_or(Ballot::ZERO, |key| key.floor).max(self.drive_floor)
+    pub fn min_ballot(&self, name: &str) -> Ballot {
+        self.keys
+            .get(name)
+            .map_or(Ballot::ZERO, |key| key.min_ballot)
+            .max(self.drive_min_ballot)
     }
     /// What the bucket uses: objects, their bytes, and of these the parts and bytes of objects in parts.
     pub fn usage(&self) -> [u64; 4] {
@@ -93,12 +96,12 @@ impl Acceptor {
             records: key.records.values().rev().map(head_of).collect(),
             committed: key.committed,
             backfilling: None,
-            floor: self.floor(name),
+            min_ballot: self.min_ballot(name),
         }
     }
     fn refuse(&self, name: &str) -> Answer {
         Answer::Refuse {
-            floor: self.floor(name),
+            min_ballot: self.min_ballot(name),
             committed: self.keys.get(name).and_then(|key| key.committed),
             backfilling: None,
         }
@@ -116,11 +119,11 @@ impl Acceptor {
         if let Some(answer) = self.clock(name, ballot, now_ms) {
             return answer;
         }
-        if ballot < self.floor(name) {
+        if ballot < self.min_ballot(name) {
             return self.refuse(name);
         }
         self.rise(ballot);
-        self.key(name).floor = ballot;
+        self.key(name).min_ballot = ballot;
         Answer::Promise(self.state(name))
     }
     /// `staged`: bytes under the record's write id are staged, and how long they are.
@@ -128,11 +131,11 @@ impl Acceptor {
         if let Some(answer) = self.clock(name, record.ballot, now_ms) {
             return (answer, "clock");
         }
-        let (floor, key) = (self.floor(name), self.keys.entry(name.to_owned()).or_default());
+        let (min_ballot, key) = (self.min_ballot(name), self.keys.entry(name.to_owned()).or_default());
         if key.records.contains_key(&record.ballot) {
             return (Answer::Ack, "duplicate");
         }
-        if record.ballot < floor || key.committed.is_some_and(|committed| record.ballot <= committed) {
+        if record.ballot < min_ballot || key.committed.is_some_and(|committed| record.ballot <= committed) {
             return (self.refuse(name), "refuse");
         }
         let uncommitted = key.records.keys().filter(|ballot| Some(**ballot) > key.committed).count();
@@ -156,7 +159,7 @@ impl Acceptor {
         self.rise(record.ballot);
         self.staged.remove(&record.write_id);
         let key = self.key(name);
-        key.floor = record.ballot;
+        key.min_ballot = record.ballot;
         key.records.insert(record.ballot, sent);
         (Answer::Ack, "ack")
     }
@@ -196,10 +199,10 @@ impl Acceptor {
         }
     }
     pub fn collect(&mut self, name: &str, ballot: Ballot) -> (Answer, &'static str) {
-        let (drive_floor, key) = (self.drive_floor, self.key(name));
+        let (drive_min_ballot, key) = (self.drive_min_ballot, self.key(name));
         let only = key.records.len() == 1 && key.committed == Some(ballot);
         let tombstone = key.records.get(&ballot).is_some_and(|sent| sent.record.kind == Kind::Tombstone);
-        if key.records.is_empty() && drive_floor > ballot {
+        if key.records.is_empty() && drive_min_ballot > ballot {
             return (Answer::Ack, "ack");
         }
         if !(only && tombstone) {
@@ -207,16 +210,16 @@ impl Acceptor {
         }
         *key = KeyModel {
             // Known beside the rows; it is not lower than what was told.
-            floor: key.floor,
+            min_ballot: key.min_ballot,
             ..KeyModel::default()
         };
         let above = u128::from_be_bytes(ballot.to_bytes()) + 1;
-        self.drive_floor = self.drive_floor.max(Ballot::from_bytes(above.to_be_bytes()));
+        self.drive_min_ballot = self.drive_min_ballot.max(Ballot::from_bytes(above.to_be_bytes()));
         (Answer::Ack, "ack")
     }
-    pub fn barrier(&mut self, floor: Ballot) {
-        self.drive_floor = self.drive_floor.max(floor);
-        self.rise(floor);
+    pub fn barrier(&mut self, min_ballot: Ballot) {
+        self.drive_min_ballot = self.drive_min_ballot.max(min_ballot);
+        self.rise(min_ballot);
     }
     fn rise(&mut self, ballot: Ballot) {
         self.highest = self.highest.max(ballot);
@@ -228,14 +231,14 @@ impl Acceptor {
         let key = self.key(name);
         if key.committed < Some(ballot) {
             key.records.entry(ballot).or_insert(sent);
-            key.floor = key.floor.max(ballot);
+            key.min_ballot = key.min_ballot.max(ballot);
             self.rise(ballot);
             self.committed(name, ballot);
         }
     }
     /// The first thing that a key tells in a new life: what may have changed is learnt.
     pub fn recover(&mut self, name: &str, told: &KeyState) {
-        let (peace, highest, drive_floor) = (self.ends_in_peace, self.highest, self.drive_floor);
+        let (peace, highest, drive_min_ballot) = (self.ends_in_peace, self.highest, self.drive_min_ballot);
         let key = self.key(name);
         let bound = Ballot {
             clock: highest.clock.saturating_add(BOUND_MS << 16) | 0xffff,
@@ -243,12 +246,16 @@ impl Acceptor {
             boot: u32::MAX,
         };
         assert!(
-            told.floor >= key.floor.max(drive_floor),
+            told.min_ballot >= key.min_ballot.max(drive_min_ballot),
             "{name}: the floor fell from {} to {}",
-            key.floor,
-            told.floor
+            key.min_ballot,
+            told.min_ballot
         );
-        assert!(told.floor <= bound, "{name}: the floor rose to {}, above {bound}", told.floor);
+        assert!(
+            told.min_ballot <= bound,
+            "{name}: the floor rose to {}, above {bound}",
+            told.min_ballot
+        );
         if told.committed != key.committed {
             assert!(
                 !peace,
@@ -266,7 +273,7 @@ impl Acceptor {
         }
         let expected: Vec<Head> = key.records.values().rev().map(head_of).collect();
         assert_eq!(told.records, expected, "{name}");
-        key.floor = told.floor;
+        key.min_ballot = told.min_ballot;
         key.dropped.clear();
         key.marks.clear();
     }

@@ -64,7 +64,7 @@ impl Caller {
         let (bucket, space) = (key("a").bucket, Space::Object);
         let is_heal = self.dice.below(3) == 0;
         let request = if is_heal {
-            let barrier = self.acceptor.drive_floor;
+            let barrier = self.acceptor.drive_min_ballot;
             Request::HealScan {
                 bucket,
                 space,
@@ -117,13 +117,13 @@ impl Caller {
         }
         let far = self.dice.below(3) == 0;
         let clock = (self.runtime.wall_ms() + if far { 86_400_000 } else { 0 }) << 16;
-        let floor = Ballot { clock, node: 9, boot: 9 };
-        let answer = self.drive.handle(Request::Barrier { floor }).await;
+        let min_ballot = Ballot { clock, node: 9, boot: 9 };
+        let answer = self.drive.handle(Request::Barrier { min_ballot }).await;
         if far {
             assert!(matches!(answer, Answer::Clock { .. }), "a barrier a day ahead: {answer:?}");
             return met("clock");
         }
-        self.acceptor.barrier(floor);
+        self.acceptor.barrier(min_ballot);
         let Answer::Done {
             highest,
             backfilling: false,
@@ -137,13 +137,16 @@ impl Caller {
             "{highest} is not the highest, {} is",
             self.acceptor.highest_of_life
         );
-        assert_eq!(self.drive.floor(), self.acceptor.drive_floor);
+        assert_eq!(self.drive.min_ballot(), self.acceptor.drive_min_ballot);
         let below = Request::HealScan {
             bucket: 5,
             space: Space::Object,
             from: Bytes::new(),
             limit: 1,
-            barrier: Ballot { clock: u64::MAX, ..floor },
+            barrier: Ballot {
+                clock: u64::MAX,
+                ..min_ballot
+            },
         };
         assert!(
             matches!(self.drive.handle(below).await, Answer::Failed(_)),

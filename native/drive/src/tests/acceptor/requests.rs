@@ -39,14 +39,17 @@ impl Caller {
     pub async fn begin_life(&mut self) {
         self.acceptor.staged.clear();
         self.acceptor.retired.clear();
-        let floor = self.drive.floor();
+        let min_ballot = self.drive.min_ballot();
         for name in NAMES {
             let told = self.state(name).await;
             self.acceptor.recover(name, &told);
         }
-        assert!(floor >= self.acceptor.drive_floor, "the drive's floor fell to {floor}");
-        self.acceptor.drive_floor = floor;
-        self.acceptor.highest_of_life = floor;
+        assert!(
+            min_ballot >= self.acceptor.drive_min_ballot,
+            "the drive's floor fell to {min_ballot}"
+        );
+        self.acceptor.drive_min_ballot = min_ballot;
+        self.acceptor.highest_of_life = min_ballot;
         for name in NAMES {
             assert_eq!(self.state(name).await, self.acceptor.state(name));
         }
@@ -84,11 +87,11 @@ impl Caller {
     /// Mostly above all floors, sometimes among them, rarely too far ahead.
     fn ballot(&mut self, name: &str) -> Ballot {
         self.counter += 1;
-        let (now_ms, floor) = (self.runtime.wall_ms(), self.acceptor.floor(name));
+        let (now_ms, min_ballot) = (self.runtime.wall_ms(), self.acceptor.min_ballot(name));
         let clock = match self.dice.below(20) {
-            0..3 => floor.clock.saturating_sub(self.dice.below(3)),
+            0..3 => min_ballot.clock.saturating_sub(self.dice.below(3)),
             3 => (now_ms + 3_600_000) << 16,
-            _ => floor.clock.max(now_ms << 16) + 1,
+            _ => min_ballot.clock.max(now_ms << 16) + 1,
         };
         Ballot {
             clock,
@@ -183,8 +186,8 @@ impl Caller {
                 bytes: Bytes::copy_from_slice(bytes),
             };
             let answer = self.drive.handle(request).await;
-            let floor = self.acceptor.floor(name);
-            self.expect("staged", &answer, &Answer::Staged { floor }, "stages");
+            let min_ballot = self.acceptor.min_ballot(name);
+            self.expect("staged", &answer, &Answer::Staged { min_ballot }, "stages");
         }
         self.acceptor.staged.insert(id, payload.to_vec());
     }
@@ -258,8 +261,8 @@ impl Caller {
         let (expected, kind) = self.acceptor.collect(name, ballot);
         let answer = self.drive.handle(Request::Drop { key: key(name), ballot }).await;
         self.expect(kind, &answer, &expected, &format!("{name} collects {ballot}"));
-        let floor = self.drive.floor();
-        assert_eq!(floor, self.acceptor.drive_floor, "the drive's floor behind a collection");
+        let min_ballot = self.drive.min_ballot();
+        assert_eq!(min_ballot, self.acceptor.drive_min_ballot, "the drive's floor behind a collection");
     }
     async fn blocks(&mut self, name: &str) {
         let known = self.held(name).filter(|sent| sent.record.kind == Kind::Data);
@@ -292,7 +295,7 @@ impl Caller {
         let payload = pattern(id, self.dice.below(5000) as usize);
         let record = record(ballot, id, &payload);
         let filling = Filling {
-            drive_floor: self.drive.floor(),
+            drive_min_ballot: self.drive.min_ballot(),
             replaces: false,
         };
         let answer = self.drive.fill(key(name), record.clone(), filling).await;
@@ -312,7 +315,7 @@ impl Caller {
         let Answer::Usage {
             buckets,
             has_more: false,
-            is_whole: true,
+            is_complete: true,
         } = answer
         else {
             panic!("{answer:?}")

@@ -1,9 +1,9 @@
 //! The decoders: what they take, which bytes of it their checksums cover, how to make a checksum fit again.
 
-use super::chance::Chance;
 use super::encodings;
 use super::encodings::{SALT, SEED, place};
 use super::index_targets::of_index;
+use super::random::Random;
 use crate::device::foreign_marks::{is_empty_table, name_leftover, name_mark};
 use crate::format::{
     AcceptorState, BatchHeader, FieldReader, FreedPage, LogRecord, Manifest, Root, SegmentOpen, StoredMark, StoredRecord, Superblock,
@@ -23,7 +23,7 @@ pub struct Target {
     pub name: &'static str,
     /// Functions that it stands for: file and name.
     pub covers: &'static [&'static str],
-    pub encode: fn(&mut Chance) -> Vec<u8>,
+    pub encode: fn(&mut Random) -> Vec<u8>,
     /// Whether the bytes are taken.
     pub decode: fn(&[u8]) -> bool,
     /// Bytes under a checksum, of a valid encoding.
@@ -119,9 +119,9 @@ fn of_format() -> Vec<Target> {
         Target {
             name: "shares",
             covers: &["space/shares.rs decode_shares"],
-            encode: |chance| {
-                let count = 1 + chance.below(20) as u16;
-                encode_shares((0..count).map(|granule| (ShardStart { segment: 7, granule }, 2 + chance.below(1000) as u32)))
+            encode: |random| {
+                let count = 1 + random.below(20) as u16;
+                encode_shares((0..count).map(|granule| (ShardStart { segment: 7, granule }, 2 + random.below(1000) as u32)))
             },
             decode: |bytes| decode_shares(7, bytes).is_some_and(|shares| encode_shares(shares) == bytes),
             sealed: None,

@@ -19,7 +19,7 @@ use std::rc::Rc;
 /// How the names of all records that have copies begin.
 const COPIED: [&str; 5] = ["bucket/", "cluster", "departed/", "setting/", "slot/"];
 /// The copy of a removed record is kept as long as a tombstone: longer than any request lives.
-const REMOVED_KEPT_MS: u64 = 3_600_000;
+const REMOVED_RETENTION_MS: u64 = 3_600_000;
 const RECORDS_AT_ONCE: usize = 8;
 
 type Heads = BTreeMap<String, Head>;
@@ -70,7 +70,7 @@ async fn repair_record(
     if copies.iter().any(|copy| etag_of(copy) != record.map(|record| record.etag)) {
         return update_each_copy(coordinator, &name).await?.into_iter().collect();
     }
-    let is_old = |copy: &Head| coordinator.wall_ms().saturating_sub(copy.origin.time_ms()) > REMOVED_KEPT_MS;
+    let is_old = |copy: &Head| coordinator.wall_ms().saturating_sub(copy.origin.time_ms()) > REMOVED_RETENTION_MS;
     if record.is_none() && copies.iter().flatten().all(|copy| is_old(copy)) {
         for (operation, copy) in copies_of(coordinator, home, &name)?.iter().zip(copies) {
             if let Some(copy) = copy {

@@ -69,10 +69,10 @@ async fn update(copy: &Operation, mut found: Option<Head>, record: Option<&Store
             return Ok(());
         }
         let unchanged = unchanged(found.map(|head| head.origin));
-        let operation = copy.beside(copy.key.clone())?;
+        let operation = copy.sibling(copy.key.clone())?;
         match put_payload(&operation, copy.coordinator.new_write_id(), &payload, &label, &unchanged).await {
             Err(StoreError::PreconditionFailed | StoreError::ConditionalConflict | StoreError::Unknown(_)) => {
-                found = find(&copy.beside(copy.key.clone())?).await?;
+                found = find(&copy.sibling(copy.key.clone())?).await?;
             }
             written => return written.map(drop),
         }

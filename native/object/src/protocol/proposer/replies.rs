@@ -56,13 +56,13 @@ impl Proposer {
         let slot = reply.slot;
         let current = index + 1 == self.rounds.len();
         if let Ok(Answer::Refuse {
-            floor,
+            min_ballot,
             committed,
             backfilling,
         }) = reply.result
         {
-            self.floor = self.floor.max(floor);
-            self.operation.coordinator.learn_floor(floor);
+            self.min_ballot = self.min_ballot.max(min_ballot);
+            self.operation.coordinator.learn_min_ballot(min_ballot);
             let forgotten = self.forgotten(slot, backfilling);
             return self.rounds[index].note_refusal(slot, committed, forgotten);
         }
@@ -89,9 +89,9 @@ impl Proposer {
     }
 
     fn take_prepare(&mut self, reply: Reply) {
-        if let Ok(Answer::Refuse { floor, .. }) = &reply.result {
-            self.floor = self.floor.max(*floor);
-            self.operation.coordinator.learn_floor(*floor);
+        if let Ok(Answer::Refuse { min_ballot, .. }) = &reply.result {
+            self.min_ballot = self.min_ballot.max(*min_ballot);
+            self.operation.coordinator.learn_min_ballot(*min_ballot);
         }
         if reply.ballot != self.prepared || self.closed & bit(reply.slot) != 0 {
             return;
@@ -99,7 +99,7 @@ impl Proposer {
         self.closed |= bit(reply.slot);
         match reply.result {
             Ok(Answer::Promise(state)) => {
-                self.floor = self.floor.max(state.floor);
+                self.min_ballot = self.min_ballot.max(state.min_ballot);
                 let forgotten = self.forgotten(reply.slot, state.backfilling);
                 for round in self.rounds.iter_mut().filter(|round| round.own) {
                     round.note_promise(reply.slot, &state, forgotten);

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 impl Acceptor {
     pub(super) fn usage(&self, from: u64) -> Answer {
-        if self.is_first_release {
+        if self.is_release_0_1 {
             return Answer::Space(None);
         }
         let mut buckets: BTreeMap<u64, BucketUsage> = BTreeMap::new();
@@ -23,7 +23,7 @@ impl Acceptor {
         Answer::Usage {
             buckets: buckets.into_iter().collect(),
             has_more: false,
-            is_whole: self.backfilling.is_none(),
+            is_complete: self.backfilling.is_none(),
         }
     }
 }

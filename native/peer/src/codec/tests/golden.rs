@@ -22,13 +22,13 @@ fn golden_bytes() {
     assert_eq!(written(&prepare).0, expected);
 
     let refuse = Answer::Refuse {
-        floor: ballot,
+        min_ballot: ballot,
         committed: None,
         backfilling: None,
     };
     assert_eq!(written(&refuse).0, [6, 2, 1, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0, 0, 0]);
 
-    let barrier = Request::Barrier { floor: ballot };
+    let barrier = Request::Barrier { min_ballot: ballot };
     assert_eq!(written(&barrier).0, [10, 2, 1, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0]);
 
     let envelope = RequestEnvelope {

@@ -9,9 +9,9 @@ pub fn request() -> impl Strategy<Value = Request> {
 
 pub fn answer() -> impl Strategy<Value = Answer> {
     let bucket = any::<(u64, [u64; BucketUsage::FIELDS])>().prop_map(|(bucket, usage)| (bucket, BucketUsage::from_array(usage)));
-    (vec(bucket, 0..3), any::<(bool, bool)>()).prop_map(|(buckets, (has_more, is_whole))| Answer::Usage {
+    (vec(bucket, 0..3), any::<(bool, bool)>()).prop_map(|(buckets, (has_more, is_complete))| Answer::Usage {
         buckets,
         has_more,
-        is_whole,
+        is_complete,
     })
 }

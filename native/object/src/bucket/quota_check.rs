@@ -1,7 +1,7 @@
 //! One core's way to judge writes by quotas: reads a bucket's quota once for each of its revisions, and looks at what the bucket uses.
 
 use crate::bucket::buckets::Buckets;
-use crate::bucket::quota::{Admission, Amount, Question, QuotaLedger, SETTING, Verdict};
+use crate::bucket::quota_ledger::{Admission, Amount, QuotaDecision, QuotaLedger, QuotaRequest, SETTING};
 use crate::bucket::settings;
 use crate::bucket::usage::sum;
 use crate::error::StoreError;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A write does not wait longer for the quota to be read. Where that lies may be out of reach while the object's own set is not.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// After that, the quota known before counts for so long.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
 /// More buckets are not remembered at a time.
@@ -66,7 +66,7 @@ impl Quotas {
         let Some(name) = name.map(str::to_owned).or_else(|| self.buckets.table.name_of(bucket.id)) else {
             return Amount::UNLIMITED;
         };
-        let read = runtime.timeout(PATIENCE, settings::read(&self.buckets, &name, SETTING)).await;
+        let read = runtime.timeout(TIMEOUT, settings::read(&self.buckets, &name, SETTING)).await;
         let (quota, until) = match read {
             Ok(Ok(Some(setting))) => (Amount::of_setting(&setting.text), None),
             Ok(Ok(None)) => (Amount::UNLIMITED, None),
@@ -92,17 +92,17 @@ impl Quotas {
         let coordinator = &self.buckets.coordinator;
         let mut has_looked = false;
         loop {
-            let question = Question {
+            let request = QuotaRequest {
                 quota,
                 more,
                 now: coordinator.runtime.now(),
                 nodes: coordinator.slots.layout().nodes.len() as u64,
                 has_looked,
             };
-            match self.ledger.judge(bucket.id, &question) {
-                Verdict::Admit { look } => {
+            match self.ledger.evaluate(bucket.id, &request) {
+                QuotaDecision::Admit { look } => {
                     if look {
-                        drop(self.look(bucket, &question));
+                        drop(self.look(bucket, &request));
                     }
                     return Ok(Some(Admission {
                         ledger: self.ledger.clone(),
@@ -110,16 +110,16 @@ impl Quotas {
                         more,
                     }));
                 }
-                Verdict::Refuse(used) => return Err(StoreError::QuotaExceeded(in_words(quota, used, more))),
-                Verdict::Look => drop(self.look(bucket, &question).await),
+                QuotaDecision::Refuse(used) => return Err(StoreError::QuotaExceeded(in_words(quota, used, more))),
+                QuotaDecision::Look => drop(self.look(bucket, &request).await),
             }
             has_looked = true;
         }
     }
     /// Has the sums of a bucket renewed; all who ask meanwhile wait for the same.
-    fn look(self: &Rc<Quotas>, view: BucketView, question: &Question) -> oneshot::Receiver<()> {
+    fn look(self: &Rc<Quotas>, view: BucketView, request: &QuotaRequest) -> oneshot::Receiver<()> {
         let bucket = view.id;
-        let room_bytes = question.quota.bytes.saturating_sub(question.more.bytes);
+        let room_bytes = request.quota.bytes.saturating_sub(request.more.bytes);
         let room_bytes = room_bytes.saturating_sub(self.ledger.running(bucket).bytes);
         let (sender, receiver) = oneshot::channel();
         let is_first = {

@@ -1,14 +1,14 @@
 //! Finds the version of an object that has an upload's parts, if newer ones were written on top of it.
 
-use crate::body::metadata::{hex, value_of};
-use crate::body::version_id::VersionId;
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
+use crate::metadata::version_id::VersionId;
+use crate::metadata::{hex, value_of};
 use crate::multipart::manifest::read_manifest;
 use crate::multipart::upload::UploadId;
 use crate::read::locate::{Need, locate};
 use crate::read::version::ReadError;
-use crate::set::kept_version::{kept_key, kept_prefix};
+use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix};
 use crate::set::operation::Operation;
 use openlake_drive::{Ballot, Head, Key, Space};
 use std::rc::Rc;
@@ -20,26 +20,26 @@ const ROWS: usize = 100;
 
 impl UploadId<'_> {
     /// The kept version that has this upload's parts. `origin`: when the object was first proposed, if that is known.
-    pub(crate) async fn kept_version(&self, origin: Option<Ballot>) -> Result<Option<Head>, StoreError> {
+    pub(crate) async fn noncurrent_version(&self, origin: Option<Ballot>) -> Result<Option<Head>, StoreError> {
         let object = self.operation(Space::Object, self.object.clone())?;
         if let Some(origin) = origin {
             for version in [VersionId::Named(origin), VersionId::Null] {
-                let kept = object.beside(kept_key(&object.key, version))?;
-                if let Some(located) = locate(&kept, Need::Head).await?
-                    && self.has_parts(&kept, &located.head).await?
+                let noncurrent = object.sibling(noncurrent_key(&object.key, version))?;
+                if let Some(located) = locate(&noncurrent, Need::Head).await?
+                    && self.has_parts(&noncurrent, &located.head).await?
                 {
                     return Ok(Some(located.head));
                 }
             }
             return Ok(None);
         }
-        let prefix = kept_prefix(self.object);
-        let kept = object.beside(Key {
+        let prefix = noncurrent_prefix(self.object);
+        let noncurrent = object.sibling(Key {
             bucket: self.bucket,
             space: Space::Version,
             name: prefix.clone(),
         })?;
-        let mut cursor = SetCursor::new(kept.clone(), prefix.clone(), prefix);
+        let mut cursor = SetCursor::new(noncurrent.clone(), prefix.clone(), prefix);
         loop {
             cursor.fill(ROWS).await?;
             let Some((name, head)) = cursor.pop() else {
@@ -47,15 +47,18 @@ impl UploadId<'_> {
             };
             // The names of other objects may begin like those of this one's versions.
             let is_of_object = name.len() == self.object.len() + Space::Version.suffix_bytes();
-            let key = Key { name, ..kept.key.clone() };
-            if is_of_object && self.has_parts(&kept.beside(key)?, &head).await? {
+            let key = Key {
+                name,
+                ..noncurrent.key.clone()
+            };
+            if is_of_object && self.has_parts(&noncurrent.sibling(key)?, &head).await? {
                 return Ok(Some(head));
             }
         }
     }
 
     /// Whether a kept version is made of this upload's parts.
-    async fn has_parts(&self, kept: &Rc<Operation>, head: &Head) -> Result<bool, StoreError> {
+    async fn has_parts(&self, noncurrent: &Rc<Operation>, head: &Head) -> Result<bool, StoreError> {
         if !head.coding.manifest {
             return Ok(false);
         }
@@ -63,8 +66,8 @@ impl UploadId<'_> {
             return Ok(upload == hex(&self.upload));
         }
         // It was written when the bucket kept no versions.
-        match locate(kept, Need::Data { first: 0, count: 1 }).await? {
-            Some(located) if located.head.coding.manifest => match read_manifest(kept, located).await {
+        match locate(noncurrent, Need::Data { first: 0, count: 1 }).await? {
+            Some(located) if located.head.coding.manifest => match read_manifest(noncurrent, located).await {
                 Ok(manifest) => Ok(manifest.upload == self.upload),
                 // It is being removed, or written again: another look tells.
                 Err(ReadError::Vanished) => Err(StoreError::ConditionalConflict),

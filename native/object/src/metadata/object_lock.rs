@@ -7,8 +7,8 @@
 //! ```
 //! What cannot be read there protects for ever, rather than not at all.
 
-use crate::body::metadata::{Metadata, value_of};
 use crate::error::{BodyError, StoreError};
+use crate::metadata::{Metadata, value_of};
 use openlake_io::utc_date;
 
 pub const LEGAL_HOLD: &str = "x-amz-object-lock-legal-hold";

@@ -1,7 +1,7 @@
 //! What a client hears of an object besides its bytes.
 
-use crate::body::metadata::{Metadata, STORED_MS, value_of};
-use crate::body::version_id::{VersionId, VersionPlace};
+use crate::metadata::version_id::{VersionId, VersionPlace};
+use crate::metadata::{Metadata, STORED_MS, value_of};
 use openlake_drive::{Ballot, Head};
 
 /// What a client is told of an object.

@@ -44,7 +44,7 @@ impl Finding {
 }
 
 /// Judges the answers of different slots, each given as (slot, what its drive knows).
-pub fn judge<State: Borrow<KeyState>>(quorum: Quorum, answers: &[(u8, State)]) -> Finding {
+pub fn evaluate<State: Borrow<KeyState>>(quorum: Quorum, answers: &[(u8, State)]) -> Finding {
     let silent = quorum.slots().saturating_sub(answers.len());
     // Whether the silent and backfilling drives could have committed a version above `ballot` that no answer shows.
     let may_hide_newer = |ballot: Ballot| {
@@ -91,7 +91,7 @@ pub fn judge<State: Borrow<KeyState>>(quorum: Quorum, answers: &[(u8, State)]) -
 }
 
 /// The same for the usual key of a list, without copying anything: each answer shows at most one version, and one drive has a commit mark
-/// for the newest. Returns its place in `answers`, its row and its head; `None` if only [`judge`] can tell.
+/// for the newest. Returns its place in `answers`, its row and its head; `None` if only [`evaluate`] can tell.
 pub fn newest_known<'page>(quorum: Quorum, answers: &[(u8, Option<RowView<'page>>)]) -> Option<(usize, RowView<'page>, HeadView<'page>)> {
     if quorum.slots().saturating_sub(answers.len()) >= quorum.write() {
         return None;
@@ -127,13 +127,13 @@ pub enum Shown {
 
 /// Judges a key by what M drives say in pages made for lists. `None` there says little: the drive has nothing, or knows that the key is
 /// deleted, or told another key of the same common prefix.
-pub fn judge_shown(quorum: Quorum, answers: &[(u8, Option<RowView<'_>>)]) -> Shown {
-    let told = || answers.iter().filter_map(|(_, row)| row.as_ref());
-    if quorum.slots().saturating_sub(answers.len()) >= quorum.write() || told().any(|row| row.state.backfilling.is_some()) {
+pub fn evaluate_shown(quorum: Quorum, answers: &[(u8, Option<RowView<'_>>)]) -> Shown {
+    let reported = || answers.iter().filter_map(|(_, row)| row.as_ref());
+    if quorum.slots().saturating_sub(answers.len()) >= quorum.write() || reported().any(|row| row.state.backfilling.is_some()) {
         return Shown::InDoubt;
     }
     // A committed object is on one of M drives, unless that one knows a newer committed version.
-    if told().all(|row| row.state.heads().all(|head| head.kind() == Kind::Tombstone)) {
+    if reported().all(|row| row.state.heads().all(|head| head.kind() == Kind::Tombstone)) {
         return Shown::Nothing;
     }
     let newest = newest_known(quorum, answers).filter(|(.., head)| head.kind() == Kind::Data);

@@ -1,11 +1,11 @@
 //! Where the versions of an object lie besides the newest one.
 
-use crate::body::version_id::VersionId;
+use crate::metadata::version_id::VersionId;
 use bytes::{BufMut, Bytes, BytesMut};
 use openlake_drive::{Ballot, Key, Space, WriteId};
 
 /// Where a version lies when it is not the newest one. Younger ones sort first, and `null` before them.
-pub(crate) fn kept_key(object: &Key, version: VersionId) -> Key {
+pub(crate) fn noncurrent_key(object: &Key, version: VersionId) -> Key {
     let order = match version {
         VersionId::Null => [0; 16],
         VersionId::Named(ballot) => ballot.to_bytes().map(|byte| !byte),
@@ -28,7 +28,7 @@ pub(crate) fn twin(write_id: WriteId) -> WriteId {
 }
 
 /// What the names of all kept versions of an object begin with.
-pub(crate) fn kept_prefix(object: &[u8]) -> Bytes {
+pub(crate) fn noncurrent_prefix(object: &[u8]) -> Bytes {
     let mut prefix = BytesMut::with_capacity(object.len() + 1);
     prefix.put_slice(object);
     prefix.put_u8(0);
@@ -36,7 +36,7 @@ pub(crate) fn kept_prefix(object: &[u8]) -> Bytes {
 }
 
 /// The object's key and the version's id in the name of a kept version.
-pub(crate) fn kept_version_of(name: &Bytes) -> Option<(Bytes, VersionId)> {
+pub(crate) fn noncurrent_version_of(name: &Bytes) -> Option<(Bytes, VersionId)> {
     let at = name.len().checked_sub(Space::Version.suffix_bytes())?;
     let order: [u8; 16] = name.get(at + 1..)?.try_into().ok()?;
     let id = match order {
@@ -65,12 +65,12 @@ mod tests {
             })
         };
         let ids = [VersionId::Null, named(9), named(8), named(1)];
-        let keys = ids.map(|id| kept_key(&object, id));
+        let keys = ids.map(|id| noncurrent_key(&object, id));
         assert!(keys.is_sorted());
         for (key, id) in keys.iter().zip(ids) {
-            assert_eq!(kept_version_of(&key.name), Some((object.name.clone(), id)));
+            assert_eq!(noncurrent_version_of(&key.name), Some((object.name.clone(), id)));
             assert_eq!(key.placement_name(), &object.name[..]);
-            assert!(key.name.starts_with(&kept_prefix(b"a/b")));
+            assert!(key.name.starts_with(&noncurrent_prefix(b"a/b")));
         }
     }
 }

@@ -5,7 +5,7 @@ use openlake_io::StorageInfo;
 
 /// A drive and what it lies on.
 #[derive(Clone, Copy)]
-pub struct Neighbour<'a> {
+pub struct Neighbor<'a> {
     pub path: &'a str,
     pub storage: &'a StorageInfo,
     pub mount_check: MountCheck,
@@ -13,16 +13,16 @@ pub struct Neighbour<'a> {
 
 /// What `drive` shares with others of its node, as texts; all that share it are told the same. Plain folders, which are for trials, share a
 /// disk on purpose.
-pub fn shared_storage(drive: &Neighbour<'_>, all: &[Neighbour<'_>]) -> Vec<String> {
-    let is_for_trials = |neighbour: &Neighbour<'_>| neighbour.mount_check == MountCheck::Directory;
+pub fn shared_storage(drive: &Neighbor<'_>, all: &[Neighbor<'_>]) -> Vec<String> {
+    let is_for_trials = |neighbor: &Neighbor<'_>| neighbor.mount_check == MountCheck::Directory;
     let others = all
         .iter()
         .filter(|other| other.path != drive.path && !(is_for_trials(drive) && is_for_trials(other)));
     let near: Vec<_> = others.clone().filter(|other| has_common_disk(drive, other)).collect();
     let beside: Vec<_> = others.filter(|other| is_on_filesystem_of(drive, other)).collect();
-    let is_told_of_disk = near.iter().any(|other| !is_on_filesystem_of(drive, other));
-    let tell = |with: &[&Neighbour<'_>], what: &str, how: &str| {
-        let is_with = |one: &&Neighbour<'_>| one.path == drive.path || with.iter().any(|other| other.path == one.path);
+    let is_disk_reported = near.iter().any(|other| !is_on_filesystem_of(drive, other));
+    let tell = |with: &[&Neighbor<'_>], what: &str, how: &str| {
+        let is_with = |one: &&Neighbor<'_>| one.path == drive.path || with.iter().any(|other| other.path == one.path);
         let paths: Vec<_> = all.iter().filter(is_with).map(|one| one.path).collect();
         let is_common = |disk: &&String| with.iter().any(|other| other.storage.disks.contains(disk));
         let disks: Vec<_> = drive.storage.disks.iter().filter(is_common).map(String::as_str).collect();
@@ -34,15 +34,15 @@ pub fn shared_storage(drive: &Neighbour<'_>, all: &[Neighbour<'_>]) -> Vec<Strin
         format!("{} lie on one {what}{on}: they {how} together", paths.join(" and "))
     };
     let filesystem = (!beside.is_empty()).then(|| tell(&beside, "filesystem", "fill up and fail"));
-    let disk = is_told_of_disk.then(|| tell(&near, "disk", "fail"));
+    let disk = is_disk_reported.then(|| tell(&near, "disk", "fail"));
     filesystem.into_iter().chain(disk).collect()
 }
 
-fn has_common_disk(one: &Neighbour<'_>, other: &Neighbour<'_>) -> bool {
+fn has_common_disk(one: &Neighbor<'_>, other: &Neighbor<'_>) -> bool {
     one.storage.disks.iter().any(|disk| other.storage.disks.contains(disk))
 }
 
-fn is_on_filesystem_of(one: &Neighbour<'_>, other: &Neighbour<'_>) -> bool {
-    let number = |neighbour: &Neighbour<'_>| neighbour.storage.filesystem.as_ref().map(|filesystem| filesystem.number);
+fn is_on_filesystem_of(one: &Neighbor<'_>, other: &Neighbor<'_>) -> bool {
+    let number = |neighbor: &Neighbor<'_>| neighbor.storage.filesystem.as_ref().map(|filesystem| filesystem.number);
     number(one).is_some() && number(one) == number(other)
 }

@@ -15,6 +15,10 @@
 //! object as they are stored, leave them out of ListParts, and refuse requests that name one. If such a node completes an upload that was
 //! begun with another algorithm, the object has no checksum.
 
+pub(crate) mod info;
+pub(crate) mod object_lock;
+pub(crate) mod version_id;
+
 use bytes::Bytes;
 
 /// Most bytes of encoded metadata. Drives take 16 KiB; the record of an upload adds some of its own, and so does encryption.

@@ -25,14 +25,14 @@ pub(crate) fn bound_clock(ballot: Ballot) -> u64 {
 
 impl Acceptor {
     /// What holds for a key whatever its row says.
-    pub fn floor_without_row(&self, key: &Key) -> Ballot {
+    pub fn min_ballot_without_row(&self, key: &Key) -> Ballot {
         let promised = self.promises.borrow().get(key).copied().unwrap_or_default();
-        self.state.get().drive_floor.max(promised)
+        self.state.get().drive_min_ballot.max(promised)
     }
     /// The floor of a key: promised or accepted, for it or for the drive.
-    pub fn floor(&self, key: &Key) -> Ballot {
-        let row = self.index.borrow().get(key).map_or(Ballot::ZERO, |row| row.floor());
-        self.floor_without_row(key).max(row)
+    pub fn min_ballot(&self, key: &Key) -> Ballot {
+        let row = self.index.borrow().get(key).map_or(Ballot::ZERO, |row| row.min_ballot());
+        self.min_ballot_without_row(key).max(row)
     }
     /// `Clock` when a ballot lies too far ahead.
     pub fn check_clock(&self, key: &Key, ballot: Ballot) -> Option<Answer> {
@@ -47,10 +47,10 @@ impl Acceptor {
     /// A refusal is final for its ballot, so it is given only when what it rests on is durable.
     pub async fn refuse(self: &Rc<Acceptor>, key: &Key) -> Answer {
         let committed = self.index.borrow().get(key).and_then(|row| row.committed());
-        let (floor, backfilling) = (self.floor(key), self.backfilling_of(key));
+        let (min_ballot, backfilling) = (self.min_ballot(key), self.backfilling_of(key));
         match self.log.all_durable().await {
             Ok(()) => Answer::Refuse {
-                floor,
+                min_ballot,
                 committed,
                 backfilling,
             },
@@ -58,17 +58,17 @@ impl Acceptor {
         }
     }
     /// Raises the floor of every key, durably. A floor that would keep all writes out for long is not taken.
-    pub async fn barrier(self: &Rc<Acceptor>, floor: Ballot) -> Answer {
+    pub async fn barrier(self: &Rc<Acceptor>, min_ballot: Ballot) -> Answer {
         let now_ms = self.runtime.wall_ms();
         let highest = self.highest_ballot();
-        if floor.time_ms() > now_ms + 2 * CLOCK_LIMIT_MS && floor.time_ms() > highest.time_ms() {
+        if min_ballot.time_ms() > now_ms + 2 * CLOCK_LIMIT_MS && min_ballot.time_ms() > highest.time_ms() {
             return Answer::Clock { now_ms };
         }
-        while self.raised_floor.get() < floor {
+        while self.raised_min_ballot.get() < min_ballot {
             if let Some(text) = self.health.failure() {
                 return Answer::Failed(text);
             }
-            if let Err(answer) = self.raise_drive_floor(floor).await {
+            if let Err(answer) = self.raise_drive_min_ballot(min_ballot).await {
                 return answer;
             }
         }
@@ -79,17 +79,18 @@ impl Acceptor {
         }
     }
     /// Raises the floor of every key, durably.
-    pub async fn raise_drive_floor(self: &Rc<Acceptor>, floor: Ballot) -> Result<(), Answer> {
+    pub async fn raise_drive_min_ballot(self: &Rc<Acceptor>, min_ballot: Ballot) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Removal).await?;
         let mut acceptor = self.state.get();
-        acceptor.drive_floor = acceptor.drive_floor.max(floor);
+        acceptor.drive_min_ballot = acceptor.drive_min_ballot.max(min_ballot);
         self.state.set(acceptor);
         let Ok(ordinal) = self.append_bound(acceptor.bound_clock) else {
             return Ok(());
         };
         self.log.wake();
         self.log.durable(ordinal).await?;
-        self.raised_floor.set(self.raised_floor.get().max(acceptor.drive_floor));
+        self.raised_min_ballot
+            .set(self.raised_min_ballot.get().max(acceptor.drive_min_ballot));
         Ok(())
     }
     /// A record of this ballot is held, or was.
@@ -99,7 +100,7 @@ impl Acceptor {
     /// The highest ballot that this drive knows of.
     pub fn highest_ballot(&self) -> Ballot {
         let (promise, record) = (self.highest_promise.get(), self.highest_record.get());
-        promise.max(record).max(self.state.get().drive_floor)
+        promise.max(record).max(self.state.get().drive_min_ballot)
     }
     /// Appends the acceptor's state with promises allowed up to `clock`; room was made sure of.
     pub fn append_bound(&self, clock: u64) -> Result<u64, LogFailed> {
@@ -134,21 +135,21 @@ impl Acceptor {
     /// Closing: lowers the bound to what was promised, durably, so that the next run begins with no higher floor than it must.
     pub async fn lower_bound(&self) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Mark).await?;
-        let promised = self.highest_promise.get().max(self.state.get().drive_floor);
+        let promised = self.highest_promise.get().max(self.state.get().drive_min_ballot);
         let ordinal = self.append_bound(promised.clock).map_err(|_| Answer::Full)?;
         self.log.wake();
         self.log.durable(ordinal).await
     }
-    /// Begins to serve above `floor`: nothing at or below it is accepted, and what is missing there is unknown. Durable.
-    pub async fn begin_backfilling(&self, floor: Ballot) -> Result<(), Answer> {
+    /// Begins to serve above `min_ballot`: nothing at or below it is accepted, and what is missing there is unknown. Durable.
+    pub async fn begin_backfilling(&self, min_ballot: Ballot) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Mark).await?;
         let mut state = self.state.get();
-        if !is_on(Mutation::BlankWithoutFloor) {
-            state.drive_floor = state.drive_floor.max(floor);
+        if !is_on(Mutation::BlankWithoutMinBallot) {
+            state.drive_min_ballot = state.drive_min_ballot.max(min_ballot);
         }
-        state.backfilling = Some(floor);
+        state.backfilling = Some(min_ballot);
         self.state.set(state);
-        self.highest_promise.set(self.highest_promise.get().max(state.drive_floor));
+        self.highest_promise.set(self.highest_promise.get().max(state.drive_min_ballot));
         let appended = self.append_bound(state.bound_clock);
         let ordinal = appended.map_err(|_| Answer::Failed("the log cannot be written".to_owned()))?;
         self.log.wake();

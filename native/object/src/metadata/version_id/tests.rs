@@ -51,7 +51,7 @@ fn a_record_that_is_written_again_stays_the_same_version() {
         (Kind::Tombstone, as_new_version(&plain, true), VersionId::Null),
     ] {
         let first = record(kind, 7, metadata);
-        let place = VersionPlace::kept(id, ballot(7));
+        let place = VersionPlace::noncurrent(id, ballot(7));
         assert_eq!(VersionPlace::of(&first), Some(place));
         let again = record(kind, 99, as_same_version(&first, &first.metadata, 7));
         assert_eq!(VersionPlace::of(&again), Some(place));

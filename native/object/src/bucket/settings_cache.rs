@@ -17,11 +17,11 @@ type Texts = HashMap<(String, &'static str), (BucketView, Text)>;
 
 /// Settings that were read.
 #[derive(Default)]
-pub(crate) struct RememberedSettings(RefCell<Texts>);
+pub(crate) struct SettingsCache(RefCell<Texts>);
 
-impl RememberedSettings {
+impl SettingsCache {
     /// The setting as of the revision that this node knows.
-    pub async fn recall(&self, buckets: &Rc<Buckets>, bucket: &str, name: &'static str) -> Result<Text, StoreError> {
+    pub async fn get(&self, buckets: &Rc<Buckets>, bucket: &str, name: &'static str) -> Result<Text, StoreError> {
         // Found before the setting is read: one that is written meanwhile comes with a later revision.
         let view = buckets.find(bucket).await?;
         let key = (bucket.to_owned(), name);

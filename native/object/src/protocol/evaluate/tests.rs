@@ -33,7 +33,7 @@ fn head(n: usize, slot: usize, quorum: Quorum) -> Head {
             data: quorum.data() as u8,
             parity: quorum.parity() as u8,
             block_shift: 17,
-            whole: false,
+            replicated: false,
             manifest: false,
         },
         slot: slot as u8,
@@ -64,14 +64,14 @@ impl World {
             records: held.map(|version| head(version, slot, self.quorum)).collect(),
             committed: mark.map(ballot),
             backfilling: None,
-            floor: ballot(0),
+            min_ballot: ballot(0),
         }
     }
 }
 
 fn worlds() -> impl Strategy<Value = World> {
     let coding = (0..CODINGS.len()).prop_map(|n| Quorum::new(CODINGS[n].0, CODINGS[n].1));
-    (coding, prop::collection::vec(any::<u16>(), 1..4), any::<u64>(), any::<bool>()).prop_map(|(quorum, masks, chance, dense)| {
+    (coding, prop::collection::vec(any::<u16>(), 1..4), any::<u64>(), any::<bool>()).prop_map(|(quorum, masks, randomness, dense)| {
         let all = (1u64 << quorum.slots()) - 1;
         // Dense worlds have many complete versions, the others many fragments.
         let spread = |mask: u16| {
@@ -90,7 +90,7 @@ fn worlds() -> impl Strategy<Value = World> {
         for slot in 0..quorum.slots() {
             let known =
                 (0..world.accepted.len()).filter(|version| world.is_complete(*version) && world.accepted[*version] & bit(slot as u8) != 0);
-            world.marks[slot] = known.max().filter(|_| chance >> slot & 1 == 1);
+            world.marks[slot] = known.max().filter(|_| randomness >> slot & 1 == 1);
         }
         world
     })
@@ -122,7 +122,7 @@ fn pages(answers: &[(u8, KeyState)]) -> Vec<(u8, ScanRows)> {
 }
 
 fn look(quorum: Quorum, answers: &[(u8, KeyState)]) -> Finding {
-    judge(quorum, &answers.iter().map(|(slot, state)| (*slot, state)).collect::<Vec<_>>())
+    evaluate(quorum, &answers.iter().map(|(slot, state)| (*slot, state)).collect::<Vec<_>>())
 }
 
 proptest! {
@@ -186,7 +186,7 @@ proptest! {
         let newest = (0..world.accepted.len()).rev().find(|version| world.is_complete(*version));
         for mut answers in subsets(&world) {
             if let Some((_, state)) = answers.iter_mut().find(|(slot, _)| usize::from(*slot) == blank) {
-                *state = KeyState { backfilling: Some(ballot(100)), floor: ballot(100), ..KeyState::default() };
+                *state = KeyState { backfilling: Some(ballot(100)), min_ballot: ballot(100), ..KeyState::default() };
             }
             match look(world.quorum, &answers) {
                 Finding::Committed(found) => prop_assert_eq!(Some(found.head.ballot), newest.map(ballot)),
@@ -218,7 +218,7 @@ fn shards_of_two_tries_of_a_write_do_not_count_together() {
         records,
         committed: None,
         backfilling: None,
-        floor: ballot(0),
+        min_ballot: ballot(0),
     };
     let (first, second) = (head(1, 0, quorum), head(2, 2, quorum));
     let second = Head {
@@ -226,7 +226,7 @@ fn shards_of_two_tries_of_a_write_do_not_count_together() {
         ..second
     };
     let answers = [(0, state(vec![first.clone()])), (2, state(vec![second.clone()]))];
-    let Finding::InDoubt(found) = judge(quorum, &answers) else {
+    let Finding::InDoubt(found) = evaluate(quorum, &answers) else {
         panic!("the second try may be complete")
     };
     assert_eq!((found.head.ballot, found.accepted, found.holders), (second.ballot, 0b100, 0b100));
@@ -235,7 +235,7 @@ fn shards_of_two_tries_of_a_write_do_not_count_together() {
         origin: first.origin,
         ..second
     };
-    let Finding::InDoubt(found) = judge(quorum, &[(0, state(vec![first])), (2, state(vec![again]))]) else {
+    let Finding::InDoubt(found) = evaluate(quorum, &[(0, state(vec![first])), (2, state(vec![again]))]) else {
         panic!("so may this")
     };
     assert_eq!((found.accepted, found.holders), (0b100, 0b101));

@@ -1,40 +1,40 @@
 //! The versions of an object besides the newest one, from the youngest to the oldest.
 
-use crate::body::version_id::{VersionId, VersionPlace};
 use crate::error::StoreError;
 use crate::list::set_cursor::{SetCursor, after};
+use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::read::locate::{Need, locate};
-use crate::set::kept_version::{kept_key, kept_prefix, kept_version_of};
+use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix, noncurrent_version_of};
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use openlake_drive::{Head, Key, Space};
 use std::rc::Rc;
 
 /// Walks the kept versions of the objects of one erasure set. Objects must be asked for in their order.
-pub(crate) struct KeptVersions {
+pub(crate) struct NoncurrentVersions {
     cursor: SetCursor,
     rows: usize,
 }
 
 /// Those of one object.
-pub(crate) struct KeptOfObject<'walk> {
-    walk: &'walk mut KeptVersions,
+pub(crate) struct NoncurrentOfObject<'walk> {
+    walk: &'walk mut NoncurrentVersions,
     object: Bytes,
     newest: VersionPlace,
     /// The null version comes first, and is told where its age belongs.
     null: Option<(VersionPlace, Head)>,
 }
 
-impl KeptVersions {
+impl NoncurrentVersions {
     /// For the set that `operation` is on. `rows`: how many to ask for at once.
-    pub fn new(operation: &Rc<Operation>, rows: usize) -> Result<KeptVersions, StoreError> {
-        let kept = operation.beside(Key {
+    pub fn new(operation: &Rc<Operation>, rows: usize) -> Result<NoncurrentVersions, StoreError> {
+        let noncurrent = operation.sibling(Key {
             bucket: operation.key.bucket,
             space: Space::Version,
             name: Bytes::new(),
         })?;
-        let cursor = SetCursor::new(kept, Bytes::new(), Bytes::new()).with_markers();
-        Ok(KeptVersions { cursor, rows })
+        let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new()).with_markers();
+        Ok(NoncurrentVersions { cursor, rows })
     }
 
     /// Those of an object whose newest version is `newest`. `behind`: only versions older than that one.
@@ -43,19 +43,19 @@ impl KeptVersions {
         operation: &Rc<Operation>,
         newest: VersionPlace,
         behind: Option<VersionPlace>,
-    ) -> Result<KeptOfObject<'walk>, StoreError> {
+    ) -> Result<NoncurrentOfObject<'walk>, StoreError> {
         let object = Bytes::copy_from_slice(operation.key.placement_name());
-        let (mut null, mut from) = (None, kept_prefix(&object));
+        let (mut null, mut from) = (None, noncurrent_prefix(&object));
         if let Some(behind) = behind {
-            let kept = operation.beside(kept_key(&operation.key, VersionId::Null))?;
-            null = locate(&kept, Need::Head).await?.and_then(|located| {
+            let noncurrent = operation.sibling(noncurrent_key(&operation.key, VersionId::Null))?;
+            null = locate(&noncurrent, Need::Head).await?.and_then(|located| {
                 let place = VersionPlace::of(&located.head)?;
                 (place.order < behind.order).then_some((place, located.head))
             });
-            from = after(&kept_key(&operation.key, VersionId::Named(behind.order)).name);
+            from = after(&noncurrent_key(&operation.key, VersionId::Named(behind.order)).name);
         }
         self.cursor.skip_to(Some(&from));
-        Ok(KeptOfObject {
+        Ok(NoncurrentOfObject {
             walk: self,
             object,
             newest,
@@ -64,7 +64,7 @@ impl KeptVersions {
     }
 }
 
-impl KeptOfObject<'_> {
+impl NoncurrentOfObject<'_> {
     /// The next older version.
     pub async fn next(&mut self) -> Result<Option<(VersionPlace, Head)>, StoreError> {
         loop {
@@ -84,20 +84,20 @@ impl KeptOfObject<'_> {
             let head = self.walk.cursor.pop().map(|(_, head)| head);
             // What is as young as the newest version is the trace of a write or removal that was cut short.
             if let Some(head) = head.filter(|_| order < self.newest.order) {
-                return Ok(Some((VersionPlace::kept(VersionId::Named(order), order), head)));
+                return Ok(Some((VersionPlace::noncurrent(VersionId::Named(order), order), head)));
             }
         }
     }
 
     /// Which version of the object comes next.
     async fn peek(&mut self) -> Result<Option<VersionId>, StoreError> {
-        let prefix = kept_prefix(&self.object);
+        let prefix = noncurrent_prefix(&self.object);
         loop {
             self.walk.cursor.fill_through(&prefix, self.walk.rows).await?;
             let Some(name) = self.walk.cursor.peek() else {
                 return self.walk.cursor.end().map(|()| None);
             };
-            match kept_version_of(name) {
+            match noncurrent_version_of(name) {
                 Some((object, id)) if object == self.object => return Ok(Some(id)),
                 // If keys have zero bytes, the names of other objects can lie between.
                 _ if name.starts_with(&prefix) => drop(self.walk.cursor.pop()),

@@ -92,7 +92,7 @@ struct Account {
 
 /// What is to be done about a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum QuotaDecision {
     /// It was noted as under way. `look`: another look is due meanwhile.
     Admit { look: bool },
     /// The bucket uses so much already.
@@ -103,7 +103,7 @@ pub(crate) enum Verdict {
 
 /// A write, the quota that it is judged by, and the nodes that may write at the same time.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Question {
+pub(crate) struct QuotaRequest {
     pub quota: Amount,
     pub more: Amount,
     pub now: Instant,
@@ -113,23 +113,27 @@ pub(crate) struct Question {
 }
 
 impl Account {
-    fn judge(&self, question: &Question) -> Verdict {
-        let Question { quota, more, nodes, .. } = *question;
+    fn evaluate(&self, request: &QuotaRequest) -> QuotaDecision {
+        let QuotaRequest { quota, more, nodes, .. } = *request;
         // Admitted since, or not ended then: the look may have missed it.
         let unseen = self.admitted.minus(self.seen);
         let fits = self.used.plus(unseen).plus(more).is_within(quota);
-        if question.has_looked {
+        if request.has_looked {
             return match fits {
-                true => Verdict::Admit { look: false },
-                false => Verdict::Refuse(self.used.plus(unseen)),
+                true => QuotaDecision::Admit { look: false },
+                false => QuotaDecision::Refuse(self.used.plus(unseen)),
             };
         }
-        let Some(age) = self.looked.map(|looked| question.now.since(looked)) else {
-            return Verdict::Look;
+        let Some(age) = self.looked.map(|looked| request.now.since(looked)) else {
+            return QuotaDecision::Look;
         };
         if !fits {
             let is_full = self.has_refused && !self.used.plus(more).is_within(quota) && age < FULL_FOR;
-            return if is_full { Verdict::Refuse(self.used) } else { Verdict::Look };
+            return if is_full {
+                QuotaDecision::Refuse(self.used)
+            } else {
+                QuotaDecision::Look
+            };
         }
         let left = quota.minus(self.used);
         let share = Amount {
@@ -137,9 +141,9 @@ impl Account {
             objects: left.objects / nodes.max(1),
         };
         if unseen.plus(more).is_within(share) && age < FRESH * 2 {
-            return Verdict::Admit { look: age >= FRESH };
+            return QuotaDecision::Admit { look: age >= FRESH };
         }
-        Verdict::Look
+        QuotaDecision::Look
     }
 }
 
@@ -152,16 +156,16 @@ impl QuotaLedger {
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
     /// Judges a write, and notes it if it is admitted.
-    pub fn judge(&self, bucket: u64, question: &Question) -> Verdict {
+    pub fn evaluate(&self, bucket: u64, request: &QuotaRequest) -> QuotaDecision {
         let mut accounts = self.accounts();
         let account = accounts.entry(bucket).or_default();
-        let verdict = account.judge(question);
-        account.has_refused |= matches!(verdict, Verdict::Refuse(_));
-        if let Verdict::Admit { .. } = verdict {
-            account.admitted = account.admitted.plus(question.more);
-            account.running = account.running.plus(question.more);
+        let decision = account.evaluate(request);
+        account.has_refused |= matches!(decision, QuotaDecision::Refuse(_));
+        if let QuotaDecision::Admit { .. } = decision {
+            account.admitted = account.admitted.plus(request.more);
+            account.running = account.running.plus(request.more);
         }
-        verdict
+        decision
     }
     /// Writes in flight on this node.
     pub fn running(&self, bucket: u64) -> Amount {
@@ -210,8 +214,8 @@ mod tests {
         Amount { bytes, objects: 1 }
     }
 
-    fn question(quota: u64, more: u64, now: u64) -> Question {
-        Question {
+    fn request(quota: u64, more: u64, now: u64) -> QuotaRequest {
+        QuotaRequest {
             quota: Amount {
                 bytes: quota,
                 objects: u64::MAX,
@@ -244,12 +248,12 @@ mod tests {
     #[test]
     fn far_from_the_quota_nobody_waits_for_a_look_after_the_first() {
         let ledger = QuotaLedger::default();
-        assert_eq!(ledger.judge(1, &question(1_000_000, 10, 0)), Verdict::Look);
+        assert_eq!(ledger.evaluate(1, &request(1_000_000, 10, 0)), QuotaDecision::Look);
         look(&ledger, 0, 0);
         for second in 0..60 {
-            let verdict = ledger.judge(1, &question(1_000_000, 10, second * SECOND));
+            let decision = ledger.evaluate(1, &request(1_000_000, 10, second * SECOND));
             let is_due = second > 0 && second % 5 == 0;
-            assert_eq!(verdict, Verdict::Admit { look: is_due }, "second {second}");
+            assert_eq!(decision, QuotaDecision::Admit { look: is_due }, "second {second}");
             if is_due {
                 look(&ledger, second * SECOND, second * 10);
             }
@@ -262,35 +266,38 @@ mod tests {
         look(&ledger, 0, 600);
         let at = SECOND / 2;
         // 400 are left, for four nodes.
-        assert_eq!(ledger.judge(1, &question(1000, 100, at)), Verdict::Admit { look: false });
-        assert_eq!(ledger.judge(1, &question(1000, 1, at)), Verdict::Look);
+        assert_eq!(ledger.evaluate(1, &request(1000, 100, at)), QuotaDecision::Admit { look: false });
+        assert_eq!(ledger.evaluate(1, &request(1000, 1, at)), QuotaDecision::Look);
     }
 
     #[test]
     fn a_full_bucket_refuses_again_at_once_and_takes_writes_soon_after_a_delete() {
         let ledger = QuotaLedger::default();
         look(&ledger, 0, 990);
-        assert_eq!(ledger.judge(1, &question(1000, 20, 0)), Verdict::Look);
-        let after_look = Question {
+        assert_eq!(ledger.evaluate(1, &request(1000, 20, 0)), QuotaDecision::Look);
+        let after_look = QuotaRequest {
             has_looked: true,
-            ..question(1000, 20, 0)
+            ..request(1000, 20, 0)
         };
-        assert_eq!(ledger.judge(1, &after_look), Verdict::Refuse(bytes(990)));
-        assert_eq!(ledger.judge(1, &question(1000, 20, SECOND / 2)), Verdict::Refuse(bytes(990)));
-        assert_eq!(ledger.judge(1, &question(1000, 20, SECOND)), Verdict::Look);
+        assert_eq!(ledger.evaluate(1, &after_look), QuotaDecision::Refuse(bytes(990)));
+        assert_eq!(
+            ledger.evaluate(1, &request(1000, 20, SECOND / 2)),
+            QuotaDecision::Refuse(bytes(990))
+        );
+        assert_eq!(ledger.evaluate(1, &request(1000, 20, SECOND)), QuotaDecision::Look);
         look(&ledger, SECOND, 100);
-        assert_eq!(ledger.judge(1, &question(1000, 20, SECOND)), Verdict::Admit { look: false });
+        assert_eq!(ledger.evaluate(1, &request(1000, 20, SECOND)), QuotaDecision::Admit { look: false });
     }
 
     #[test]
     fn writes_under_way_count_until_a_look_that_began_after_their_end() {
         let ledger = Arc::new(QuotaLedger::default());
         look(&ledger, 0, 0);
-        let after_look = |more| Question {
+        let after_look = |more| QuotaRequest {
             has_looked: true,
-            ..question(1000, more, 0)
+            ..request(1000, more, 0)
         };
-        assert_eq!(ledger.judge(1, &after_look(600)), Verdict::Admit { look: false });
+        assert_eq!(ledger.evaluate(1, &after_look(600)), QuotaDecision::Admit { look: false });
         let write = Admission {
             ledger: ledger.clone(),
             bucket: 1,
@@ -299,12 +306,12 @@ mod tests {
         let seen = ledger.begin_look(1);
         drop(write);
         ledger.end_look(1, (Instant(0), seen), bytes(0));
-        let refused = ledger.judge(1, &after_look(600));
+        let refused = ledger.evaluate(1, &after_look(600));
         assert!(
-            matches!(refused, Verdict::Refuse(_)),
+            matches!(refused, QuotaDecision::Refuse(_)),
             "it ended while the look was on its way: {refused:?}"
         );
         look(&ledger, 0, 600);
-        assert_eq!(ledger.judge(1, &after_look(400)), Verdict::Admit { look: false });
+        assert_eq!(ledger.evaluate(1, &after_look(400)), QuotaDecision::Admit { look: false });
     }
 }

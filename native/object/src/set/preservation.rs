@@ -3,35 +3,35 @@
 use crate::set::bucket_view::Versioning;
 use std::cell::Cell;
 
-/// The terms of one write. `Keeper`: how a version is kept, which is a write of its own.
-pub(crate) struct Keeping<Keeper: Copy> {
+/// The terms of one write. `Preserver`: how a version is kept, which is a write of its own.
+pub(crate) struct Preservation<Preserver: Copy> {
     /// For a client's write: what the bucket wants.
     versioning: Cell<Option<Versioning>>,
-    keeper: Cell<Option<Keeper>>,
+    preserver: Cell<Option<Preserver>>,
     looks_first: Cell<bool>,
 }
 
-impl<Keeper: Copy> Keeping<Keeper> {
+impl<Preserver: Copy> Preservation<Preserver> {
     /// For a write that keeps nothing.
-    pub fn nothing() -> Keeping<Keeper> {
-        Keeping {
+    pub fn nothing() -> Preservation<Preserver> {
+        Preservation {
             versioning: Cell::new(None),
-            keeper: Cell::new(None),
+            preserver: Cell::new(None),
             looks_first: Cell::new(false),
         }
     }
     /// A client's write: versions that it takes the place of are kept as the bucket says.
-    pub fn go_by(&self, versioning: Versioning, keeper: Keeper) {
+    pub fn follow(&self, versioning: Versioning, preserver: Preserver) {
         self.versioning.set(Some(versioning));
-        self.keeper.set(Some(keeper));
+        self.preserver.set(Some(preserver));
     }
     /// What the write does with the version that it takes the place of.
     pub fn versioning(&self) -> Versioning {
         self.versioning.get().unwrap_or_default()
     }
     /// How it keeps a version, if it has to.
-    pub fn keeper(&self) -> Option<Keeper> {
-        self.keeper.get().filter(|_| self.versioning() != Versioning::Off)
+    pub fn preserver(&self) -> Option<Preserver> {
+        self.preserver.get().filter(|_| self.versioning() != Versioning::Off)
     }
     /// Whether the bucket wants something else by now.
     pub fn is_out_of_date(&self, versioning: Versioning) -> bool {

@@ -3,15 +3,15 @@
 //! The newest version of a key lies under the key itself, all others beside it in the space `Version`. So a write first puts what it found
 //! there. It does so between its prepare and its proposal: if the key changes meanwhile, the proposal is refused, and the write looks again.
 
-use crate::body::info::last_modified_ms;
 use crate::body::stripe::shards_needed;
-use crate::body::version_id::{VersionId, VersionPlace, as_same_version, without_removal};
 use crate::error::StoreError;
+use crate::metadata::info::last_modified_ms;
+use crate::metadata::version_id::{VersionId, VersionPlace, as_same_version, without_removal};
 use crate::read::gather::Gather;
 use crate::read::locate::{Need, locate};
 use crate::read::version::{Located, ReadError};
 use crate::set::bucket_view::Versioning;
-use crate::set::kept_version::{kept_key, twin};
+use crate::set::noncurrent_key::{noncurrent_key, twin};
 use crate::set::operation::Operation;
 use crate::set::slot_mask::{SlotMask, count};
 use crate::write::condition::Condition;
@@ -27,13 +27,13 @@ use std::rc::Rc;
 
 /// Keeps the version `head` that `operation` is about to take the place of, if the bucket wants that. `false`: the key holds another one by
 /// now.
-pub(crate) fn keep(operation: Rc<Operation>, head: Head, holders: SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>> {
+pub(crate) fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>> {
     async move {
         // What takes time here is not the write's own.
         let left = operation.remaining();
-        let source = operation.beside(operation.key.clone())?;
-        let kept = keep_found(&source, operation.keeping.versioning(), &head, holders).await;
-        match kept {
+        let source = operation.sibling(operation.key.clone())?;
+        let noncurrent = preserve_found(&source, operation.preservation.versioning(), &head, holders).await;
+        match noncurrent {
             Ok(()) => {
                 operation.extend(left);
                 Ok(true)
@@ -48,26 +48,26 @@ pub(crate) fn keep(operation: Rc<Operation>, head: Head, holders: SlotMask) -> L
     .boxed_local()
 }
 
-async fn keep_found(source: &Rc<Operation>, versioning: Versioning, head: &Head, holders: SlotMask) -> Result<(), ReadError> {
+async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &Head, holders: SlotMask) -> Result<(), ReadError> {
     finish_removal(source, head).await.map_err(ReadError::Failed)?;
     let Some(place) = VersionPlace::of(head) else { return Ok(()) };
     if versioning == Versioning::Suspended && place.id == VersionId::Null {
         return Ok(());
     }
-    let kept = source.beside(kept_key(&source.key, place.id)).map_err(ReadError::Failed)?;
+    let noncurrent = source.sibling(noncurrent_key(&source.key, place.id)).map_err(ReadError::Failed)?;
     let metadata = as_same_version(head, &without_removal(&head.metadata), last_modified_ms(head));
     // Large bytes are not copied twice. All others are recognised by their write id.
     let write_id = match is_bulk(head) {
-        true if is_kept(&kept, head, &metadata).await.map_err(ReadError::Failed)? => return Ok(()),
+        true if is_preserved(&noncurrent, head, &metadata).await.map_err(ReadError::Failed)? => return Ok(()),
         true => source.coordinator.new_write_id(),
         false => twin(head.write_id),
     };
-    kept.keeping.look_first();
+    noncurrent.preservation.look_first();
     let (newest, origin) = (source.clone(), head.origin);
-    kept.set_permit(Box::new(move |_| {
+    noncurrent.set_permit(Box::new(move |_| {
         let newest = newest.clone();
         async move {
-            match is_on(Mutation::KeptUnasked) {
+            match is_on(Mutation::PreservedUnchecked) {
                 true => Ok(()),
                 false => must_hold(&newest, origin).await,
             }
@@ -77,7 +77,7 @@ async fn keep_found(source: &Rc<Operation>, versioning: Versioning, head: &Head,
     let coordinator = &source.coordinator;
     let bytes = usize::try_from(head.payload_size).unwrap_or(usize::MAX).min(MOST_BYTES);
     let hold = coordinator
-        .keep_budget
+        .preserve_budget
         .admit(&coordinator.runtime, 2 * bytes, coordinator.deadline)
         .await;
     let _hold = hold.ok_or(ReadError::Failed(StoreError::Busy))?;
@@ -86,7 +86,7 @@ async fn keep_found(source: &Rc<Operation>, versioning: Versioning, head: &Head,
         holders,
         shards: Vec::new(),
     };
-    copy_version(source, located, &kept, (write_id, metadata), &Condition::None)
+    copy_version(source, located, &noncurrent, (write_id, metadata), &Condition::None)
         .await
         .map(drop)
 }
@@ -95,8 +95,8 @@ async fn keep_found(source: &Rc<Operation>, versioning: Versioning, head: &Head,
 const MOST_BYTES: usize = 4 << 20;
 
 /// Whether the same version lies there already, as after a write that was cut short.
-async fn is_kept(kept: &Rc<Operation>, head: &Head, metadata: &Bytes) -> Result<bool, StoreError> {
-    let found = locate(kept, Need::Head).await?;
+async fn is_preserved(noncurrent: &Rc<Operation>, head: &Head, metadata: &Bytes) -> Result<bool, StoreError> {
+    let found = locate(noncurrent, Need::Head).await?;
     Ok(found.is_some_and(|found| found.head.metadata == *metadata && (found.head.etag, found.head.size) == (head.etag, head.size)))
 }
 
@@ -104,21 +104,21 @@ async fn is_kept(kept: &Rc<Operation>, head: &Head, metadata: &Bytes) -> Result<
 async fn is_lost(object: &Rc<Operation>, head: &Head) -> bool {
     object.restart_clock();
     let answers = Gather::all(object).await;
-    let finding = answers.judge();
+    let finding = answers.evaluate();
     let found = finding.found().filter(|found| found.head.origin == head.origin);
     answers.answers.len() == object.quorum.slots() && found.is_some_and(|found| count(found.holders) < shards_needed(head))
 }
 
 /// Has changes of a kept version take effect only while it is not the newest one: a removal may be about to put it there.
-pub(crate) fn only_while_kept(
-    kept: &Operation,
+pub(crate) fn only_while_preserved(
+    noncurrent: &Operation,
     object: &Rc<Operation>,
     version: VersionId,
     allows: impl Fn(&Head) -> Result<(), StoreError> + Clone + 'static,
 ) {
     let object = object.clone();
-    kept.keeping.look_first();
-    kept.set_permit(Box::new(move |found| {
+    noncurrent.preservation.look_first();
+    noncurrent.set_permit(Box::new(move |found| {
         let (object, allows) = (object.clone(), allows.clone());
         async move {
             found.as_ref().map_or(Ok(()), allows)?;
@@ -128,8 +128,12 @@ pub(crate) fn only_while_kept(
                 false => newest_without(&object, |head| VersionPlace::of(head).is_some_and(|place| place.id == version)).await?,
             };
             let newest = newest.as_ref().and_then(VersionPlace::of);
-            let is_kept = newest.is_some_and(|newest| newest.id != version && newest.keeps(version));
-            if is_kept { Ok(()) } else { Err(StoreError::ConditionalConflict) }
+            let is_preserved = newest.is_some_and(|newest| newest.id != version && newest.keeps(version));
+            if is_preserved {
+                Ok(())
+            } else {
+                Err(StoreError::ConditionalConflict)
+            }
         }
         .boxed_local()
     }));

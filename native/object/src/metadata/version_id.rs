@@ -12,7 +12,7 @@
 //! ```
 //! A tombstone with the pair is a delete marker. Without it, the key has no object and no versions.
 
-use crate::body::metadata::{STORED_MS, hex, pairs_of, unhex, value_of, with_pairs};
+use crate::metadata::{STORED_MS, hex, pairs_of, unhex, value_of, with_pairs};
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, Kind, RESTORED_MARK};
 use std::fmt;
@@ -70,7 +70,7 @@ impl VersionPlace {
     /// Of a record; `None` for a tombstone that is no delete marker.
     pub fn of(head: &Head) -> Option<VersionPlace> {
         let Some(text) = value_of(&head.metadata, VERSION) else {
-            let null = VersionPlace::kept(VersionId::Null, head.origin);
+            let null = VersionPlace::noncurrent(VersionId::Null, head.origin);
             return (head.kind == Kind::Data).then_some(null);
         };
         let order = first_proposed(&head.metadata, head.origin);
@@ -83,7 +83,7 @@ impl VersionPlace {
         Some(VersionPlace { id, order, is_null_gone })
     }
     /// Of a version that is not the newest.
-    pub fn kept(id: VersionId, order: Ballot) -> VersionPlace {
+    pub fn noncurrent(id: VersionId, order: Ballot) -> VersionPlace {
         VersionPlace {
             id,
             order,

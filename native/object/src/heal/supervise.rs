@@ -34,11 +34,11 @@ fn begin(healing: &Rc<Healing>, healer: Healer) {
         healer.drive.clone(),
         healer.options.parts_grace,
     ));
-    runtime.spawn(tend(healer));
+    runtime.spawn(supervise(healer));
 }
 
 /// The life of one drive.
-async fn tend(mut healer: Healer) {
+async fn supervise(mut healer: Healer) {
     healer.wait_for_admission().await;
     loop {
         healer.coordinator.runtime.sleep(healer.options.pause).await;

@@ -4,11 +4,11 @@ use crate::format::{AcceptorState, Extent};
 use crate::protocol::{Ballot, Space};
 
 /// A stream of random numbers (xorshift64*, Vigna 2016).
-pub struct Chance(u64);
+pub struct Random(u64);
 
-impl Chance {
-    pub fn new(seed: u64) -> Chance {
-        Chance(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
+impl Random {
+    pub fn new(seed: u64) -> Random {
+        Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
     pub fn bits(&mut self) -> u64 {
         self.0 ^= self.0 >> 12;
@@ -49,7 +49,7 @@ impl Chance {
     }
     pub fn state(&mut self) -> AcceptorState {
         AcceptorState {
-            drive_floor: self.ballot(),
+            drive_min_ballot: self.ballot(),
             backfilling: if self.one_in(2) { Some(self.ballot()) } else { None },
             bound_clock: self.bits(),
             boot: self.number() as u32,

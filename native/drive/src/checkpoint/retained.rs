@@ -6,7 +6,7 @@ use crate::space::ExtentSet;
 use std::rc::Rc;
 
 /// What a durable checkpoint rests on.
-pub(crate) struct Kept {
+pub(crate) struct Retained {
     pub _runs: Vec<Rc<Run>>,
     pub _manifest: Option<Rc<ExtentSet>>,
     /// Log segments that were retired before it was frozen: they are in use by older checkpoints only.
