@@ -8,7 +8,7 @@ import { type Client, clients } from './clients.mjs';
 
 const page = join(import.meta.dirname, '../../docs/reference/s3-clients.md');
 
-const head = '| Client | Version | Done in the tests | Result | Settings |\n|---|---|---|---|---|\n';
+const head = '| Client | Version | Tested operations | Result | Settings |\n|---|---|---|---|---|\n';
 
 /** The version that the tests install. */
 function versionOf({ from, version }: Client): string {
