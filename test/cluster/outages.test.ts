@@ -194,7 +194,7 @@ test('a drive whose files are removed under its node fails by name; the set goes
   mkdirSync(drive);
   await cluster.waitFor('the loss to be noticed', (status) =>
     status.nodes.some(
-      (node) => node.name === name && node.drives.some(({ state, reason }) => state === 'Failed' && /is gone/.test(reason ?? '')),
+      (node) => node.name === name && node.drives.some(({ state, reason }) => state === 'Failed' && /no longer exists/.test(reason ?? '')),
     ),
   );
   for (const size of SIZES) await put(via(0), { key: `removed/${size}`, size });

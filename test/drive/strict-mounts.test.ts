@@ -38,8 +38,7 @@ function mount(place: string, ...words: readonly string[]): void {
   undo.push(() => run('umount', place));
 }
 
-const thin = (place = ''): string =>
-  `${place} lies on the sparse file ${path.join(folder.path, 'image')}, which promises more space than it has`;
+const thin = (place = ''): string => `${place} is on the sparse file ${path.join(folder.path, 'image')}, which can overcommit space`;
 
 const driveOf = (index: number): string => config.drives[index]?.path as string;
 
@@ -77,7 +76,7 @@ after(() => {
 
 test('a blank tmpfs becomes no drive that is meant to last: the refusal names what it is, what it should be and the way out', async () => {
   await using node = startNode();
-  const says = new RegExp(`${driveOf(0)} lies on tmpfs, .*xfs, ext4 or a raw device.*mountCheck`);
+  const says = new RegExp(`${driveOf(0)} is on tmpfs, .*xfs, ext4 or a raw device.*mountCheck`);
   await until(async () => says.test(node.log), `${says} in the log:\n${node.log}`);
   assert.deepEqual(readdirSync(driveOf(0)), [], 'something was left there');
 });
@@ -96,10 +95,10 @@ test('a drive that is there already goes on, and what is wrong with each place i
   const { drives } = (await node.admin('/v1/info')) as InfoView;
   const [d0, d1, d2, d3] = config.drives.map((drive) => drive.path);
   const disk = path.basename(device);
-  const onDisk = `${d1} and ${d2} and ${d3} lie on one disk (${disk}): they fail together`;
-  const onFilesystem = `${d2} and ${d3} lie on one filesystem (${disk}): they fill up and fail together`;
+  const onDisk = `${d1} and ${d2} and ${d3} share one disk (${disk}): they fail together`;
+  const onFilesystem = `${d2} and ${d3} share one filesystem (${disk}): they fill up and fail together`;
   const expected = [
-    [`${d0} lies on tmpfs, which keeps nothing when the machine stops`],
+    [`${d0} is on tmpfs, which loses its data when the machine stops`],
     [thin(d1), onDisk],
     [thin(d2), onFilesystem, onDisk],
     [thin(d3), onFilesystem, onDisk],

@@ -100,7 +100,7 @@ for (const [name, command] of uses) {
       () => check(program, { place: device, lines }),
       (error: Error) => {
         refusal = error.message;
-        return /may be a drive whose start was overwritten/.test(refusal);
+        return /may be a drive whose first sectors were overwritten/.test(refusal);
       },
     );
     assert.doesNotMatch(refusal, /wipe/);
@@ -149,7 +149,7 @@ test('only a drive is wiped that is named, and a wiped one is blank', (context) 
 test('a drive of which only the log is left is never taken for blank', (context) => {
   const device = loadedDevice(context);
   for (const offset of [0, DRIVE_BYTES - MIB]) writeAt(device, offset, new Uint8Array(MIB));
-  assert.throws(() => check(program, { place: device, lines }), /may be a drive whose start was overwritten/);
+  assert.throws(() => check(program, { place: device, lines }), /may be a drive whose first sectors were overwritten/);
   assert.equal(paste(`openlake drive repair ${device}`).code, 1);
   assert.match(paste(`openlake drive wipe ${device}`).said, /--confirm unknown/);
   assert.equal(paste(`openlake drive wipe ${device} --confirm unknown`).code, 0);
@@ -184,7 +184,7 @@ test('what former uses left at the end of a disk is gone when it is formatted, o
   assert.equal(paste(`openlake drive wipe ${device} --confirm ${identityOf(device)}`).code, 0);
   run('mkfs.ext4', '-q', device);
   const refused = format();
-  assert.match(String(refused.stderr), /an ext2, ext3 or ext4 filesystem lies there/);
+  assert.match(String(refused.stderr), /found an ext2, ext3 or ext4 filesystem/);
   const wiped = paste(/'(openlake drive wipe [^']+)'/.exec(String(refused.stderr))?.[1] ?? 'false');
   assert.equal(wiped.code, 0, wiped.said);
   assert.equal(format().status, 0);

@@ -94,7 +94,7 @@ test('a mount that is missing at the start is never mistaken for a blank drive, 
   mkdirSync(away);
   execFileSync('mount', ['--move', driveOf(1), away]);
   try {
-    await assertRefused(1, { says: /is not a mount of its own/ });
+    await assertRefused(1, { says: /is not a mount point/ });
     assert.deepEqual(readdirSync(driveOf(1)), []);
   } finally {
     execFileSync('mount', ['--move', away, driveOf(1)]);

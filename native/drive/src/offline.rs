@@ -247,7 +247,7 @@ async fn stored_options(runtime: &Runtime, path: &Path) -> Result<DriveOptions, 
         boot_at_least: 0,
     };
     let no_drive = |error: OpenError| match error {
-        OpenError::Blank(_) => OpenError::Blank(format!("{} holds no superblock: it is no drive", path.display())),
+        OpenError::Blank(_) => OpenError::Blank(format!("{} has no superblock: it is not a drive", path.display())),
         other => other,
     };
     let (location, _) = Location::open(runtime, &options).await.map_err(no_drive)?;

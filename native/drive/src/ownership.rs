@@ -23,7 +23,7 @@ use bytes::Bytes;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-const UNADMITTED: &str = "the drive has yet to learn whether it was replaced while it was away";
+const UNADMITTED: &str = "the drive has not yet verified whether it was replaced while it was unavailable";
 
 /// A drive's place in its set.
 pub(crate) struct Ownership {
@@ -92,7 +92,7 @@ impl Ownership {
     pub async fn answer(self: &Rc<Ownership>, step: Step) -> Answer {
         let known = &self.known;
         if known.is_lost.get() {
-            return Answer::Failed("the drive cannot read what it knew of the other slots' drives".to_owned());
+            return Answer::Failed("the drive cannot read its record of the other slots' owners".to_owned());
         }
         if self.awaits_admission.get() && step != Step::Ask {
             return Answer::Failed(UNADMITTED.to_owned());

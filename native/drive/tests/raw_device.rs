@@ -222,7 +222,7 @@ fn a_device_with_something_else_on_it_is_refused_and_left_alone() {
     let runtime = Runtime::new(EngineKind::Poll).expect("the engine");
     let refused = runtime.run(async { Drive::open(&runtime, device.options()).await.map(drop) });
     match refused {
-        Err(OpenError::Damaged(text)) => assert!(text.contains("not blank") && text.contains("wipe"), "{text}"),
+        Err(OpenError::Damaged(text)) => assert!(text.contains("neither blank nor") && text.contains("wipe"), "{text}"),
         other => panic!("a device with a filesystem was opened: {other:?}"),
     }
     assert!(

@@ -175,7 +175,7 @@ fn an_undeleted_object_counts_once() {
         let must_have_room = async |bytes: usize| {
             runtime.sleep(Duration::from_secs(2)).await;
             let refused = put(store, "b".to_owned(), bytes + 1).await;
-            let holds = format!("and holds {};", 1000 - bytes);
+            let holds = format!("and it contains {};", 1000 - bytes);
             assert!(
                 matches!(&refused, Err(StoreError::QuotaExceeded(text)) if text.contains(&holds)),
                 "{refused:?}"

@@ -72,7 +72,7 @@ fn a_drive_that_hangs_costs_little_and_its_neighbour_works_on() {
     let drives = cluster.serving(NODE).expect("the node serves").drives;
     let state = drives[HUNG].status().state;
     assert!(
-        matches!(&state, DriveState::Suspect(concern) if concern.to_string().contains("not answered")),
+        matches!(&state, DriveState::Suspect(concern) if concern.to_string().contains("not responded")),
         "{state:?}"
     );
     assert_eq!(drives[0].status().state, DriveState::Healthy);

@@ -134,7 +134,7 @@ fn objects_go_soon_after_midnight() {
     let last = lines.borrow().last().cloned().expect("a line");
     assert!(last.starts_with("node 0: lifecycle: set 0, 1 buckets in "), "{last}");
     assert!(
-        last.ends_with("removed 60 objects, 0 older versions, 0 delete markers, 0 uploads"),
+        last.ends_with("removed 60 objects, 0 noncurrent versions, 0 delete markers, 0 uploads"),
         "{last}"
     );
 }

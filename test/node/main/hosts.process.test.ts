@@ -58,7 +58,7 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     await third.end('SIGTERM');
     mkdirSync(third.disk(1));
     third.start();
-    await third.says(/disk1 is blank, but set 1 slot \d was filled before/);
+    await third.says(/disk1 is blank, but set 1 slot \d had a drive before/);
     await third.says(READY);
     assert.deepEqual(readdirSync(third.disk(1)), []);
   });

@@ -89,7 +89,7 @@ impl Acceptor {
             }
             match self.append_record(&key, &record, bytes, (InsertPosition::Newest, claim)) {
                 Err(needed) if needed > self.log.borrow().record_limit_bytes() => {
-                    return Answer::Failed(format!("a record of {needed} bytes does not fit into a batch of the log"));
+                    return Answer::Failed(format!("a record of {needed} bytes does not fit into a log batch"));
                 }
                 Ok(ordinal) => {
                     self.contention.note_accept(&key, record.ballot, self.runtime.now());
@@ -274,5 +274,5 @@ pub(crate) fn unfit(key: &Key, record: &Record) -> Option<String> {
         return Some(format!("block shift {} is neither 0 nor within 9 to 30", record.coding.block_shift));
     }
     let bytes_on_tombstone = record.kind == Kind::Tombstone && !matches!(record.shard, Shard::None | Shard::Held);
-    bytes_on_tombstone.then(|| "a tombstone carries no bytes".to_owned())
+    bytes_on_tombstone.then(|| "a tombstone must have no payload".to_owned())
 }

@@ -87,7 +87,7 @@ impl Acceptor {
             }
             match self.append_record(&key, &record, &bytes, (place, claim)) {
                 Err(needed) if needed > self.log.borrow().record_limit_bytes() => {
-                    return Answer::Failed(format!("a record of {needed} bytes does not fit into a batch of the log"));
+                    return Answer::Failed(format!("a record of {needed} bytes does not fit into a log batch"));
                 }
                 Ok(ordinal) => {
                     self.log.wake();

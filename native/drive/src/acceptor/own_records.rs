@@ -125,7 +125,7 @@ impl Acceptor {
         let keys = noted.unwrap_or_else(|| Some(Vec::new()));
         self.gaps
             .unrecoverable
-            .set(keys.ok_or("what is noted of keys unrecoverable makes no sense")?);
+            .set(keys.ok_or("the record of unrecoverable keys is malformed")?);
         Ok(())
     }
 }

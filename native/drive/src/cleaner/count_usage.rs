@@ -33,7 +33,7 @@ impl Cleaner {
         while let Some(bytes) = cursor.key() {
             let value = cursor.value_in_place();
             if let Some(key) = decode_key(bytes).filter(|key| key.bucket != LOCAL_BUCKET) {
-                let makes_no_sense = || RunError::Damaged(format!("the row of '{}' makes no sense", key.name.escape_ascii()));
+                let makes_no_sense = || RunError::Damaged(format!("the index row of '{}' is malformed", key.name.escape_ascii()));
                 let usage = stored_usage(key.space, value).ok_or_else(makes_no_sense)?;
                 add_usage(&mut counted, key.bucket, usage);
             }

@@ -42,7 +42,7 @@ impl BlockDevice {
         let file = opened.map_err(|error| opening(path, &error))?;
         let size_bytes = file.size_bytes().map_err(|error| opening(path, &error))?;
         if size_bytes < DATA_OFFSET + END_BYTES {
-            let text = format!("{} has {size_bytes} bytes, too few for a drive", path.display());
+            let text = format!("{} has {size_bytes} bytes, too small for a drive", path.display());
             return Err(OpenError::Unavailable(text));
         }
         Ok(BlockDevice {
@@ -149,7 +149,7 @@ impl BlockDevice {
     pub fn containers(&self, geometry: &Geometry) -> io::Result<Vec<Region>> {
         if geometry.capacity_bytes() > self.data_bytes() {
             let text = format!(
-                "the drive was made for {} bytes of data, the device has room for {}",
+                "the drive was formatted for {} bytes of data, the device has room for {}",
                 geometry.capacity_bytes(),
                 self.data_bytes()
             );

@@ -61,7 +61,7 @@ impl Directory {
             let above = runtime.info(parent).map_err(|error| opening(parent, &error))?;
             if above.device == device {
                 let (path, parent) = (path.display(), parent.display());
-                let text = format!("{path} is not a mount of its own (it lies on the device of {parent})");
+                let text = format!("{path} is not a mount point (it is on the same device as {parent})");
                 return Err(OpenError::Unavailable(text));
             }
         }
@@ -90,7 +90,7 @@ impl Directory {
         let container = entries.iter().find(|name| name.starts_with(CONTAINER_PREFIX));
         match container {
             Some(name) if !interrupted => {
-                let text = format!("{} holds {name} but no superblock; it will not be formatted over", path.display());
+                let text = format!("{} contains {name} but no superblock; it will not be formatted", path.display());
                 Err(OpenError::Damaged(text))
             }
             _ => Ok(Contents::Blank),
@@ -131,9 +131,9 @@ impl Directory {
         some.into_iter()
             .find_map(|(name, known)| match self.runtime.info(&self.path.join(name)) {
                 Ok(info) if (info.device, info.inode) == *known => None,
-                Ok(info) if info.device != known.0 => Some(format!("{name} lies on another filesystem now")),
-                Ok(_) => Some(format!("{name} is another file now")),
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Some(format!("{name} is gone")),
+                Ok(info) if info.device != known.0 => Some(format!("{name} is now on a different filesystem")),
+                Ok(_) => Some(format!("{name} was replaced by another file")),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Some(format!("{name} no longer exists")),
                 // Not known: its reads and writes will tell.
                 Err(_) => None,
             })
@@ -237,7 +237,7 @@ impl Directory {
         let mut behind = (next + 1..geometry.containers()).map(container_name);
         match behind.find(|name| entries.contains(name)) {
             Some(later) => {
-                let text = format!("{} is missing, but {later} is there: nothing was changed", container_name(next));
+                let text = format!("{} is missing, but {later} exists: nothing was changed", container_name(next));
                 Err(io::Error::new(io::ErrorKind::InvalidData, text))
             }
             None => Ok(()),
@@ -247,10 +247,7 @@ impl Directory {
     pub async fn make_container(&self, number: u32, length: u64) -> io::Result<Region> {
         // Open files outlive their mount; a new one would lie on whatever is under it, and be gone when the mount is back.
         if self.runtime.info(&self.path)?.device != self.device {
-            let text = format!(
-                "{} is not the filesystem any more that it was: its mount is gone",
-                self.path.display()
-            );
+            let text = format!("{} is no longer on the same filesystem: it was unmounted", self.path.display());
             return Err(io::Error::other(text));
         }
         let path = self.path.join(container_name(number));

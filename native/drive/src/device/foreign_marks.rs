@@ -11,18 +11,18 @@ const MARKS: [(usize, &[u8], &str); 18] = [
         b"\xc6\x85\x73\xf6\x4e\x1a\x45\xca\x82\x65\xf5\x7f\x48\xba\x6d\x81",
         "a bcachefs filesystem",
     ),
-    (131_072, b"\x0c\xb1\xba\x00\x00\x00\x00\x00", "a ZFS pool's disk"),
+    (131_072, b"\x0c\xb1\xba\x00\x00\x00\x00\x00", "a ZFS pool member"),
     (3, b"NTFS    ", "an NTFS filesystem"),
     (3, b"EXFAT   ", "an exFAT filesystem"),
     (82, b"FAT32   ", "a FAT filesystem"),
     (54, b"FAT1", "a FAT filesystem"),
     (0, b"LUKS\xba\xbe", "an encrypted volume (LUKS)"),
-    (0, b"LABELONE", "a disk of a volume group (LVM)"),
-    (512, b"LABELONE", "a disk of a volume group (LVM)"),
-    (0, &ARRAY, "a disk of a RAID (md)"),
-    (4096, &ARRAY, "a disk of a RAID (md)"),
+    (0, b"LABELONE", "an LVM physical volume"),
+    (512, b"LABELONE", "an LVM physical volume"),
+    (0, &ARRAY, "a RAID member (md)"),
+    (4096, &ARRAY, "a RAID member (md)"),
     (4086, b"SWAPSPACE2", "swap space"),
-    (0, b"bluestore block device", "a disk of Ceph"),
+    (0, b"bluestore block device", "a Ceph OSD"),
     (512, TABLE, "a partition table (GPT)"),
     (4096, TABLE, "a partition table (GPT)"),
 ];
@@ -79,7 +79,7 @@ pub(crate) fn name_leftover(end: &[u8], size_bytes: u64) -> Option<&'static str>
         size_bytes.saturating_sub(8 << 10) & !0xfff,
     ];
     let is_array = places.iter().any(|place| has(*place, &ARRAY));
-    is_array.then_some("the superblock of an old RAID (md)")
+    is_array.then_some("a legacy RAID superblock (md)")
 }
 
 #[cfg(test)]

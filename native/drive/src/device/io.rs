@@ -125,7 +125,7 @@ impl DriveIo {
     /// Why the device is taken to hang, if so.
     pub fn why_silent(&self) -> Option<String> {
         let seconds = SILENT_AFTER.as_secs();
-        (self.silence() > SILENT_AFTER).then(|| format!("its device has not answered for more than {seconds} s"))
+        (self.silence() > SILENT_AFTER).then(|| format!("its device has not responded for more than {seconds} s"))
     }
 
     fn locate(&self, place: Place) -> io::Result<(Region, usize, u64)> {
@@ -136,7 +136,7 @@ impl DriveIo {
             Some(region) => Ok((region.clone(), container, within + u64::from(place.offset()))),
             None => Err(io::Error::new(
                 io::ErrorKind::NotFound,
-                format!("segment {} lies in no container", place.segment()),
+                format!("segment {} is in no container", place.segment()),
             )),
         }
     }

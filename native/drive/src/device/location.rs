@@ -228,7 +228,7 @@ impl Location {
             Location::Directory(directory) => directory.make_container(number, length).await,
             Location::BlockDevice(_) => Err(io::Error::new(
                 io::ErrorKind::StorageFull,
-                "a device has all its containers from the start",
+                "a raw device cannot be extended by a container",
             )),
         }
     }
@@ -240,6 +240,6 @@ fn check_allowed(options: &DriveOptions) -> Result<(), OpenError> {
         return Ok(());
     }
     let (path, set, slot) = (options.path.display(), options.set, options.slot);
-    let text = format!("{path} is blank, but set {set} slot {slot} was filled before; is the right device mounted there?");
+    let text = format!("{path} is blank, but set {set} slot {slot} had a drive before; is the correct device mounted there?");
     Err(OpenError::Blank(text))
 }

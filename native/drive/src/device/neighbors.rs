@@ -31,7 +31,7 @@ pub fn shared_storage(drive: &Neighbor<'_>, all: &[Neighbor<'_>]) -> Vec<String>
         } else {
             format!(" ({})", disks.join(", "))
         };
-        format!("{} lie on one {what}{on}: they {how} together", paths.join(" and "))
+        format!("{} share one {what}{on}: they {how} together", paths.join(" and "))
     };
     let filesystem = (!beside.is_empty()).then(|| tell(&beside, "filesystem", "fill up and fail"));
     let disk = is_disk_reported.then(|| tell(&near, "disk", "fail"));

@@ -32,8 +32,8 @@ pub async fn place_drives(runtime: &Runtime, drives: &mut [DriveOptions]) -> Pla
     for (number, at) in places.into_iter().enumerate().filter(|(number, at)| number != at) {
         let (drive, place) = (&mut drives[number], &configured[at]);
         let why = match is_at(&found[at], drive) {
-            true => "where its drive is",
-            false => "which none of this node's other drives needs",
+            true => "where its drive was found",
+            false => "which no other drive of this node needs",
         };
         let (set, slot, path) = (drive.set, drive.slot, drive.path.display());
         exchanged.push(format!(

@@ -31,19 +31,20 @@ impl BlockDevice {
     /// A drive of ours, or blank. Anything else may be of value: refused, with what to do about it.
     pub async fn contents(&self) -> Result<Contents, OpenError> {
         let path = self.path().display();
-        let may_be = format!("{path} may be a drive whose start was overwritten");
+        let may_be = format!("{path} may be a drive whose first sectors were overwritten");
         let text = match self.remains().await? {
             Remains::Blank => return Ok(Contents::Blank),
             Remains::Drive | Remains::Overwritten { is_worthless: true, .. } => return Ok(Contents::Drive),
             Remains::Overwritten { found, .. } => {
-                format!("{may_be}: {found} lies there now. If nobody needs that, 'openlake drive repair {path}' brings the drive back")
+                format!("{may_be}: found {found}. If that data is not needed, 'openlake drive repair {path}' recovers the drive")
             }
             Remains::Log => format!(
-                "{may_be}: it holds parts of a log. Nothing is written to it; 'openlake drive repair {path}' tells whether it can be brought back"
+                "{may_be}: it contains log segments. Nothing is written to it; 'openlake drive repair {path}' reports whether it \
+             can be recovered"
             ),
             Remains::Other(found) => format!(
-                "{path} is not blank and no drive of this store: {found} lies there. If nobody needs that, 'openlake drive wipe {path}' makes it \
-                 blank"
+                "{path} is neither blank nor an OpenLake drive: found {found}. If that data is not needed, 'openlake drive wipe \
+             {path}' erases it"
             ),
         };
         Err(OpenError::Damaged(text))

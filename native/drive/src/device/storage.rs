@@ -18,8 +18,8 @@ pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Re
     match unfit(options, &facts) {
         None => Ok(()),
         Some(text) => Err(OpenError::Unavailable(format!(
-            "{text}. With mountCheck Strict a drive is made on xfs, ext4 or a raw device only: mount one of these there, or take \
-             a plain folder for a trial (mountCheck: Directory, in a node's own file mount_check = \"directory\")"
+            "{text}. mountCheck Strict requires xfs, ext4 or a raw device: mount one of these there, or use a plain \
+             directory for evaluation (mountCheck: Directory, in a node's configuration file mount_check = \"directory\")"
         ))),
     }
 }
@@ -28,17 +28,18 @@ pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Re
 pub(crate) async fn evaluate(runtime: &Runtime, options: &DriveOptions, is_locked: bool) -> Result<Storage, OpenError> {
     let facts = facts(runtime, options).await?;
     let path = options.path.display();
-    let unfit = unfit(options, &facts).map(|text| format!("{text}; let a drive on xfs, ext4 or a raw device take its place"));
-    let thin = facts.thin_on.as_ref().map(|thin| {
-        format!("{path} lies on {thin}, which promises more space than it has: when that runs out, all that lies there fails at once")
-    });
+    let unfit = unfit(options, &facts).map(|text| format!("{text}; replace it with a drive on xfs, ext4 or a raw device"));
+    let thin = facts
+        .thin_on
+        .as_ref()
+        .map(|thin| format!("{path} is on {thin}, which can overcommit space: when that runs out, everything stored there fails at once"));
     let has_local_locks = facts.filesystem.as_ref().is_some_and(|filesystem| filesystem.has_local_locks);
     let unlocked = match (is_locked, has_local_locks) {
         (false, _) => Some(format!(
-            "{path} has no locks that work: a second process that is given this drive destroys it"
+            "{path} does not support file locks: a second process that opens this drive would corrupt it"
         )),
         (true, true) => Some(format!(
-            "locks of {path} hold on this machine alone: a node elsewhere that is given this drive destroys it"
+            "file locks on {path} are local to this machine: a node on another machine that opens this drive would corrupt it"
         )),
         (true, false) => None,
     };
@@ -58,11 +59,11 @@ fn unfit(options: &DriveOptions, facts: &StorageInfo) -> Option<String> {
     let Filesystem { name, kind, .. } = facts.filesystem.as_ref()?;
     let why = match kind {
         FilesystemKind::InPlace => return None,
-        FilesystemKind::CopyOnWrite => "writes nothing in place, so that drives on it fragment and fill early",
-        FilesystemKind::Memory => "keeps nothing when the machine stops",
-        FilesystemKind::Remote => "lies on another machine, which may lose what was flushed",
-        FilesystemKind::Unknown => "is not known to keep what was flushed",
+        FilesystemKind::CopyOnWrite => "is copy-on-write, so drives on it fragment and fill up early",
+        FilesystemKind::Memory => "loses its data when the machine stops",
+        FilesystemKind::Remote => "is a network filesystem and may lose flushed data",
+        FilesystemKind::Unknown => "is not known to make flushed data durable",
     };
     let is_meant_to_last = options.mount_check == MountCheck::Strict;
-    is_meant_to_last.then(|| format!("{} lies on {name}, which {why}", options.path.display()))
+    is_meant_to_last.then(|| format!("{} is on {name}, which {why}", options.path.display()))
 }

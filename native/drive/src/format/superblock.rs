@@ -106,11 +106,13 @@ impl Superblock {
         }
         let (version, oldest_reader) = (fields.u16()?, fields.u16()?);
         if oldest_reader > VERSION {
-            let text = format!("superblock version {version} needs a program that knows version {oldest_reader}, this one knows {VERSION}");
+            let text = format!(
+                "superblock version {version} requires a release that supports version {oldest_reader}, this one supports {VERSION}"
+            );
             return Some(Err(SuperblockError::OtherVersion(text)));
         }
         if version < VERSION {
-            let text = format!("superblock version {version} is older than {VERSION}, the only one that this program knows");
+            let text = format!("superblock version {version} is older than {VERSION}, the only version that this release supports");
             return Some(Err(SuperblockError::OtherVersion(text)));
         }
         let sequence = fields.u64()?;
@@ -122,7 +124,7 @@ impl Superblock {
         let unknown = must_know & !SHARED_SHARDS;
         if unknown != 0 {
             return Some(Err(SuperblockError::OtherVersion(format!(
-                "features {unknown:#x} are unknown to this program"
+                "features {unknown:#x} are not supported by this release"
             ))));
         }
         let (generation, set_epoch) = (fields.u32()?, fields.u32()?);

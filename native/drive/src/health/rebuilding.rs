@@ -109,11 +109,12 @@ impl Rebuilding {
             return Some(format!("it cannot be opened: {}", error.text()));
         }
         if !self.surveyed.get() {
-            return Some("it is still being opened; until then its set does without it".to_owned());
+            return Some("it is still being opened; until then its erasure set is degraded".to_owned());
         }
         let RebuildProgress { read_segments, segments } = self.progress.get();
         Some(format!(
-            "its index is being rebuilt from the log, {read_segments} of {segments} segments read; until then its set does without it"
+            "its index is being rebuilt from the log, {read_segments} of {segments} segments read; until then its erasure \
+             set is degraded"
         ))
     }
 }

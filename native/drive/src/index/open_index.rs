@@ -115,7 +115,7 @@ impl OpenIndex {
                 None => {
                     drop(index);
                     return Err(self.fail(&RunError::Damaged(format!(
-                        "the row of '{}' makes no sense",
+                        "the index row of '{}' is malformed",
                         own.name.escape_ascii()
                     ))));
                 }
@@ -161,7 +161,7 @@ impl OpenIndex {
     /// A part of the index cannot be used: what it said is unknown, which is not the same as absent.
     pub fn fail(&self, error: &RunError) -> Answer {
         self.health.counters.errors.add(1);
-        let text = format!("{error}; the index is to be rebuilt");
+        let text = format!("{error}; the index must be rebuilt");
         self.health.suspect(text.clone());
         self.is_damaged.set(true);
         self.due.changed.notify();

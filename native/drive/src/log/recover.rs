@@ -230,7 +230,7 @@ impl<R: Replay> Walk<'_, R> {
     pub(super) async fn check_answers(&self, error: &io::Error) -> Result<(), Unfollowed> {
         match self.io.answers().await {
             true => Ok(()),
-            false => Err(Unfollowed::Unanswered(format!("the device does not answer: {error}"))),
+            false => Err(Unfollowed::Unanswered(format!("the device does not respond: {error}"))),
         }
     }
 

@@ -38,8 +38,8 @@ pub async fn repair(runtime: &Runtime, path: &Path) -> Result<Option<String>, Op
         Identified::Drive { damage: None, .. } => return Ok(None),
         Identified::Drive { damage: Some(damage), .. } => damage,
         Identified::LostDrive => return Err(damaged(LOST.to_owned())),
-        Identified::Other(found) => return Err(damaged(format!("this is no drive of this store: {found} lies there"))),
-        Identified::Blank => return Err(damaged("this is blank, no drive".to_owned())),
+        Identified::Other(found) => return Err(damaged(format!("this is not an OpenLake drive: found {found}"))),
+        Identified::Blank => return Err(damaged("this is blank, not a drive".to_owned())),
     };
     let found = location.superblock().await.map_err(damaged)?;
     let in_words = |error: std::io::Error| opening(path, &error);
@@ -65,15 +65,15 @@ pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Re
     if let Some(id) = id.filter(|id| confirmed.is_none_or(|confirmed| !confirmed.eq_ignore_ascii_case(id))) {
         let whose = match &found {
             Identified::Drive { identity, .. } => format!(
-                "drive {id} of cluster {}, set {} slot {}, lies there",
+                "it contains drive {id} of cluster {}, set {} slot {}",
                 hexadecimal(&identity.cluster),
                 identity.set,
                 identity.slot
             ),
-            _ => "it may be a drive whose start was overwritten".to_owned(),
+            _ => "it may be a drive whose first sectors were overwritten".to_owned(),
         };
         let text = format!(
-            "{}: {whose}; to lose what it holds, confirm with its id: --confirm {id}",
+            "{}: {whose}; to erase its data, confirm with its id: --confirm {id}",
             path.display()
         );
         return Err(OpenError::Foreign(text));
@@ -82,7 +82,7 @@ pub async fn wipe(runtime: &Runtime, path: &Path, confirmed: Option<&str>) -> Re
     Ok(found)
 }
 
-const LOST: &str = "this may be a drive, as it holds data of one, but no superblock is left, nor a spare one: it cannot be repaired";
+const LOST: &str = "it contains data of a drive, but neither a superblock nor a spare superblock is left: it cannot be repaired";
 
 async fn evaluate(location: &Location) -> Result<Identified, OpenError> {
     let damage = match location {
@@ -97,12 +97,12 @@ async fn evaluate(location: &Location) -> Result<Identified, OpenError> {
             Remains::Log => return Ok(Identified::LostDrive),
             Remains::Other(found) => return Ok(Identified::Other(found)),
             Remains::Drive => None,
-            Remains::Overwritten { found, .. } => Some(format!("its start was overwritten, {found} lies there now")),
+            Remains::Overwritten { found, .. } => Some(format!("its first sectors were overwritten: found {found}")),
         },
     };
     let found = location.superblock().await;
     let found = found.map_err(|text| OpenError::Damaged(format!("{}: {text}", location.path().display())))?;
-    let partly = (!found.is_everywhere).then(|| "not all copies of its superblock are there".to_owned());
+    let partly = (!found.is_everywhere).then(|| "some copies of its superblock are missing".to_owned());
     Ok(Identified::Drive {
         identity: found.superblock.identity,
         damage: damage.or(partly),

@@ -76,7 +76,7 @@ pub(crate) async fn verify(parts: &Rc<Parts>) -> Result<Verification, String> {
             found.records += 1;
             if parts.reader.read_tail(entry).await.is_none() {
                 found.error(format!(
-                    "{}: the record of {} is not at its place",
+                    "{}: the record of {} is not at its indexed position",
                     name(&row.key),
                     entry.head.ballot
                 ));
@@ -128,7 +128,7 @@ fn check_space(parts: &Parts, counted: &mut Counted, found: &mut Verification) {
         if is != should {
             let (leaked, unmarked) = difference(&is.words, &should.words);
             found.error(format!(
-                "bulk segment {number}: {leaked} granules are used by nothing, {unmarked} are used but free by the bitmap"
+                "bulk segment {number}: {leaked} granules are leaked, {unmarked} are in use but marked free in the bitmap"
             ));
         }
     }
@@ -150,12 +150,12 @@ fn check_accounts(parts: &Parts, counted: &Counted, found: &mut Verification) {
         if segment.class == SegmentClass::Log {
             found.log_segments += 1;
         } else if counted != (0, 0) {
-            found.error(format!("segment {number} holds records but is no log segment"));
+            found.error(format!("segment {number} contains records but is not a log segment"));
         }
         let reported = (segment.live_bytes, segment.live_records);
         if segment.class == SegmentClass::Log && reported != counted {
             found.error(format!(
-                "log segment {number}: {} bytes in {} records are said to live, {} in {} do",
+                "log segment {number}: {} bytes in {} records are counted as live, but {} in {} are live",
                 reported.0, reported.1, counted.0, counted.1
             ));
         }
@@ -167,7 +167,9 @@ fn check_usage(parts: &Parts, mut counted: BucketUsages, found: &mut Verificatio
     counted.remove(&LOCAL_BUCKET);
     let mut index = parts.index.borrow_mut();
     if let Some(reported) = index.usage().filter(|reported| **reported != counted) {
-        found.error(format!("buckets are said to use {reported:?}, but use {counted:?}"));
+        found.error(format!(
+            "the recorded bucket usage is {reported:?}, but the actual usage is {counted:?}"
+        ));
     }
 }
 
@@ -231,7 +233,7 @@ fn compare(row: &Seen, other: &Seen, found: &mut Verification) {
             .collect()
     };
     if versions(row) != versions(other) || row.committed != other.committed {
-        found.error(format!("{}: a rebuild would make another row of it", name(&row.key)));
+        found.error(format!("{}: a rebuild would produce a different row", name(&row.key)));
     } else if row.mark != other.mark && !(row.mark.is_none() && other.is_trace) {
         // A trace that no segment is left for is forgotten, though the log may still have it.
         let bytes = mark_bytes(&row.key);

@@ -28,7 +28,7 @@ impl Parts {
         let gone = self.health.failure().is_none().then(|| self.io.location().what_is_gone()).flatten();
         if let Some(gone) = gone {
             self.health.fail(format!(
-                "{}: {gone}: it was removed, moved or its mount is gone",
+                "{}: {gone}: it was removed, moved or unmounted",
                 self.io.location().path().display()
             ));
         }

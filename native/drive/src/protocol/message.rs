@@ -273,15 +273,15 @@ impl Answer {
 impl fmt::Display for Answer {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Refuse { min_ballot, .. } => write!(out, "a ballot up to {min_ballot} was first"),
+            Answer::Refuse { min_ballot, .. } => write!(out, "the ballot is below the minimum ballot {min_ballot}"),
             Answer::NotStaged => out.write_str("its bytes were not staged"),
             Answer::ResolveFirst => out.write_str("too many unresolved versions"),
-            Answer::Gone => out.write_str("the version is not held any more"),
+            Answer::Gone => out.write_str("the version is no longer stored"),
             Answer::Clock { now_ms } => write!(out, "the ballot is too far ahead of its clock ({now_ms} ms)"),
             Answer::Full => out.write_str("the drive is full"),
             Answer::Blank => out.write_str("the drive is blank and waits for its adoption"),
             Answer::Failed(text) | Answer::Wrong(text) => out.write_str(text),
-            Answer::Behind => out.write_str("it knows a newer state of the bucket, or has not loaded its tables"),
+            Answer::Behind => out.write_str("the node has a newer revision of the bucket, or has not loaded its tables"),
             answered => write!(out, "{answered:?}"),
         }
     }

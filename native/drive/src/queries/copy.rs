@@ -32,7 +32,7 @@ impl Queries {
         let block_shift = entry.head.coding.block_shift;
         let bytes = u64::from(source.count) << block_shift.min(32);
         if bytes > MOST_BYTES {
-            return Answer::Failed(format!("{bytes} bytes are more than the {MOST_BYTES} that are copied at once"));
+            return Answer::Failed(format!("{bytes} bytes exceed the limit of {MOST_BYTES} for one copy request"));
         }
         let shard = self.reader.read_blocks(&entry, source.first, source.count).await;
         let mut bytes = AlignedBuffer::with_stale_capacity(bytes as usize);

@@ -172,7 +172,7 @@ impl Queries {
                 continue;
             }
             let pushed = page.push(name, |state| put_stored_state(state, value, drive_min_ballot, backfilling));
-            pushed.ok_or_else(|| RunError::Damaged(format!("the row of '{}' makes no sense", name.escape_ascii())))?;
+            pushed.ok_or_else(|| RunError::Damaged(format!("the index row of '{}' is malformed", name.escape_ascii())))?;
             stored.advance()?;
         }
         Ok(None)

@@ -54,7 +54,9 @@ impl Queries {
     pub async fn heal_scan(&self, (bucket, space): (u64, Space), from: Bytes, limit: u32, barrier: Ballot) -> Answer {
         let min_ballot = self.acceptor.state().drive_min_ballot;
         if min_ballot < barrier {
-            return Answer::Failed(format!("a heal read behind {barrier}, but the barrier stands at {min_ballot}"));
+            return Answer::Failed(format!(
+                "a healing read requires barrier {barrier}, but the drive's minimum ballot is {min_ballot}"
+            ));
         }
         self.scan(bucket, space, Bytes::new(), from, limit).await
     }

@@ -44,7 +44,7 @@ pub(crate) async fn format(runtime: &Runtime, location: Location, options: &Driv
             io::ErrorKind::StorageFull => {
                 let bytes = u64::from(least) * u64::from(geometry.segment_bytes);
                 let text = format!(
-                    "{}: there is no room for the {bytes} bytes that a drive of {capacity} bytes needs to begin with: {error}",
+                    "{}: there is no room for the {bytes} bytes that a drive of {capacity} bytes needs initially: {error}",
                     path.display()
                 );
                 OpenError::Unavailable(text)
@@ -56,7 +56,7 @@ pub(crate) async fn format(runtime: &Runtime, location: Location, options: &Driv
 fn too_small(path: &Path, capacity: u64, tuning: &Tuning) -> String {
     let least = Geometry::least_capacity_bytes(tuning.segment_bytes);
     format!(
-        "{}: {capacity} bytes are too few for a drive, which takes at least {least}",
+        "{}: {capacity} bytes are too small for a drive, which needs at least {least}",
         path.display()
     )
 }

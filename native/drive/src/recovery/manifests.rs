@@ -34,7 +34,7 @@ pub(crate) async fn known_segments(parts: &Rc<Parts>) -> Option<KnownSegments> {
 
 async fn read_manifest_in(parts: &Rc<Parts>, place: &ManifestPlace, registry: &Rc<ExtentRegistry>) -> Result<(Manifest, Blob), String> {
     let blob = Blob::new(place.extents.clone(), place.length, registry);
-    let length = usize::try_from(place.length).map_err(|_| "the manifest's length makes no sense".to_owned())?;
+    let length = usize::try_from(place.length).map_err(|_| "the checkpoint manifest has an invalid length".to_owned())?;
     let bytes = blob.read_at(&parts.io, 0, length).await;
     let bytes = bytes.map_err(|error| format!("the manifest is unreadable: {error}"))?;
     let manifest = (crc64(&bytes) == place.crc).then(|| Manifest::decode(&bytes)).flatten();

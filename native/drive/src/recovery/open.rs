@@ -55,7 +55,7 @@ impl Handover {
         }
         runtime.timeout(timeout, step).await.unwrap_or_else(|_| {
             let (path, seconds) = (path.display(), timeout.as_secs());
-            let text = format!("{path} hangs: nothing was heard of it for {seconds} s");
+            let text = format!("{path} hangs: no response for {seconds} s");
             Err(OpenError::Unavailable(text))
         })
     }
@@ -178,11 +178,11 @@ pub(crate) fn evaluate(recovered: &RecoveredDrive) -> DriveState {
     let (damage, refused) = (&recovered.log.damage, &recovered.refused);
     match (damage.first(), refused.first()) {
         (Some(first), _) => {
-            let text = format!("{} damages found in the log, the first: {first}", damage.len());
+            let text = format!("the log is damaged in {} places, first: {first}", damage.len());
             DriveState::Suspect(Concern::DamagedLog(text))
         }
         (None, Some(first)) if recovered.rebuilt => DriveState::Suspect(format!("the index was rebuilt from the log: {first}").into()),
-        (None, Some(first)) => DriveState::Suspect(format!("the newest checkpoint is of no use: {first}").into()),
+        (None, Some(first)) => DriveState::Suspect(format!("the newest checkpoint is unusable: {first}").into()),
         (None, None) => DriveState::Healthy,
     }
 }
@@ -247,7 +247,7 @@ async fn start(parts: &Rc<Parts>, path: &Path, recovered: &RecoveredDrive) -> Re
         // What was hard to find shall not have to be found again.
         let made = parts.checkpoints.checkpoint_while_open().await;
         let made = made.unwrap_or_else(|| Err("the drive is closed".to_owned()));
-        made.map_err(|text| OpenError::Unavailable(format!("{}: no checkpoint can be made: {text}", path.display())))?;
+        made.map_err(|text| OpenError::Unavailable(format!("{}: cannot write a checkpoint: {text}", path.display())))?;
     } else {
         parts.checkpoints.write_root(false).await.map_err(|error| opening(path, &error))?;
     }

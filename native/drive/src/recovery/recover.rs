@@ -48,7 +48,7 @@ pub(crate) async fn from_checkpoint(parts: &Rc<Parts>, roots: &[Root]) -> Result
     let overwritten = |log: &Recovered, tried: usize| log.damage.first().filter(|_| tried > 1).cloned();
     let mut tried: Vec<&Option<ManifestPlace>> = Vec::new();
     if newest.rebuild {
-        refused.push("some of the index could not be read".to_owned());
+        refused.push("part of the index could not be read".to_owned());
     } else {
         for root in roots {
             if tried.contains(&&root.manifest) {
@@ -88,7 +88,7 @@ pub(crate) async fn from_log(parts: &Rc<Parts>, roots: &[Root], refused: Vec<Str
     parts.forget_recovered();
     let mut log = rebuild(parts, newest.state).await?;
     if log.segments == 0 && newest.last_sequence > 0 {
-        return Err(format!("the log is gone; batch {} had been written", newest.last_sequence));
+        return Err(format!("the log is missing; batch {} had been written", newest.last_sequence));
     }
     log.damage.extend(ends_early(&log, newest));
     parts.acceptor.restore_unrecoverable().await?;
@@ -214,7 +214,7 @@ async fn scan_special(parts: &Rc<Parts>, runs: &[Rc<Run>]) -> Result<Vec<Key>, S
                 let words = value.chunks_exact(8).filter_map(|word| word.first_chunk());
                 let words = words.map(|word| u64::from_le_bytes(*word)).collect();
                 if !parts.volume.space_mut().restore_bitmap(&BitmapImage { segment, words }) {
-                    return Err(format!("the bitmap of segment {segment} does not fit what else is known of it"));
+                    return Err(format!("the bitmap of segment {segment} is inconsistent with the segment's state"));
                 }
             }
             Some(SpecialKey::Unresolved(_)) if unresolved.len() > BACKLOG_ROWS => break,
@@ -229,7 +229,7 @@ async fn scan_special(parts: &Rc<Parts>, runs: &[Rc<Run>]) -> Result<Vec<Key>, S
 fn claim(parts: &Parts, extents: &[Extent], what: &str) -> Result<(), String> {
     let mut space = parts.volume.space_mut();
     let fits = extents.iter().all(|extent| space.claim_extent(*extent));
-    fits.then_some(()).ok_or_else(|| format!("{what} lies where something else is"))
+    fits.then_some(()).ok_or_else(|| format!("{what} overlaps other data"))
 }
 
 /// What the newest roots know of the acceptor, whatever the log says.

@@ -23,7 +23,7 @@ pub(crate) async fn walk_rows(parts: &Rc<Parts>, mut visit: impl FnMut(&Key, &Ro
             && !parts.index.borrow().holds(&key)
         {
             let row = decode_row(&key, &value, parts.volume.extents()).flatten();
-            let row = row.ok_or_else(|| format!("the row of '{}' makes no sense", key.name.escape_ascii()))?;
+            let row = row.ok_or_else(|| format!("the index row of '{}' is malformed", key.name.escape_ascii()))?;
             visit(&key, &row);
         }
         cursor.advance(&parts.io).await.map_err(in_words)?;

@@ -57,11 +57,14 @@ impl ShardStager {
     /// Why a part cannot be staged whatever the state, if so.
     pub fn why_unfit(&self, part: &StagePart) -> Option<String> {
         if !(12..=30).contains(&part.block_shift) {
-            return Some(format!("staged blocks are 4 KiB to 1 GiB, block shift {} is not", part.block_shift));
+            return Some(format!(
+                "staged blocks must be 4 KiB to 1 GiB, but the block shift is {}",
+                part.block_shift
+            ));
         }
         let block = 1_u64 << part.block_shift;
         if !part.offset.is_multiple_of(block) {
-            return Some(format!("offset {} is not at a block of {block} bytes", part.offset));
+            return Some(format!("offset {} is not a multiple of the block size {block}", part.offset));
         }
         let length = part.shard_length.max(part.offset.saturating_add(part.bytes.len() as u64));
         // All checksums live in the record, and a record in one batch.
@@ -85,13 +88,13 @@ impl ShardStager {
             };
             if let Some(staged) = known.as_ref().filter(|staged| !staged.takes(part)) {
                 let text = format!(
-                    "the shard was staged in blocks of 1 << {}, or a write of it failed: stage it anew",
+                    "the shard was staged in blocks of 1 << {}, or a write of it failed: stage it again",
                     staged.block_shift()
                 );
                 return Err(Answer::Failed(text));
             }
             if known.is_none() && self.volume.was_unstaged(part.write_id) {
-                return Err(Answer::Failed("the shard was given up by its writer".to_owned()));
+                return Err(Answer::Failed("the shard was abandoned by its writer".to_owned()));
             }
             if let Some(staged) = known.as_ref().filter(|_| held >= end) {
                 staged.touch(part, self.runtime.now());

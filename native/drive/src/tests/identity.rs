@@ -79,7 +79,11 @@ fn an_open_drive_is_busy_and_containers_without_superblock_are_kept() {
 fn a_drive_whose_files_were_taken_away_takes_no_more_writes() {
     type Deed = fn(&Path) -> std::io::Result<()>;
     let deeds: [(&str, Deed, &str); 3] = [
-        ("removed", |path| std::fs::remove_file(path.join("data.0000")), "data.0000 is gone"),
+        (
+            "removed",
+            |path| std::fs::remove_file(path.join("data.0000")),
+            "data.0000 no longer exists",
+        ),
         (
             "replaced",
             |path| {
@@ -87,12 +91,12 @@ fn a_drive_whose_files_were_taken_away_takes_no_more_writes() {
                 std::fs::rename(path.join("data.0000"), path.join("aside"))?;
                 std::fs::write(path.join("data.0000"), b"")
             },
-            "data.0000 is another file now",
+            "data.0000 was replaced by another file",
         ),
         (
             "moved",
             |path| std::fs::rename(path, path.with_extension("aside")),
-            "data.0000 is gone",
+            "data.0000 no longer exists",
         ),
     ];
     for (name, deed, expected) in deeds {

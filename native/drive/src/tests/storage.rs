@@ -23,7 +23,10 @@ fn locks_that_keep_nobody_out_are_told() {
         };
         let warnings = world.run(&runtime, opened, Duration::from_secs(60));
         assert_eq!(
-            warnings.iter().filter(|text| text.contains("/data has no locks")).count(),
+            warnings
+                .iter()
+                .filter(|text| text.contains("/data does not support file locks"))
+                .count(),
             expected,
             "{warnings:?}"
         );
@@ -63,14 +66,14 @@ fn drives_that_share_a_disk_or_a_filesystem_are_told_by_name_and_folders_for_tri
             .collect();
         all.iter().map(|drive| shared_storage(drive, &all)).collect::<Vec<_>>()
     };
-    let beside = "/c and /d lie on one filesystem (sdb): they fill up and fail together";
+    let beside = "/c and /d share one filesystem (sdb): they fill up and fail together";
     assert_eq!(
         told([MountCheck::Strict; 5]),
         [
-            vec!["/a and /b lie on one disk (sda): they fail together"],
-            vec!["/a and /b and /c and /d lie on one disk (sda, sdb): they fail together"],
-            vec![beside, "/b and /c and /d lie on one disk (sdb): they fail together"],
-            vec![beside, "/b and /c and /d lie on one disk (sdb): they fail together"],
+            vec!["/a and /b share one disk (sda): they fail together"],
+            vec!["/a and /b and /c and /d share one disk (sda, sdb): they fail together"],
+            vec![beside, "/b and /c and /d share one disk (sdb): they fail together"],
+            vec![beside, "/b and /c and /d share one disk (sdb): they fail together"],
             vec![],
         ]
     );

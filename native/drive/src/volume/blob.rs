@@ -44,7 +44,7 @@ impl Blob {
     /// The same from a page on, in the pieces in which they lie on the drive, up to the end of a page.
     pub async fn read_pieces(&self, io: &DriveIo, offset: u64, length: usize) -> io::Result<Vec<Bytes>> {
         let end = offset.checked_add(length as u64).filter(|end| *end <= self.length).ok_or_else(|| {
-            let text = format!("{length} bytes at {offset} lie outside a blob of {}", self.length);
+            let text = format!("{length} bytes at {offset} are outside a blob of {}", self.length);
             io::Error::new(io::ErrorKind::UnexpectedEof, text)
         })?;
         let to = end.next_multiple_of(PAGE_BYTES as u64);

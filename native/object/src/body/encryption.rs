@@ -118,7 +118,7 @@ impl Opening {
     /// By the text of the pair.
     pub async fn read(keys: &WrappingKeys, place: Vec<u8>, text: &str) -> Result<Rc<Opening>, StoreError> {
         let unreadable =
-            || StoreError::Unavailable("the object's key cannot be read, as it was changed or is of a newer release".to_owned());
+            || StoreError::Unavailable("the object's data key cannot be read: it was modified, or written by a newer release".to_owned());
         let envelope = Envelope::parse(text).ok_or_else(unreadable)?;
         let opening = Opening {
             key: OnceCell::new(),
@@ -133,7 +133,7 @@ impl Opening {
             };
             let master = keys.find(id).ok_or_else(missing)?;
             if !opening.open_with(&master.secret) {
-                let text = format!("the object is encrypted under the master key {id:?}, and this node has another one of that name");
+                let text = format!("the object is encrypted under the master key {id:?}, and this node has a different key with that name");
                 return Err(StoreError::Unavailable(text));
             }
         }

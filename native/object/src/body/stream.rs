@@ -128,6 +128,6 @@ pub(crate) fn check_length(had: u64, promised: u64) -> Result<(), StoreError> {
     if had == promised {
         return Ok(());
     }
-    let message = format!("the body has {had} bytes, {promised} were promised");
+    let message = format!("the body has {had} bytes, expected {promised}");
     Err(StoreError::Body(BodyError::new("IncompleteBody", message)))
 }

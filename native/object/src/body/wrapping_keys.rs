@@ -84,7 +84,7 @@ impl WrappingKeys {
         if let Some((key, _)) = cached.filter(|(_, until)| now < *until) {
             return Ok(key);
         }
-        let none = || StoreError::Unavailable("this node has no way to a key management service".to_owned());
+        let none = || StoreError::Unavailable("this node has no key management service configured".to_owned());
         let service = self.service.get().ok_or_else(none)?;
         let key = service.ask(wanted.clone()).await?;
         let now = self.runtime.now();

@@ -20,7 +20,7 @@ pub(crate) fn is_decided_by(setting: &str) -> bool {
 /// Refuses to write such a setting while there are nodes that would not go by it.
 pub(crate) fn check(buckets: &Rc<Buckets>, setting: &str) -> Result<(), StoreError> {
     if is_decided_by(setting) && buckets.coordinator.cluster_version() < ENFORCED_SINCE {
-        let reason = "a node runs a release that knows no bucket policies, or was not reached yet";
+        let reason = "a node runs a release that does not support bucket policies, or has not been reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
     Ok(())

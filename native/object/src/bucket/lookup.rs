@@ -33,7 +33,7 @@ impl BucketRevisions for Buckets {
         Box::pin(async move {
             let Some(name) = self.table.name_of(bucket) else {
                 return Err(StoreError::Unavailable(format!(
-                    "the name of bucket {bucket:016x} is not known here"
+                    "the name of bucket {bucket:016x} is unknown to this node"
                 )));
             };
             Ok(live_record(&self, &name).await?.view)

@@ -168,10 +168,10 @@ impl Quotas {
 
 fn in_words(quota: Amount, used: Amount, more: Amount) -> String {
     if used.objects.saturating_add(more.objects) > quota.objects {
-        return format!("The bucket may hold {} objects, and holds {}.", quota.objects, used.objects);
+        return format!("The bucket's quota is {} objects, and it contains {}.", quota.objects, used.objects);
     }
     format!(
-        "The bucket may hold {} bytes, and holds {}; this request would add {}.",
+        "The bucket's quota is {} bytes, and it contains {}; this request would add {}.",
         quota.bytes, used.bytes, more.bytes
     )
 }

@@ -78,7 +78,7 @@ pub(crate) async fn bring_into_force(buckets: &Rc<Buckets>, name: &str, view: Bu
     let reached: Vec<u32> = futures_util::future::join_all(calls).await.into_iter().flatten().collect();
     match fence_shortfall(&layout, &reached) {
         Some(shortfall) => Err(StoreError::Unavailable(format!(
-            "bucket {name}: recorded, not yet in force everywhere: {shortfall}"
+            "bucket {name}: recorded, but not yet applied on all nodes: {shortfall}"
         ))),
         None => Ok(()),
     }

@@ -41,16 +41,20 @@ pub(crate) fn seal(coordinator: &Coordinator, (bucket, id): (&str, u64), name: &
 /// The text again. `envelope`: the pair's value.
 pub(crate) fn open(coordinator: &Coordinator, id: u64, name: &str, (bytes, envelope): (&Bytes, &str)) -> Result<Bytes, StoreError> {
     let refuse = |why: String| StoreError::Unavailable(format!("it is encrypted {why}"));
-    let envelope = Envelope::parse(envelope).ok_or_else(|| refuse("in a way that this node does not know".to_owned()))?;
+    let envelope = Envelope::parse(envelope).ok_or_else(|| refuse("in a format that this node does not support".to_owned()))?;
     let Wrapping::Master(key) = &envelope.wrapping else {
-        return Err(refuse("by a key that this node does not have".to_owned()));
+        return Err(refuse("under a key that this node does not have".to_owned()));
     };
     let missing = || refuse(format!("under the master key {key:?}, which this node does not have"));
     let master = coordinator.keys.find(key).ok_or_else(missing)?;
     let data_key = envelope.open(&master.secret, &place_of(id, name.as_bytes()));
     let mut text = bytes.to_vec();
     let opened = data_key.and_then(|data_key| data_key.open(0, true, &mut text, 0));
-    let length = opened.map_err(|_| refuse(format!("under the master key {key:?}, and was changed or belongs to another one")))?;
+    let length = opened.map_err(|_| {
+        refuse(format!(
+            "under the master key {key:?}, and was modified or belongs to a different key"
+        ))
+    })?;
     text.truncate(length);
     Ok(text.into())
 }

@@ -123,9 +123,7 @@ pub(crate) async fn write(
         Ok(()) | Err(StoreError::NoSuchBucket) => Ok(()),
         Err(error) => {
             setting.finish_later();
-            Err(StoreError::Unknown(format!(
-                "setting {name}: stored, but not yet in force: {error}"
-            )))
+            Err(StoreError::Unknown(format!("setting {name}: stored, but not yet applied: {error}")))
         }
     }
 }
@@ -256,7 +254,7 @@ impl<'a> Setting<'a> {
         let metadata = Metadata::decode(&head.metadata);
         let state = State::ALL.iter().find(|(_, name)| metadata.get("state") == Some(name));
         let Some((state, _)) = state else {
-            return Err(self.unreadable(&format!("its record says {:?}", metadata.pairs)));
+            return Err(self.unreadable(&format!("its record has the state {:?}", metadata.pairs)));
         };
         let text = match metadata.get(SEALED) {
             Some(envelope) => sealed_text::open(&self.buckets.coordinator, self.view.id, self.name, (&text, envelope))

@@ -20,7 +20,7 @@ pub(crate) const OBJECT_LOCK: &str = "object-lock";
 pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versioning) -> Result<(), StoreError> {
     let mut old = live_record(buckets, name).await?;
     if versioning != Versioning::Off && buckets.coordinator.cluster_version() < VERSIONING_SINCE {
-        let reason = "a node runs a release that does not know versions of objects, or was not reached yet";
+        let reason = "a node runs a release that does not support object versioning, or has not been reached yet";
         return Err(StoreError::Unavailable(reason.to_owned()));
     }
     check_change(&buckets.coordinator, &[&record_name(name)]).await?;

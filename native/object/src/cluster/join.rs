@@ -122,7 +122,7 @@ async fn agree(
             Ok(None)
         }
         Err(StoreError::NoSuchKey) => Err(StoreError::Invalid(format!(
-            "there is no record `{name}`: the cluster was never bootstrapped, or these drives are not its own"
+            "there is no record `{name}`: the cluster was never bootstrapped, or these drives belong to another cluster"
         ))),
         Err(error) => Err(error),
     }

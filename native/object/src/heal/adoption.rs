@@ -91,7 +91,7 @@ impl Healer {
         let unknown = views.unknown(self.slot.slot).len();
         if unknown > 0 && unknown + 1 > bearable {
             return Err(format!(
-                "{unknown} other drives of set {} are being filled; with this one more than {bearable} would be unknown",
+                "{unknown} other drives of set {} are being backfilled; with this one more than {bearable} would be incomplete",
                 self.slot.set
             )
             .into());
@@ -107,8 +107,8 @@ impl Healer {
         let is_newer = |record: &SlotRecord| record.generation > generation || (record.generation == generation && record.drive != drive);
         if let Some(newer) = record.filter(is_newer) {
             let text = format!(
-                "{} was given to a drive of generation {}; this one has generation {generation} and is out of service; when \
-                 its set is whole, 'openlake drive wipe' makes its disk fit for a new drive",
+                "{} was reassigned to a drive of generation {}; this one has generation {generation} and is out of service; once \
+             its set is fully redundant, 'openlake drive wipe' prepares the disk for reuse",
                 self.slot, newer.generation
             );
             self.drive.supersede(text.clone());

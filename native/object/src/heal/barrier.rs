@@ -47,7 +47,7 @@ impl Healer {
             let all = operation.quorum.slots() - 1;
             let clocks = match behind {
                 0 => String::new(),
-                _ => format!("; the clocks of {behind} lie far behind this node's"),
+                _ => format!("; the clocks of {behind} are far behind this node's"),
             };
             return Err(format!(
                 "{} of {all} other slots of set {} answered the barrier, {needed} needed{clocks}",

@@ -18,8 +18,8 @@ pub(crate) enum HealError {
 impl fmt::Display for HealError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            HealError::Own(answer) => write!(out, "the drive itself answers: {answer}"),
-            HealError::Overwritten => out.write_str("the version was overwritten meanwhile"),
+            HealError::Own(answer) => write!(out, "the local drive returned: {answer}"),
+            HealError::Overwritten => out.write_str("the version was overwritten concurrently"),
             HealError::Waiting(text) => out.write_str(text),
         }
     }

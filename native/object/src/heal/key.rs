@@ -100,7 +100,7 @@ impl Healer {
                 Err(error) => return Err(error),
             }
         }
-        Err(format!("key '{}' was overwritten each time it was looked at", key.name.escape_ascii()).into())
+        Err(format!("key '{}' was overwritten during every attempt", key.name.escape_ascii()).into())
     }
 
     /// Makes the drive hold the committed version of `head`. False: look again.

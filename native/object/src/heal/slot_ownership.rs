@@ -89,8 +89,8 @@ impl Healer {
         if let Some(owner) = views.slot_owner_of(self.slot.slot).filter(taken) {
             let (slot, new, own) = (self.slot, owner.generation, identity.generation);
             let text = format!(
-                "{slot} was given to a drive of generation {new}; this one has generation {own} and is out of service; when its set is whole, \
-                 'openlake drive wipe' makes its disk fit for a new drive"
+                "{slot} was reassigned to a drive of generation {new}; this one has generation {own} and is out of service; once \
+             its set is fully redundant, 'openlake drive wipe' prepares the disk for reuse"
             );
             self.drive.supersede(text.clone());
             return Err(text.into());
@@ -99,7 +99,7 @@ impl Healer {
         if had < needed && !(is_late && had + 1 >= quorum.read_data()) {
             let set = self.slot.set;
             return Err(format!(
-                "{had} of {all} other drives of set {set} said whether this one was replaced while it was away, {needed} needed"
+                "{had} of {all} other drives of set {set} reported whether this one was replaced while it was unavailable, {needed} needed"
             )
             .into());
         }

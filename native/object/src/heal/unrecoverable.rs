@@ -58,7 +58,7 @@ impl Healer {
         }
         let why_not = match self.drive.note_unrecoverable(found.clone()).await {
             Ok(true) => return waiting,
-            Ok(false) => HealError::Waiting("more objects are unrecoverable than can be noted: delete some of those named".to_owned()),
+            Ok(false) => HealError::Waiting("the list of unrecoverable objects is full: delete some of the listed objects".to_owned()),
             Err(answer) => answer.into(),
         };
         waiting.extend(found.into_iter().map(|(key, _)| (key, why_not.clone())));

@@ -165,7 +165,7 @@ impl Healer {
     fn too_few(&self, operation: &Operation, had: usize) -> HealError {
         let (needed, all) = (operation.quorum.read(), operation.quorum.slots() - 1);
         HealError::Waiting(format!(
-            "{had} of {all} other slots of set {} tell what they hold, {needed} needed",
+            "{had} of {all} other slots of set {} listed their keys, {needed} needed",
             self.slot.set
         ))
     }

@@ -194,7 +194,8 @@ impl Lifecycle {
             format!("; {failed} failed: {reason}")
         };
         log(format!(
-            "lifecycle: set {}, {passes} buckets in {seconds:.1} s: removed {objects} objects, {versions} older versions, {markers} delete markers, {uploads} uploads{failure}",
+            "lifecycle: set {}, {passes} buckets in {seconds:.1} s: removed {objects} objects, {versions} noncurrent \
+             versions, {markers} delete markers, {uploads} uploads{failure}",
             slot.set
         ));
         is_settled

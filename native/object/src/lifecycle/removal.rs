@@ -53,7 +53,7 @@ impl RuledBucket {
     pub fn must_be_as_read(&self) -> Result<(), StoreError> {
         match self.buckets.table.fresh(&self.name) {
             Some(view) if view == self.view => Ok(()),
-            _ => Err(StoreError::Unavailable(format!("bucket {} was changed meanwhile", self.name))),
+            _ => Err(StoreError::Unavailable(format!("bucket {} was changed concurrently", self.name))),
         }
     }
     fn must_not_be_locked(&self, head: &Head) -> Result<(), StoreError> {

@@ -126,7 +126,9 @@ pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result
             Some(slot) => pending.push(ask(operation, slot, request.clone())),
             None if pending.is_empty() || operation.remaining().is_zero() => {
                 let (had, slots) = (pages.len(), operation.quorum.slots());
-                return Err(operation.unavailable(&format!("list: {had} of {slots} drives gave a page, {needed} clean ones needed")));
+                return Err(operation.unavailable(&format!(
+                    "list: {had} of {slots} drives returned a page, {needed} needed that are not backfilling"
+                )));
             }
             None => {}
         }
@@ -142,7 +144,7 @@ pub fn common_cover(operation: &Rc<Operation>, pages: &[Page], from: &Bytes) -> 
     });
     let cover = covers.min();
     if cover.is_some_and(|cover| cover < from) {
-        return Err(operation.unavailable("list: a drive covers less than nothing of what it was asked for"));
+        return Err(operation.unavailable("list: a drive returned a page that ends before the requested range"));
     }
     Ok(cover.cloned())
 }

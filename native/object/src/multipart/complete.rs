@@ -57,7 +57,7 @@ impl UploadId<'_> {
                 return Ok(info);
             }
         }
-        Err(record.unavailable("complete: other requests changed the upload each time"))
+        Err(record.unavailable("complete: concurrent requests changed the upload during every attempt"))
     }
 
     /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another Complete,
@@ -225,14 +225,14 @@ impl UploadId<'_> {
             if let Some(found) = found {
                 return Ok(first_proposed(&found.metadata, found.origin));
             }
-            return Err(object.unknown("write: it began too long ago to tell what became of it"));
+            return Err(object.unknown("write: it began too long ago to determine its outcome"));
         }
         let shared_or_not = (!is_on(Mutation::ForgottenComplete)).then_some(shared);
         match put_payload_shared(&object, write_id, &manifest.encode(), label, condition, shared_or_not).await {
             // This try had no effect, but an earlier one may have had one.
             Err(error @ (StoreError::Unavailable(_) | StoreError::Full | StoreError::ConditionalConflict)) if !shared.alone => Err(object
                 .unknown(&format!(
-                    "write: an earlier try may have taken effect, and this one ended with {error:?}"
+                    "write: an earlier attempt may have taken effect, and this one ended with {error:?}"
                 ))),
             // Another write may have kept it, and taken its place.
             Err(error @ StoreError::Unknown(_)) if self.versioning != Versioning::Off => {
@@ -321,11 +321,11 @@ pub fn must_have(metadata: &Metadata, expected: Option<(&str, &str)>) -> Result<
     match metadata.get(name) {
         // Clients may send a composite value without its number of parts.
         Some(found) if value != found && found.split_once('-').map(|(digest, _)| digest) != Some(value) => refuse(format!(
-            "The {name} you specified for the object is {value}; the parts make {found}."
+            "The {name} you specified for the object is {value}; the value calculated from its parts is {found}."
         )),
         Some(_) => Ok(()),
         None => refuse(format!(
-            "The {name} you specified for the object cannot be compared: its parts have another checksum."
+            "The {name} you specified for the object cannot be compared: its parts use a different checksum algorithm."
         )),
     }
 }

@@ -60,7 +60,7 @@ impl PartReader {
             start = next;
         }
         if start < end {
-            let text = format!("the manifest's parts hold {start} bytes, the object's record says at least {end}");
+            let text = format!("the manifest's parts have {start} bytes, the object's record requires at least {end}");
             return Err(ReadError::Failed(StoreError::Unavailable(text)));
         }
         let mut reader = PartReader {
@@ -149,9 +149,7 @@ impl PartReader {
                     self.failed = true;
                     return Some(Err(match error {
                         ReadError::Failed(error) => error,
-                        ReadError::Vanished => self
-                            .operation
-                            .unavailable(&format!("part {number} of the object is not there any more")),
+                        ReadError::Vanished => self.operation.unavailable(&format!("part {number} of the object no longer exists")),
                     }));
                 }
             }

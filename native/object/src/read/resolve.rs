@@ -39,7 +39,7 @@ pub(crate) async fn resolve(operation: &Rc<Operation>) -> Result<Option<Located>
             Err(ReadError::Vanished) => operation.back_off(round).await,
         }
     }
-    Err(operation.unavailable("resolve: other writers were faster each time"))
+    Err(operation.unavailable("resolve: concurrent writes preempted every attempt"))
 }
 
 /// Re-proposes whatever the key holds, on top of everything, even if it is committed. What lies below and is not committed can't return
@@ -53,7 +53,7 @@ pub(crate) async fn repropose_on_top(operation: &Rc<Operation>) -> Result<Option
             Err(ReadError::Vanished) => operation.back_off(round).await,
         }
     }
-    Err(operation.unavailable("resolve: other writers were faster each time"))
+    Err(operation.unavailable("resolve: concurrent writes preempted every attempt"))
 }
 
 /// The same once, above `min_ballot` and within the operation's deadline.
@@ -143,7 +143,7 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
             Proposed::Silent | Proposed::OwnCommitted(_) => return Err(failed(&too_few("resolve", write, slots))),
         }
     }
-    Err(failed("resolve: other writers were faster until the time was up"))
+    Err(failed("resolve: concurrent writes preempted every attempt until the deadline"))
 }
 
 /// The proposal of a version found, on top of itself at a higher ballot. `Vanished`: it was overwritten meanwhile.

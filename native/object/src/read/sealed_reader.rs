@@ -62,7 +62,7 @@ impl SealedReader {
             let opened = match self.sealed.next().await {
                 Some(Ok(bytes)) => self.decrypt(&bytes),
                 Some(Err(error)) => Err(error),
-                None => Err(StoreError::Unavailable("the encrypted payload ends too soon".to_owned())),
+                None => Err(StoreError::Unavailable("the encrypted payload is truncated".to_owned())),
             };
             match opened {
                 Ok(bytes) if bytes.is_empty() => {}
@@ -92,7 +92,7 @@ impl SealedReader {
         if self.key.is_none() {
             self.key = self.opening.key(self.part);
         }
-        let locked = || StoreError::Unavailable("the customer's key did not come with the request".to_owned());
+        let locked = || StoreError::Unavailable("the request has no customer-provided key".to_owned());
         let key = self.key.as_ref().ok_or_else(locked)?;
         if self.pending.len() + bytes.len() < self.chunk_length() {
             self.pending.extend_from_slice(bytes);
@@ -112,7 +112,7 @@ impl SealedReader {
             }
             let chunk = &mut buffer[to..from + length];
             let opened = key.open(self.chunk, left <= CHUNK_BYTES as u64, chunk, from - to);
-            let changed = |_| StoreError::Unavailable("the encrypted payload was changed, or belongs to another object".to_owned());
+            let changed = |_| StoreError::Unavailable("the encrypted payload was modified, or belongs to another object".to_owned());
             to += opened.map_err(changed)?;
             from += length;
             self.chunk += 1;

@@ -309,7 +309,7 @@ impl Version {
             return ReadError::Vanished;
         }
         let had = stripe.have.iter().flatten().count();
-        let text = format!("read of stripe {}: {had} of the {needed} sound blocks needed", stripe.index);
+        let text = format!("read of stripe {}: {had} of the {needed} intact blocks needed", stripe.index);
         ReadError::Failed(self.operation.unavailable(&text))
     }
 }

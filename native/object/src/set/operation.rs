@@ -264,7 +264,7 @@ impl Operation {
             _ => share.min(left),
         };
         if limit.is_zero() {
-            self.note_failure(slot, request, Silence::Other("the operation's time was up".to_owned()));
+            self.note_failure(slot, request, Silence::Other("the operation timed out".to_owned()));
             return Err(CallError::Timeout);
         }
         let id = self.slot_id(slot);

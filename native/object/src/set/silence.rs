@@ -25,6 +25,6 @@ pub(super) fn describe(error: &CallError, limit: Duration) -> String {
     match error {
         CallError::Unreachable(text) => text.clone(),
         CallError::Timeout => format!("no answer within {} ms", limit.as_millis()),
-        CallError::Lost => "the link broke".to_owned(),
+        CallError::Lost => "the connection was lost".to_owned(),
     }
 }

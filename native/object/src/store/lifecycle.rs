@@ -32,7 +32,7 @@ impl Store {
             for set in &layout.sets {
                 let set = operation_in(&self.buckets, set.id, view)?;
                 let now_ms = earliest_clock(&set, set.quorum.write()).await;
-                let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes tell their time"))?;
+                let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes reported their time"))?;
                 let ruled = ruled_bucket(&self.buckets, bucket, view);
                 let (expired, _) = run_pass(&ruled, &rules, &set, (now_ms, None), &|_| ()).await;
                 all += expired;

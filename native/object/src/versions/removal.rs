@@ -59,7 +59,7 @@ pub(crate) async fn remove(object: &Rc<Operation>, version: VersionId, may_go: &
             removed => return removed,
         }
     }
-    let error = object.unavailable("remove: others changed the object's versions each time");
+    let error = object.unavailable("remove: concurrent requests changed the object's versions during every attempt");
     Err(if unknown { error.after_a_write() } else { error })
 }
 

@@ -52,9 +52,9 @@ pub(crate) async fn abandon(
 /// For a write that got too few promises or acceptances.
 pub(crate) async fn abandon_unfinished(operation: &Rc<Operation>, proposer: &mut Proposer, draft: &Proposal) -> StoreError {
     if !proposer.has_proposed() {
-        return operation.unavailable("prepare: too few slots promised, or other writers were faster");
+        return operation.unavailable("prepare: too few slots promised, or concurrent writes preempted it");
     }
-    let reason = operation.unavailable("write: too few slots took the record for anyone to complete it");
+    let reason = operation.unavailable("write: too few slots accepted the record for it ever to be committed");
     abandon(operation, proposer, draft, None, reason).await
 }
 

@@ -80,7 +80,7 @@ pub(crate) async fn write_if(
                 continue;
             }
             Evaluation::Unknown => {
-                let reason = operation.unavailable("prepare: what the key holds cannot be told from the answers");
+                let reason = operation.unavailable("prepare: the answers do not determine the key's current version");
                 return Err(abandon(operation, &mut proposer, &draft, Some(&finding), reason).await);
             }
         };
@@ -150,7 +150,7 @@ async fn evaluate(
         }
         (Decision::Propose, _) => {}
         _ if known_effect(operation, proposer, draft, Some(finding)) == Effect::Possible => {
-            return Err(operation.unknown("write: refused, and it cannot be told whether this write took effect"));
+            return Err(operation.unknown("write: refused, and it is unknown whether this write took effect"));
         }
         _ => return Ok(Evaluation::Unknown),
     }

@@ -337,7 +337,7 @@ async fn propose(
     // One write at a time for each key. The body was read before, so a slow client blocks no other write.
     let turn = operation.coordinator.key_queue.acquire(&operation.key);
     let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), turn).await else {
-        return Err(operation.unavailable("write: others of the same key were first, and the time is up"));
+        return Err(operation.unavailable("write: timed out behind other writes of the same key"));
     };
     operation.restart_clock();
     if !reaches_write_quorum(operation).await {

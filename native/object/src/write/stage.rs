@@ -276,7 +276,7 @@ impl Lanes {
         let slots = self.operation.quorum.slots();
         Err(self
             .operation
-            .unavailable(&format!("stage: {alive} of {slots} slots take the bytes, {write} needed")))
+            .unavailable(&format!("stage: {alive} of {slots} slots accept the bytes, {write} needed")))
     }
 }
 

@@ -22,7 +22,7 @@ async fn newest_of(object: &Rc<Operation>) -> Result<Option<Head>, StoreError> {
     match finding.found() {
         Some(found) => Ok(Some(found.head.clone())),
         None if answers.answers.len() >= object.quorum.read() => Ok(None),
-        None => Err(object.unavailable("keep: too few slots say what the key holds")),
+        None => Err(object.unavailable("preserve: too few slots reported the key's current version")),
     }
 }
 

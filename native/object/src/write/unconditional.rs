@@ -107,7 +107,7 @@ async fn overwritten(operation: &Rc<Operation>, attempts: &[Attempt], first: Bal
             return Ok(attempt.ballot);
         }
     }
-    Err(operation.unknown("write: another one was faster, and it is not known whether this version was kept"))
+    Err(operation.unknown("write: preempted by a concurrent write, and it is unknown whether this version was preserved"))
 }
 
 /// Whether the version found has to be kept, and is in doubt.

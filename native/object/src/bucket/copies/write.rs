@@ -77,7 +77,7 @@ async fn update(copy: &Operation, mut found: Option<Head>, record: Option<&Store
             written => return written.map(drop),
         }
     }
-    Err(copy.unavailable("write: other writers of the copy were first each time"))
+    Err(copy.unavailable("write: the record's copy kept changing because of concurrent writes"))
 }
 
 fn unchanged(version: Option<Ballot>) -> Condition {
