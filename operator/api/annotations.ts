@@ -2,8 +2,8 @@
 import { GROUP } from './cluster.ts';
 
 /**
- * Written by older operators, to keep a deleted resource until its pods were gone. It is removed, or a namespace that is deleted together
- * with its operator would never go.
+ * Set by older operators to keep a deleted resource until its pods had terminated. This operator removes it: otherwise a namespace that is
+ * deleted together with its operator would stay in Terminating.
  */
 export const FINALIZER = `${GROUP}/cluster`;
 
@@ -13,13 +13,15 @@ export const DESIRED_HASH = `${GROUP}/desired-hash`;
 /** On pods and their template: a pod needs a restart if its revision differs from that of the template (desired/revision.ts). */
 export const REVISION = `${GROUP}/revision`;
 
-/** On pods and their template: hashes of the fields whose changes take a restart. */
+/** On pods and their template: hashes of the fields whose changes require a restart. */
 export const RESTART_FIELDS = `${GROUP}/restart-fields`;
 
-/** On a storage pod: the configuration that its Secret holds, so that the kubelet looks for it (plan/children/config-news.ts). */
+/**
+ * On a storage pod: identifies the configuration in its Secret, so that the kubelet refreshes the volume (plan/children/config-news.ts).
+ */
 export const CONFIG_NEWS = `${GROUP}/config-news`;
 
-/** On the resource, set by a person to status.rollout.id: restart nodes although writes stop meanwhile. */
+/** On the resource, set by an administrator to status.rollout.id: restart nodes even if writes stop meanwhile. */
 export const APPROVE_ROLLOUT = `${GROUP}/approve-rollout`;
 
 /** On the identity Secret: the id of its cluster. */

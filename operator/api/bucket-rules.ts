@@ -1,5 +1,4 @@
-/** What the cluster would refuse in an OpenLakeBucket that fits its schema, so that a file can be checked before a cluster runs. */
-
+/** Validation of an OpenLakeBucket beyond its schema. It mirrors the cluster's checks, so that a file can be validated offline. */
 import type { Problem } from '../../node/config/check.ts';
 import { bucketNameProblem } from '../../node/names/bucket-name.ts';
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';

@@ -1,4 +1,4 @@
-/** The OpenLakeBucket resource: a bucket, and those of its settings that the resource names. */
+/** The OpenLakeBucket resource: a bucket and the settings that the operator manages on it. */
 
 import { Type } from 'typebox';
 import { GROUP } from './cluster.ts';
@@ -12,26 +12,29 @@ export const BUCKET_PLURAL = 'openlakebuckets';
 const closed = { additionalProperties: false } as const;
 const days = (description: string) => Type.Optional(Type.Integer({ minimum: 1, maximum: 36_500, description }));
 
-/** As S3's API has them, with the names written as Kubernetes writes names. */
+/** The fields of S3's lifecycle API, in camelCase. */
 const LifecycleRule = Type.Object(
   {
-    id: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Any name.' })),
-    status: Type.Enum(['Enabled', 'Disabled'], { default: 'Enabled', description: '`Disabled`: the rule is kept, and does nothing.' }),
+    id: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Identifier of the rule.' })),
+    status: Type.Enum(['Enabled', 'Disabled'], {
+      default: 'Enabled',
+      description: '`Enabled` or `Disabled`. A disabled rule is not applied.',
+    }),
     filter: Type.Object(
       {
-        prefix: Type.Optional(Type.String({ maxLength: 1024, description: 'Only objects whose keys begin so.' })),
-        tags: Type.Optional(Strings(10, 'Only objects with all of these tags.')),
-        objectSizeGreaterThan: Type.Optional(Type.Integer({ minimum: 0, description: 'Only objects with more bytes.' })),
-        objectSizeLessThan: Type.Optional(Type.Integer({ minimum: 1, description: 'Only objects with fewer bytes.' })),
+        prefix: Type.Optional(Type.String({ maxLength: 1024, description: 'Matches objects whose keys have this prefix.' })),
+        tags: Type.Optional(Strings(10, 'Matches objects that have all of these tags.')),
+        objectSizeGreaterThan: Type.Optional(Type.Integer({ minimum: 0, description: 'Matches objects larger than this, in bytes.' })),
+        objectSizeLessThan: Type.Optional(Type.Integer({ minimum: 1, description: 'Matches objects smaller than this, in bytes.' })),
       },
       { ...closed, default: {} },
     ),
     expiration: Type.Optional(
       Type.Object(
         {
-          days: days('Objects go after so many days.'),
-          date: Type.Optional(Type.String({ maxLength: 40, description: 'Objects go at this midnight, such as `2030-01-01T00:00:00Z`.' })),
-          expiredObjectDeleteMarker: Type.Optional(Type.Boolean({ description: 'Delete markers go that have no older version.' })),
+          days: days('Number of days after its creation at which an object expires.'),
+          date: Type.Optional(Type.String({ maxLength: 40, description: 'Expiration date at midnight UTC: `2030-01-01T00:00:00Z`.' })),
+          expiredObjectDeleteMarker: Type.Optional(Type.Boolean({ description: 'Removes delete markers with no noncurrent versions.' })),
         },
         closed,
       ),
@@ -42,10 +45,10 @@ const LifecycleRule = Type.Object(
           noncurrentDays: Type.Integer({
             minimum: 1,
             maximum: 36_500,
-            description: 'Older versions go so many days after they were replaced.',
+            description: 'Number of days after which a noncurrent version expires, counted from when it became noncurrent.',
           }),
           newerNoncurrentVersions: Type.Optional(
-            Type.Integer({ minimum: 1, maximum: 100, description: 'So many older versions of each object stay.' }),
+            Type.Integer({ minimum: 1, maximum: 100, description: 'Number of noncurrent versions of each object to retain.' }),
           ),
         },
         closed,
@@ -57,7 +60,7 @@ const LifecycleRule = Type.Object(
           daysAfterInitiation: Type.Integer({
             minimum: 1,
             maximum: 36_500,
-            description: 'Uploads that nobody completed go after so many days.',
+            description: 'Number of days after which an incomplete multipart upload is aborted.',
           }),
         },
         closed,
@@ -72,12 +75,12 @@ const Words = (description: string) =>
 
 const CorsRule = Type.Object(
   {
-    id: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Any name.' })),
-    allowedOrigins: Words('Websites whose scripts may use the bucket, such as `https://app.example.com`, or `*`.'),
-    allowedMethods: Words('`GET`, `HEAD`, `PUT`, `POST`, `DELETE`.'),
-    allowedHeaders: Type.Optional(Words('Headers that requests may have, or `*`.')),
-    exposeHeaders: Type.Optional(Words('Headers of replies that scripts may read, such as `ETag`.')),
-    maxAgeSeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: 86_400, description: 'How long browsers may remember this.' })),
+    id: Type.Optional(Type.String({ minLength: 1, maxLength: 255, description: 'Identifier of the rule.' })),
+    allowedOrigins: Words('Origins that may send cross-origin requests, such as `https://app.example.com`, or `*`.'),
+    allowedMethods: Words('Allowed HTTP methods: `GET`, `HEAD`, `PUT`, `POST`, `DELETE`.'),
+    allowedHeaders: Type.Optional(Words('Request headers that a preflight request may ask for, or `*`.')),
+    exposeHeaders: Type.Optional(Words('Response headers that scripts may read, such as `ETag`.')),
+    maxAgeSeconds: Type.Optional(Type.Integer({ minimum: 0, maximum: 86_400, description: 'How long browsers may cache a preflight.' })),
   },
   closed,
 );
@@ -89,33 +92,32 @@ export const BucketSpecSchema = Type.Object(
       Type.String({
         pattern: '^[a-z0-9][-a-z0-9.]{1,61}[a-z0-9]$',
         maxLength: 63,
-        expected: 'the name of a bucket: 3 to 63 lower-case letters, digits, "-" or "."',
-        description: 'Name of the bucket. If absent, that of the resource. Immutable.',
+        expected: 'a bucket name of 3 to 63 lowercase letters, digits, "-" or "."',
+        description: 'Name of the bucket. Defaults to the name of the resource. Immutable.',
       }),
     ),
     versioning: Type.Optional(
-      Type.Enum(['Enabled', 'Suspended'], { description: 'Whether older versions of objects are kept: `Enabled` or `Suspended`.' }),
+      Type.Enum(['Enabled', 'Suspended'], { description: 'Versioning state of the bucket: `Enabled` or `Suspended`.' }),
     ),
     objectLock: Type.Optional(
       Type.Object(
         {
           mode: Type.Optional(
-            Type.Enum(['GOVERNANCE', 'COMPLIANCE'], { description: 'How new objects are locked. Needs `days` or `years`.' }),
+            Type.Enum(['GOVERNANCE', 'COMPLIANCE'], { description: 'Default retention mode. Requires `days` or `years`.' }),
           ),
-          days: days('For how many days.'),
-          years: Type.Optional(Type.Integer({ minimum: 1, maximum: 100, description: 'For how many years, instead of `days`.' })),
+          days: days('Default retention period in days.'),
+          years: Type.Optional(Type.Integer({ minimum: 1, maximum: 100, description: 'Default retention period in years.' })),
         },
         {
           ...closed,
-          description:
-            'Versions can be locked, which switches versioning on and can never be taken back. `{}`: only by uploads that ask for it.',
+          description: 'Enables Object Lock and versioning. Cannot be disabled again. `{}`: no default retention.',
         },
       ),
     ),
     encryption: Type.Optional(
       Type.Object(
-        { algorithm: Type.Optional(Type.Enum(['AES256'], { description: '`AES256`: under a master key of the cluster.' })) },
-        { ...closed, description: 'How new objects are encrypted on the drives. `{}`: not at all, unless their upload asks for it.' },
+        { algorithm: Type.Optional(Type.Enum(['AES256'], { description: '`AES256`: SSE-S3, with a master key of the cluster.' })) },
+        { ...closed, description: 'Default encryption of new objects. `{}`: objects are encrypted only if the request asks for it.' },
       ),
     ),
     quota: Type.Optional(
@@ -128,28 +130,21 @@ export const BucketSpecSchema = Type.Object(
                 { type: 'string', maxLength: 32, pattern: SIZE_PATTERN },
               ],
               expected: 'bytes such as 500Gi, 2Ti or 1000000000',
-              description: 'Bytes that it may hold, such as `500Gi`.',
+              description: 'Maximum total size, such as `500Gi`.',
             }),
           ),
-          maxObjects: Type.Optional(Type.Integer({ minimum: 0, description: 'Objects that it may hold.' })),
+          maxObjects: Type.Optional(Type.Integer({ minimum: 0, description: 'Maximum number of objects.' })),
         },
-        { ...closed, description: 'What the bucket may hold. `{}`: no limits.' },
+        { ...closed, description: 'Quota of the bucket. `{}`: no limits.' },
       ),
     ),
-    lifecycle: Type.Optional(
-      Type.Array(LifecycleRule, {
-        maxItems: 100,
-        description: 'Rules by which objects go by themselves. `[]`: none.',
-      }),
-    ),
-    policy: Type.Optional(PolicyDocument("Who else may use the bucket, in AWS's language, as text or as YAML. `{}`: no policy.")),
-    cors: Type.Optional(
-      Type.Array(CorsRule, { maxItems: 100, description: 'Which websites may use the bucket from browsers. `[]`: none.' }),
-    ),
+    lifecycle: Type.Optional(Type.Array(LifecycleRule, { maxItems: 100, description: 'Lifecycle rules. `[]`: none.' })),
+    policy: Type.Optional(PolicyDocument('Bucket policy in the IAM policy language, as a JSON string or as YAML. `{}`: no policy.')),
+    cors: Type.Optional(Type.Array(CorsRule, { maxItems: 100, description: 'Cross-origin resource sharing (CORS) rules. `[]`: none.' })),
     tags: Type.Optional(Strings(50, 'Tags of the bucket. `{}`: none.')),
     deletionPolicy: Type.Enum(['Retain', 'Delete'], {
       default: 'Retain',
-      description: 'What happens to the bucket when the resource is deleted. `Delete` removes it if it is empty, and waits until it is.',
+      description: '`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it.',
     }),
   },
   closed,
@@ -160,12 +155,12 @@ export type BucketSpec = Type.Static<typeof BucketSpecSchema>;
 export const BucketStatusSchema = Type.Object({
   ...tenantStatus,
   bucketName: Type.Optional(Type.String({ maxLength: 63 })),
-  endpoint: Type.Optional(Type.String({ maxLength: 300, description: 'Where S3 clients reach it.' })),
+  endpoint: Type.Optional(Type.String({ maxLength: 300, description: 'S3 endpoint of the cluster.' })),
   settings: Type.Optional(
     Type.Unsafe<Readonly<Record<string, string>>>({
       type: 'object',
       additionalProperties: { type: 'string', maxLength: 64 },
-      description: 'By setting: a hash of what was asked for and what the cluster made of it, by which changes of others are noticed.',
+      description: 'Hash of the desired and the stored value of each setting, used to detect drift.',
     }),
   ),
 });

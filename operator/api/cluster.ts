@@ -1,9 +1,8 @@
 /**
  * The OpenLakeCluster resource: its spec, and the object around it.
  *
- * Everything about a field stands in its schema: type, bounds, default and what it means. TypeScript types, the CRD, the page of fields
- * (crd.ts) and the checks (validate.ts) follow from it. Validation fills in defaults, so in the types a field with a default is never
- * absent.
+ * The schema is the single source for each field's type, bounds, default and description. The TypeScript types, the CRD, the reference page
+ * (crd.ts) and validation (validate.ts) derive from it. Validation fills in defaults, so a field with a default is never undefined.
  */
 
 import { Type } from 'typebox';
@@ -29,27 +28,27 @@ const Image = Type.Object(
     repository: Type.String({
       pattern: '^[a-z0-9]([-a-z0-9._/:]{0,253}[a-z0-9])?$',
       maxLength: 255,
-      // A name without a registry would be one on Docker Hub, which anybody can register. Names below `.invalid` never exist.
+      // A name without a registry would resolve to Docker Hub, where anyone can register it. Names under `.invalid` never resolve.
       default: 'your-registry.invalid/openlake/node',
       expected: 'an image repository',
-      description: 'Where you pushed the node image. The default leads nowhere, as no image is published.',
+      description: 'Repository of the node image. No image is published, so the default is a placeholder that must be replaced.',
     }),
     digest: Type.Optional(
       Type.String({
         pattern: '^sha256:[0-9a-f]{64}$',
         maxLength: 71,
         expected: 'sha256: and 64 hex digits',
-        description: 'Selects the image, instead of the version as its tag.',
+        description: 'Image digest. If set, it selects the image instead of the tag in `version`.',
       }),
     ),
     pullPolicy: Type.Enum(['Always', 'IfNotPresent', 'Never'], {
       default: 'IfNotPresent',
-      description: '`Always`, `IfNotPresent` or `Never`.',
+      description: 'Image pull policy: `Always`, `IfNotPresent` or `Never`.',
     }),
     pullSecrets: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 253 }), {
         maxItems: 8,
-        description: 'Names of Secrets, for a registry that needs a login.',
+        description: 'Names of image pull Secrets, for a private registry.',
       }),
     ),
   },
@@ -60,8 +59,7 @@ const Io = Type.Object(
   {
     engine: Type.Enum(['Auto', 'Uring', 'Poll'], {
       default: 'Auto',
-      description:
-        'How nodes read, write and send: with io_uring (`Uring`), with epoll (`Poll`), or with io_uring where it works (`Auto`).',
+      description: 'I/O engine: `Uring` (io_uring), `Poll` (epoll), or `Auto` (io_uring if it is available, otherwise epoll).',
     }),
     cores: Type.Unsafe<'Auto' | number>({
       anyOf: [
@@ -69,14 +67,14 @@ const Io = Type.Object(
         { type: 'integer', minimum: 1, maximum: 256 },
       ],
       default: 'Auto',
-      description: 'Data-plane threads of a node. `Auto`: two for each drive, from 4 to 32, and at most one for each core of the pod.',
+      description: 'Data plane threads per node. `Auto`: two per drive, from 4 to 32, and at most one per CPU of the pod.',
     }),
     memory: Type.String({
       pattern: SIZE_PATTERN,
       maxLength: 20,
       default: '8Gi',
       expected: 'a size such as 8Gi, 512MiB, 8GB or a number in quotes',
-      description: "Memory of a node's data plane, at least 64Mi.",
+      description: "Memory budget of a node's data plane. At least 64Mi.",
     }),
   },
   { ...closed, default: {} },
@@ -89,14 +87,14 @@ const Transport = Type.Object(
         resource: Type.String({
           pattern: '^(None|Auto|[a-z0-9][-a-z0-9.]{0,126}/[A-Za-z0-9][-._A-Za-z0-9]{0,126})$',
           maxLength: 255,
-          // A pod that asks for a device can't start while the plugin has none.
+          // A pod that requests a device cannot start while the plugin advertises none.
           default: 'None',
           expected: 'None, Auto or the name of a resource such as rdma/hca_shared_devices_a',
           description:
-            'Device-plugin resource that pods ask for, to use RDMA. `Auto`: the `rdma/` resource that all members of a pool offered when they ' +
-            'were chosen, if there is exactly one.',
+            'Device plugin resource that pods request for RDMA, or `None`. `Auto`: the `rdma/` resource that all members of a pool ' +
+            'advertised when they were selected, if there is exactly one.',
         }),
-        count: Type.Integer({ minimum: 1, maximum: 64, default: 1, description: 'How many of that resource a pod asks for.' }),
+        count: Type.Integer({ minimum: 1, maximum: 64, default: 1, description: 'Quantity of that resource that each pod requests.' }),
       },
       { ...closed, default: {} },
     ),
@@ -124,23 +122,23 @@ export const SpecSchema = Type.Object(
       pattern: '^[0-9]{1,4}\\.[0-9]{1,4}\\.[0-9]{1,4}(-[a-z0-9.]{1,32})?$',
       maxLength: 48,
       expected: 'a release as 1.2.0',
-      description: 'Release of the nodes, which is the tag of their image.',
+      description: 'Release of the storage nodes, used as the tag of the node image. Changing it starts a rolling upgrade.',
     }),
     image: Image,
-    paused: Type.Boolean({ default: false, description: 'Only observe and report. The operator writes nothing but the status.' }),
+    paused: Type.Boolean({ default: false, description: 'Pauses reconciliation: the operator updates only the status.' }),
     region: Type.String({
       pattern: '^[a-z0-9][-a-z0-9]{0,62}$',
       maxLength: 63,
       default: 'us-east-1',
       expected: 'a region name such as us-east-1',
-      description: 'Region that S3 clients are told. Immutable.',
+      description: 'S3 region that the cluster reports to clients. Immutable.',
     }),
     adopt: Type.Optional(
       Type.String({
         pattern: '^[0-9a-f]{32}$',
         maxLength: 32,
         expected: 'a cluster id of 32 hex digits',
-        description: 'Id of a cluster whose drives hold data already, to serve that data with this resource.',
+        description: 'ID of an existing cluster (`status.clusterId`) whose drives this resource adopts, with their data.',
       }),
     ),
     pools: Type.Array(Pool, {
@@ -148,7 +146,7 @@ export const SpecSchema = Type.Object(
       maxItems: 16,
       'x-kubernetes-list-type': 'map',
       'x-kubernetes-list-map-keys': ['name'],
-      description: 'Nodes with equal drives, in 1 to 16 pools. All are there from the start: a pool that is added later is not used.',
+      description: '1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used.',
     }),
     transport: Transport,
     io: Io,
@@ -160,7 +158,7 @@ export const SpecSchema = Type.Object(
           Type.Array(SecretReference, {
             minItems: 1,
             maxItems: 2,
-            description: 'One or two Secrets with root keys. Both are valid, so that keys can be replaced. If absent, one is generated.',
+            description: 'One or two Secrets with root credentials. Both are valid, which allows rotation. If unset, one is generated.',
           }),
         ),
       },
@@ -170,16 +168,14 @@ export const SpecSchema = Type.Object(
       {
         from: Type.Enum(['Same', 'All', 'Selector'], {
           default: 'Same',
-          description:
-            'Namespaces whose buckets and users may be in this cluster. `Same`: only its own. `Selector`: ' +
-            'those with the labels of `selector`.',
+          description: 'Namespaces that may create buckets and users in this cluster: `Same` (its own), `All`, or `Selector`.',
         }),
-        selector: Type.Optional(LabelSelector('Labels of namespaces, with `from: Selector`.')),
+        selector: Type.Optional(LabelSelector('Label selector for namespaces. Used with `from: Selector`.')),
         complianceLock: Type.Optional(
           Type.Enum(['Allow', 'Deny'], {
             description:
-              'Whether other namespaces may lock objects in COMPLIANCE mode, which no administrator can undo. If absent, `Allow`. With `Deny`, ' +
-              'a bucket keeps a default retention that it has.',
+              'Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to ' +
+              '`Allow`. `Deny` does not remove a default retention that a bucket already has.',
           }),
         ),
       },

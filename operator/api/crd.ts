@@ -3,7 +3,7 @@
  *
  *     node operator/api/crd.ts        writes them into crds/, and the page of their fields; part of `npm run generate`
  *
- * Each rule is attached to the object that it is about.
+ * Each validation rule is attached to the object that it validates.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
@@ -32,7 +32,7 @@ import { type Json, structural } from './structural-schema.ts';
 import { TENANT_VERSION } from './tenant.ts';
 import { USER_KIND, USER_PLURAL, UserSpecSchema, UserStatusSchema } from './user.ts';
 
-/** The rules (rules.ts) with the object that each is about, as a path of fields. `[]` stands for the entries of a list. */
+/** The rules (rules.ts) and the field path of the object that each validates. `[]` denotes the entries of a list. */
 const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: readonly { cel: string; expected: string }[] }[] = [
   { at: [], rules: specTransitions },
   { at: ['pools'], rules: [...poolsRules, ...poolsTransitions] },
@@ -48,21 +48,32 @@ const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: rea
   { at: ['tls', 's3'], rules: s3TlsRules },
 ];
 
-/** Columns of `kubectl get`. Those with priority 1 are shown with -o wide only. */
-const printerColumns = [
-  { name: 'Phase', type: 'string', jsonPath: '.status.phase' },
-  { name: 'Ready', type: 'string', jsonPath: '.status.membersReady' },
-  { name: 'Sets', type: 'string', jsonPath: '.status.setsHealthy' },
-  { name: 'Healing', type: 'string', jsonPath: '.status.healing' },
-  { name: 'Writable', type: 'boolean', jsonPath: '.status.writable' },
-  { name: 'Version', type: 'string', jsonPath: '.status.version.current' },
-  { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
-  { name: 'Pools', type: 'string', jsonPath: '.status.poolNames', priority: 1 },
-  { name: 'Message', type: 'string', jsonPath: '.status.conditions[?(@.type=="Ready")].message', priority: 1 },
-];
-
 const READY = (field: string): string => `.status.conditions[?(@.type=="Ready")].${field}`;
 const AGE = { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' } as const;
+const MESSAGE = { name: 'Message', type: 'string', jsonPath: READY('message'), priority: 1, description: 'Message of condition Ready.' };
+
+/** Columns of `kubectl get`. Those with priority 1 are shown with -o wide only. */
+const printerColumns = [
+  { name: 'Phase', type: 'string', jsonPath: '.status.phase', description: 'Overall state of the cluster.' },
+  { name: 'Ready', type: 'string', jsonPath: '.status.membersReady', description: 'Serving members / all members.' },
+  { name: 'Sets', type: 'string', jsonPath: '.status.setsHealthy', description: 'Healthy erasure sets / all erasure sets.' },
+  { name: 'Healing', type: 'string', jsonPath: '.status.healing', description: 'Drives that are healing, and objects left.' },
+  { name: 'Writable', type: 'boolean', jsonPath: '.status.writable', description: 'Whether every erasure set has write quorum.' },
+  { name: 'Version', type: 'string', jsonPath: '.status.version.current', description: 'Release that the nodes report.' },
+  AGE,
+  { name: 'Pools', type: 'string', jsonPath: '.status.poolNames', priority: 1, description: 'Names of the pools.' },
+  MESSAGE,
+];
+
+/** Columns of a bucket or user; `own` is the one in which they differ. */
+const tenantColumns = (own: Json): readonly Json[] => [
+  { name: 'Ready', type: 'string', jsonPath: READY('status'), description: 'Whether the spec is applied.' },
+  own,
+  { name: 'Cluster', type: 'string', jsonPath: '.spec.clusterRef.name', description: 'Name of the OpenLakeCluster.' },
+  { name: 'Reason', type: 'string', jsonPath: READY('reason'), description: 'Reason of condition Ready. InForce means applied.' },
+  AGE,
+  MESSAGE,
+];
 
 /** The definition of OpenLakeCluster. */
 export function buildCrd(): Json {
@@ -99,15 +110,8 @@ function buildBucketCrd(): Json {
     version: TENANT_VERSION,
     plural: BUCKET_PLURAL,
     shortName: 'olb',
-    columns: [
-      { name: 'Ready', type: 'string', jsonPath: READY('status') },
-      { name: 'Bucket', type: 'string', jsonPath: '.status.bucketName' },
-      { name: 'Cluster', type: 'string', jsonPath: '.spec.clusterRef.name' },
-      { name: 'Reason', type: 'string', jsonPath: READY('reason') },
-      AGE,
-      { name: 'Message', type: 'string', jsonPath: READY('message'), priority: 1 },
-    ],
-    description: 'A bucket in an OpenLakeCluster.',
+    columns: tenantColumns({ name: 'Bucket', type: 'string', jsonPath: '.status.bucketName', description: 'Name of the S3 bucket.' }),
+    description: 'An S3 bucket in an OpenLakeCluster, with its settings.',
     metadata: { type: 'object' },
     spec,
     status: structural(BucketStatusSchema),
@@ -124,15 +128,8 @@ function buildUserCrd(): Json {
     version: TENANT_VERSION,
     plural: USER_PLURAL,
     shortName: 'olu',
-    columns: [
-      { name: 'Ready', type: 'string', jsonPath: READY('status') },
-      { name: 'Secret', type: 'string', jsonPath: '.status.secretName' },
-      { name: 'Cluster', type: 'string', jsonPath: '.spec.clusterRef.name' },
-      { name: 'Reason', type: 'string', jsonPath: READY('reason') },
-      AGE,
-      { name: 'Message', type: 'string', jsonPath: READY('message'), priority: 1 },
-    ],
-    description: 'Who may use which buckets of an OpenLakeCluster, with his keys in a Secret.',
+    columns: tenantColumns({ name: 'Secret', type: 'string', jsonPath: '.status.secretName', description: 'Secret with the access key.' }),
+    description: 'An IAM user of an OpenLakeCluster, with bucket permissions and an access key in a Secret.',
     metadata: { type: 'object' },
     spec,
     status: structural(UserStatusSchema),
@@ -195,7 +192,7 @@ function definition(of: {
   };
 }
 
-/** The name must be short, as the names of children are made from it. */
+/** The name must be short, because the names of child objects are derived from it. */
 function nameRule(): Json {
   const { pattern, maxLength } = ClusterSchema.properties.metadata.properties.name as { pattern?: string; maxLength?: number };
   return { type: 'object', properties: { name: { type: 'string', pattern, maxLength } } };

@@ -1,4 +1,4 @@
-/** Encryption at rest: which master key new objects get, and where keys of a Vault come from. The resource itself never holds a key. */
+/** Encryption at rest: the master key for new objects (SSE-S3) and the Vault server (SSE-KMS). The resource never contains a key. */
 import { Type } from 'typebox';
 
 const closed = { additionalProperties: false } as const;
@@ -14,13 +14,13 @@ const SecretField = (key: string, description: string) =>
 
 const KubernetesAuth = Type.Object(
   {
-    role: Type.String({ minLength: 1, maxLength: 256, description: "Role of Vault's Kubernetes auth method that nodes log in to." }),
+    role: Type.String({ minLength: 1, maxLength: 256, description: "Role of Vault's Kubernetes auth method that nodes log in with." }),
     mount: Type.Optional(
       Type.String({
         pattern: '^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$',
         maxLength: 256,
         expected: 'the path of an auth method',
-        description: 'Path of the auth method. If absent, `kubernetes`.',
+        description: 'Mount path of the auth method. Defaults to `kubernetes`.',
       }),
     ),
     audience: Type.String({
@@ -39,14 +39,14 @@ const Kms = Type.Object(
       pattern: '^https?://[^ /@?#]+(/[^ ?#]*)?$',
       maxLength: 1024,
       expected: 'the URL of a Vault server, as https://vault.example.com:8200',
-      description: 'URL of a Vault server, for objects with SSE-KMS.',
+      description: 'URL of the Vault server that provides keys for SSE-KMS.',
     }),
     mount: Type.Optional(
       Type.String({
         pattern: '^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$',
         maxLength: 256,
         expected: 'the path of a transit engine',
-        description: 'Path of its transit engine. If absent, `transit`.',
+        description: 'Mount path of the transit secrets engine. Defaults to `transit`.',
       }),
     ),
     key: Type.Optional(
@@ -54,14 +54,14 @@ const Kms = Type.Object(
         pattern: '^[A-Za-z0-9_.-]{1,128}$',
         maxLength: 128,
         expected: 'the name of a key of the transit engine',
-        description: 'Key for objects whose request or bucket names none.',
+        description: 'Default transit key, used if neither the request nor the bucket specifies one.',
       }),
     ),
     tokenSecretRef: Type.Optional(
-      SecretField('token', 'Secret with a token that may use the keys. Nodes renew it. It takes precedence over `kubernetesAuth`.'),
+      SecretField('token', 'Secret with a Vault token that may use the keys. Nodes renew it. Takes precedence over `kubernetesAuth`.'),
     ),
     kubernetesAuth: Type.Optional(KubernetesAuth),
-    caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the authorities of the server, if they are not well known.')),
+    caSecretRef: Type.Optional(SecretField('ca.crt', 'Secret with the CA bundle of the Vault server, if it uses a private CA.')),
   },
   closed,
 );
@@ -74,8 +74,8 @@ export const Encryption = Type.Object(
         maxLength: 32,
         expected: '1 to 32 lower-case letters, digits, "-" or "."',
         description:
-          'Id of the master key for new objects. Another id replaces the key: the operator makes one if there is none of this id, and nodes ' +
-          'use it once all of them have it. If absent, the key in use stays.',
+          'ID of the master key for new objects. Changing it rotates the key: the operator generates the key if it does not exist, ' +
+          'and nodes use it once all of them have it. If unset, the current key stays in use.',
       }),
     ),
     kms: Type.Optional(Kms),

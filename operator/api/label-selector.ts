@@ -1,4 +1,4 @@
-/** Selectors over labels, as Kubernetes has them everywhere. */
+/** Schema of a standard Kubernetes label selector. */
 import { Type } from 'typebox';
 import { Strings } from './pod.ts';
 

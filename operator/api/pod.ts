@@ -1,7 +1,7 @@
 /**
  * Settings for the pods of storage nodes.
  *
- * This is not a whole PodSpec: the CRD would be too large for client-side apply, and most of the fields would break the node.
+ * This is not a full PodSpec: the CRD would be too large for client-side apply, and most of the fields would break the node.
  */
 import { Type } from 'typebox';
 
@@ -48,34 +48,34 @@ export const PodSettings = Type.Object(
         { requests: Type.Optional(Quantities), limits: Type.Optional(Quantities) },
         {
           ...closed,
-          description:
-            'Requests and limits. What they leave out is requested by default: 1 processor, and the memory that `io.memory` needs.',
+          description: 'Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires.',
         },
       ),
     ),
     tolerations: Type.Optional(
-      Type.Array(Toleration, { maxItems: 32, description: 'Added to the tolerations for taints of GPU nodes, which pods always have.' }),
+      Type.Array(Toleration, { maxItems: 32, description: 'Tolerations in addition to the built-in ones for the taints of GPU nodes.' }),
     ),
     priorityClassName: Type.Optional(
       Type.String({
         maxLength: 253,
-        description: "Of storage pods and drain guards. If absent, the class that the operator's chart makes, above ordinary jobs.",
+        description: "PriorityClass of storage and guard pods. Defaults to the class from the operator's chart, above ordinary jobs.",
       }),
     ),
     seccompProfile: Type.Optional(
       Type.Enum(['Unconfined', 'RuntimeDefault', 'Localhost'], {
         description:
-          '`Localhost` is a profile on the node. If absent, `RuntimeDefault` with `io.engine: Poll`, else `Unconfined`, as the profiles of ' +
-          'container runtimes forbid io_uring.',
+          'Seccomp profile type. Defaults to `RuntimeDefault` with `io.engine: Poll`, otherwise to `Unconfined`, because the ' +
+          'default profiles of container runtimes block io_uring.',
       }),
     ),
     localhostProfile: Type.Optional(
       Type.String({
         pattern: '^[A-Za-z0-9][-._A-Za-z0-9]*(/[A-Za-z0-9][-._A-Za-z0-9]*)*$',
         maxLength: 256,
-        expected: "a path below the kubelet's folder of seccomp profiles, without '.' and '..' parts",
+        expected: "a path relative to the kubelet's seccomp directory, without '.' and '..' parts",
         description:
-          "File of the `Localhost` profile, below the kubelet's folder. If absent, `openlake/node.json`, which the operator's chart can install.",
+          "Path of the `Localhost` profile in the kubelet's seccomp directory. Defaults to `openlake/node.json`, which the " +
+          "operator's chart can install.",
       }),
     ),
     seLinuxOptions: Type.Optional(
@@ -86,13 +86,13 @@ export const PodSettings = Type.Object(
           type: Type.Optional(SeLinuxWord),
           level: Type.Optional(SeLinuxWord),
         },
-        { ...closed, description: 'SELinux label of the processes. If absent, the container runtime chooses it.' },
+        { ...closed, description: 'SELinux context of the containers. If unset, the container runtime assigns one.' },
       ),
     ),
     runAsUser: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 2147483647, description: 'If absent, root, as new filesystems belong to it.' }),
+      Type.Integer({ minimum: 0, maximum: 2147483647, description: 'UID of the node. Defaults to root, which owns new filesystems.' }),
     ),
-    serviceAccountName: Type.Optional(Type.String({ maxLength: 253, description: 'An existing ServiceAccount. If absent, one is made.' })),
+    serviceAccountName: Type.Optional(Type.String({ maxLength: 253, description: 'Existing ServiceAccount. If unset, one is created.' })),
     env: Type.Optional(
       Type.Array(
         Type.Object(
@@ -110,12 +110,12 @@ export const PodSettings = Type.Object(
           maxItems: 32,
           'x-kubernetes-list-type': 'map',
           'x-kubernetes-list-map-keys': ['name'],
-          description: 'Further environment variables, except `NODE_NAME`.',
+          description: 'Additional environment variables. `NODE_NAME` is reserved.',
         },
       ),
     ),
-    labels: Type.Optional(Strings(32, "Added to the operator's own labels of storage pods.")),
-    annotations: Type.Optional(Strings(32, "Added to the operator's own annotations of storage pods.")),
+    labels: Type.Optional(Strings(32, 'Additional labels of storage pods.')),
+    annotations: Type.Optional(Strings(32, 'Additional annotations of storage pods.')),
   },
   { ...closed, default: {} },
 );

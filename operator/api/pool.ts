@@ -1,7 +1,7 @@
 /**
- * A pool: nodes with equal drives, which form erasure sets of equal shape.
+ * A pool: nodes with identical drives, which form erasure sets of the same size and parity.
  *
- * Almost all of it is immutable, as the drives hold data by it. The rules for that are in rules.ts.
+ * Most fields are immutable, because data placement depends on them. rules.ts enforces that.
  */
 import { Type } from 'typebox';
 import { LabelSelector } from './label-selector.ts';
@@ -16,42 +16,39 @@ const NodeName = Type.String({
 
 const PoolNodes = Type.Object(
   {
-    count: Type.Integer({ minimum: 1, maximum: 128, description: 'How many nodes the pool has. Immutable.' }),
+    count: Type.Integer({ minimum: 1, maximum: 128, description: 'Number of nodes in the pool. Immutable.' }),
     gpu: Type.Enum(['Require', 'Ignore'], {
       default: 'Require',
-      description: '`Require`: only nodes with a GPU are chosen. `Ignore`: any nodes.',
+      description: '`Require`: only nodes with a GPU are eligible. `Ignore`: GPUs are not considered.',
     }),
     rdma: Type.Enum(['Require', 'Prefer', 'Ignore'], {
       default: 'Prefer',
-      description: '`Require`: only nodes with RDMA are chosen. `Prefer`: those are chosen first. `Ignore`: any nodes.',
+      description: '`Require`: only nodes with RDMA are eligible. `Prefer`: they are selected first. `Ignore`: RDMA is not considered.',
     }),
-    selector: Type.Optional(LabelSelector('Only nodes whose labels match. Not together with `names`.')),
+    selector: Type.Optional(LabelSelector('Label selector for eligible nodes. Cannot be combined with `names`.')),
     names: Type.Optional(
       Type.Array(NodeName, {
         minItems: 1,
         maxItems: 128,
-        // The type of the list makes entries unique. A rule over 128 names would cost the API server too much.
+        // The list type enforces unique entries. A CEL rule over 128 names would exceed the API server's cost budget.
         'x-kubernetes-list-type': 'set',
-        description: 'Exactly these nodes, whatever `gpu` and `rdma` say. Not together with `selector`.',
+        description: 'Explicit node names. Overrides `gpu` and `rdma`. Cannot be combined with `selector`.',
       }),
     ),
     resources: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 316 }), {
         maxItems: 8,
-        description: 'Further resources that a node must have available.',
+        description: 'Additional resources that an eligible node must have allocatable.',
       }),
     ),
     topologyKey: Type.String({
       minLength: 1,
       maxLength: 316,
       default: 'topology.kubernetes.io/zone',
-      description: 'Label of nodes whose values are zones. The slots of an erasure set are spread over zones.',
+      description: 'Node label that identifies the failure domain. The slots of an erasure set are spread across its values.',
     }),
   },
-  {
-    ...closed,
-    description: 'Which nodes the pool gets. Looked at once, when its members are chosen; from then on `status.members` counts.',
-  },
+  { ...closed, description: 'Node selection. Evaluated once; afterwards `status.members` determines the nodes of the pool.' },
 );
 
 const PoolDrives = Type.Object(
@@ -74,13 +71,12 @@ const PoolDrives = Type.Object(
           ),
           mountCheck: Type.Enum(['Strict', 'Directory'], {
             default: 'Strict',
-            description: '`Strict`: each directory must be a mount point with XFS or ext4. `Directory`: plain directories, for trials.',
+            description: '`Strict`: each directory must be an XFS or ext4 mount point. `Directory`: any directory, for evaluation.',
           }),
         },
         {
           ...closed,
-          description:
-            'Drives as directories: each of `names` below `parent`. Either this or `devices`. `parent` and `names` are immutable.',
+          description: 'Directory drives: each of `names` under `parent`. Cannot be combined with `devices`. The paths are immutable.',
         },
       ),
     ),
@@ -96,15 +92,15 @@ const PoolDrives = Type.Object(
             { minItems: 1, maxItems: 64 },
           ),
         },
-        { ...closed, description: 'Drives as whole raw devices, by their `paths`. Pods become privileged. Immutable.' },
+        { ...closed, description: 'Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.' },
       ),
     ),
     adoptBlank: Type.Boolean({
       default: true,
-      description: 'A blank drive in the place of a lost one replaces it and is healed. `false`: the node refuses it.',
+      description: 'Whether a blank drive at the path of a lost one automatically replaces it and is healed. If false, it is rejected.',
     }),
   },
-  { ...closed, description: 'The drives that each node of the pool has.' },
+  { ...closed, description: 'Drives of each node in the pool.' },
 );
 
 export const Pool = Type.Object(
@@ -113,7 +109,7 @@ export const Pool = Type.Object(
       pattern: '^[a-z]([-a-z0-9]{0,18}[a-z0-9])?$',
       maxLength: 20,
       expected: 'a lower-case name of at most 20 letters, digits and "-"',
-      description: 'Part of the names of pods. Immutable.',
+      description: 'Name of the pool, used in pod names. Immutable.',
     }),
     nodes: PoolNodes,
     drives: PoolDrives,
@@ -123,13 +119,13 @@ export const Pool = Type.Object(
           setSize: Type.Integer({
             minimum: 2,
             maximum: 16,
-            description: 'Data and parity shards of an erasure set. Divides the number of drives in the pool.',
+            description: 'Number of data plus parity shards per erasure set. Must divide the number of drives in the pool.',
           }),
-          parity: Type.Integer({ minimum: 1, maximum: 15, description: 'Parity shards: how many shards of an object may be lost.' }),
+          parity: Type.Integer({ minimum: 1, maximum: 15, description: 'Number of parity shards: how many shards an object can lose.' }),
         },
         {
           ...closed,
-          description: 'How objects are coded. If absent, with the least parity that lets writes go on without one node. Immutable.',
+          description: 'Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down. Immutable.',
         },
       ),
     ),
@@ -137,7 +133,7 @@ export const Pool = Type.Object(
       minimum: 0,
       maximum: 1_000_000,
       default: 100,
-      description: 'Share of the objects that the pool gets, compared with other pools. Immutable.',
+      description: 'Placement weight: the share of objects that this pool receives, relative to other pools. Immutable.',
     }),
   },
   closed,

@@ -1,8 +1,8 @@
 /**
- * Rules for more than one field, and for fields that may not change.
+ * Cross-field validation rules and immutability rules.
  *
- * Each stands in two forms side by side: as CEL for the API server, and as TypeScript for the operator and `openlake up`, which name the
- * wrong value. test/kube/rules.test.ts tries every rule on a real API server.
+ * Each rule has two forms: CEL for the API server, and TypeScript for the operator and `openlake up`, which also report the invalid value.
+ * test/kube/rules.test.ts tests every rule on a real API server.
  */
 import { MINIMUM_MEMORY_BYTES } from '../../node/config/defaults.ts';
 import type { ClusterSpec } from './cluster.ts';
@@ -13,7 +13,7 @@ import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
 export type Violation = { readonly field: string; readonly value: unknown };
 
 export type Rule<Self> = {
-  /** For the API server. `self` is the object that the rule is about. */
+  /** For the API server. `self` is the object that the rule validates. */
   readonly cel: string;
   /** The message of both forms. */
   readonly expected: string;
@@ -84,12 +84,12 @@ export const drivesRules: readonly Rule<PoolSpec['drives']>[] = [
   },
   {
     cel: '!has(self.directories) || self.directories.names.all(n, self.directories.names.exists_one(x, x == n))',
-    expected: 'every name once',
+    expected: 'unique names',
     broken: (drives) => repeated(drives.directories?.names, 'directories.names'),
   },
   {
     cel: '!has(self.devices) || self.devices.paths.all(n, self.devices.paths.exists_one(x, x == n))',
-    expected: 'every path once',
+    expected: 'unique paths',
     broken: (drives) => repeated(drives.devices?.paths, 'devices.paths'),
   },
 ];
@@ -97,7 +97,7 @@ export const drivesRules: readonly Rule<PoolSpec['drives']>[] = [
 export const networkRules: readonly Rule<ClusterSpec['network']>[] = [
   {
     cel: 'self.host',
-    expected: 'true: nodes listen at their own addresses, which the pod network does not have',
+    expected: 'true: nodes listen on their host addresses, which the pod network does not have',
     broken: ({ host }) => (host ? undefined : { field: 'host', value: host }),
   },
   {
@@ -125,7 +125,7 @@ export const ioRules: readonly Rule<ClusterSpec['io']>[] = [
 export const serviceRules: readonly Rule<ClusterSpec['service']>[] = [
   {
     cel: '!has(self.domains) || !has(self.websiteDomains) || !self.websiteDomains.exists(n, n in self.domains)',
-    expected: 'websiteDomains that are not in domains: a name is for S3 clients or for visitors',
+    expected: 'websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint',
     broken: ({ domains, websiteDomains }) => {
       const shared = websiteDomains?.find((name) => domains?.includes(name) === true);
       return shared === undefined ? undefined : { field: 'websiteDomains', value: shared };
@@ -136,12 +136,12 @@ export const serviceRules: readonly Rule<ClusterSpec['service']>[] = [
 export const podRules: readonly Rule<ClusterSpec['pod']>[] = [
   {
     cel: "!has(self.env) || self.env.all(e, e.name != 'NODE_NAME')",
-    expected: 'another variable than NODE_NAME, which names the node',
+    expected: 'a variable other than NODE_NAME, which is reserved',
     broken: ({ env }) => (env?.some(({ name }) => name === 'NODE_NAME') === true ? { field: 'env', value: 'NODE_NAME' } : undefined),
   },
   {
     cel: "!has(self.localhostProfile) || (has(self.seccompProfile) && self.seccompProfile == 'Localhost')",
-    expected: 'localhostProfile only where seccompProfile is Localhost',
+    expected: 'localhostProfile only if seccompProfile is Localhost',
     broken: ({ seccompProfile, localhostProfile }) =>
       localhostProfile === undefined || seccompProfile === 'Localhost' ? undefined : { field: 'seccompProfile', value: seccompProfile },
   },
@@ -150,7 +150,7 @@ export const podRules: readonly Rule<ClusterSpec['pod']>[] = [
 export const encryptionRules: readonly Rule<ClusterSpec['encryption']>[] = [
   {
     cel: '!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)',
-    expected: 'kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault',
+    expected: 'kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault',
     broken: ({ kms }) =>
       kms !== undefined && kms.tokenSecretRef === undefined && kms.kubernetesAuth === undefined ? { field: 'kms', value: kms } : undefined,
   },
@@ -168,7 +168,7 @@ export const s3TlsRules: readonly Rule<S3TlsSpec>[] = [
 export const peerTlsRules: readonly Rule<PeerTlsSpec>[] = [
   {
     cel: "self.mode == 'Disabled' || has(self.secretRef)",
-    expected: 'secretRef with the name of the Secret that holds the certificate, where mode is Accept or Require',
+    expected: "secretRef with the name of the certificate's Secret if mode is Accept or Require",
     broken: ({ mode, secretRef }) =>
       mode === 'Disabled' || secretRef !== undefined ? undefined : { field: 'secretRef', value: undefined },
   },
@@ -177,7 +177,7 @@ export const peerTlsRules: readonly Rule<PeerTlsSpec>[] = [
 export const networkTransitions: readonly Transition<ClusterSpec['network']>[] = [
   {
     cel: 'self.peerPort == oldSelf.peerPort',
-    expected: 'no change: nodes find each other at peerPort, and cannot move there one by one',
+    expected: 'no change: peerPort is immutable, because a rolling restart would partition the nodes',
     broken: (self, old) => (self.peerPort === old.peerPort ? undefined : { field: 'peerPort', value: self.peerPort }),
   },
 ];
@@ -193,7 +193,7 @@ export const specTransitions: readonly Transition<ClusterSpec>[] = [
 export const poolsTransitions: readonly Transition<readonly PoolSpec[]>[] = [
   {
     cel: 'oldSelf.all(o, self.exists(n, n.name == o.name))',
-    expected: 'every pool that was there: pools are append-only',
+    expected: 'every existing pool: pools are append-only',
     broken: (self, old) => {
       const gone = old.filter((pool) => !self.some((other) => other.name === pool.name));
       return gone.length === 0 ? undefined : { field: '', value: `without ${gone.map((pool) => pool.name).join(', ')}` };
@@ -229,7 +229,7 @@ export const poolTransitions: readonly Transition<PoolSpec>[] = [
   },
   {
     cel: 'self.weight == oldSelf.weight',
-    expected: 'no change: weight counts when the drives of a pool get their places',
+    expected: 'no change: weight is immutable',
     broken: (self, old) => (self.weight === old.weight ? undefined : { field: 'weight', value: self.weight }),
   },
 ];

@@ -1,4 +1,4 @@
-/** How clients and nodes reach a cluster: the ports of its nodes, and the Service for S3 clients. */
+/** Network settings: the ports of the nodes, RDMA, and the Service for S3 clients. */
 
 import { Type } from 'typebox';
 import { CIDR_PATTERN, LOG_BUCKET_PATTERN } from '../../node/config/defaults.ts';
@@ -13,16 +13,16 @@ export const Network = Type.Object(
   {
     host: Type.Boolean({
       default: true,
-      description: "Use the host's network. Must be true, as nodes listen at the addresses of their hosts.",
+      description: 'Whether pods use the host network. Must be true, because nodes listen on their host addresses.',
     }),
-    s3Port: Port(9000, 'Port of a node for S3 clients.'),
-    peerPort: Port(9001, 'Port of a node for other nodes. Immutable.'),
-    adminPort: Port(9002, 'Port of a node for its admin API, probes and metrics.'),
+    s3Port: Port(9000, 'Port of the S3 API.'),
+    peerPort: Port(9001, 'Port for traffic between nodes. Immutable.'),
+    adminPort: Port(9002, 'Port of the admin API, probes and metrics.'),
     rdma: Type.Enum(['Auto', 'Off', 'Required'], {
       default: 'Auto',
       description:
-        'Whether nodes move objects into and out of memory that clients registered. `Auto`: where libfabric is there, as in the image. ' +
-        '`Required`: a node does not start without a card for it, and uses no TCP instead.',
+        'S3 over RDMA, to and from memory that clients register. `Auto`: enabled if libfabric is installed, as in the image. ' +
+        '`Required`: a node does not start without an RDMA NIC, and does not fall back to TCP. `Off`: disabled.',
     }),
     rdmaDevices: Type.Optional(
       Type.Array(
@@ -30,8 +30,7 @@ export const Network = Type.Object(
         {
           minItems: 1,
           maxItems: 64,
-          description:
-            'Devices or network interfaces that may be used for that, such as `mlx5_0`. Without it, whichever leads to a client.',
+          description: 'RDMA devices or network interfaces to use, such as `mlx5_0`. Defaults to any that has a route to the client.',
         },
       ),
     ),
@@ -39,7 +38,7 @@ export const Network = Type.Object(
       Type.Array(Type.String({ pattern: CIDR_PATTERN, maxLength: 43, expected: 'a CIDR range such as 10.2.0.0/16' }), {
         minItems: 1,
         maxItems: 64,
-        description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Without it, any address.',
+        description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.',
       }),
     ),
     receiveWindow: Type.Optional(
@@ -47,14 +46,14 @@ export const Network = Type.Object(
         pattern: SIZE_PATTERN,
         maxLength: 20,
         expected: 'a size such as 16Mi or 1GB',
-        description: 'What other nodes may have under way to a node at once, such as `16Mi`. Without it, as much as keeps its port busy.',
+        description: 'Maximum bytes in flight to a node from its peers, such as `16Mi`. Defaults to enough to saturate its link.',
       }),
     ),
     rdmaLinks: Type.Enum(['Auto', 'Off', 'Always'], {
       default: 'Auto',
       description:
-        'Whether large messages between nodes go by RDMA, which encrypts nothing. `Auto`: where nodes have a device and no TLS between ' +
-        'them. `Always`: beside TLS too.',
+        'Whether large messages between nodes use RDMA, which is not encrypted. `Auto`: if nodes have an RDMA device and mTLS is ' +
+        'disabled. `Always`: also with mTLS. `Off`: never.',
     }),
   },
   { ...closed, default: {} },
@@ -69,8 +68,8 @@ export const Service = Type.Object(
     internalTrafficPolicy: Type.Enum(['Local', 'Cluster'], {
       default: 'Cluster',
       description:
-        '`Cluster`: clients reach the storage node on their own machine while it serves (Kubernetes 1.34 or newer), else any other. ' +
-        '`Local`: only the one on their own machine, and none while it restarts.',
+        '`Cluster`: clients prefer the storage node on their own host (Kubernetes 1.34 or newer) and fall back to any other. ' +
+        '`Local`: clients use only the node on their own host, and have no endpoint while it restarts.',
     }),
     annotations: Type.Optional(Strings(32, 'Annotations of the Service for S3 clients.')),
     loadBalancerClass: Type.Optional(
@@ -79,36 +78,34 @@ export const Service = Type.Object(
     domains: Type.Optional(
       Type.Array(Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', maxLength: 253, expected: 'a lower-case DNS name' }), {
         maxItems: 16,
-        description:
-          'DNS names under which clients may name the bucket by the host, as `BUCKET.s3.example.com`. If absent, they name it by the path.',
+        description: 'Domains for virtual-hosted-style requests, such as `BUCKET.s3.example.com`. If unset, only path-style works.',
       }),
     ),
     accessLog: Type.Enum(['Off', 'Changes', 'All'], {
       default: 'Off',
       description:
-        'Which S3 requests get a line of JSON in the output of the pod that served them. `Changes`: those that change buckets, their ' +
-        'settings, or users and their keys.',
+        'Which S3 requests are logged as JSON to the output of the pod that served them: `Off`, `All`, or `Changes` (changes of ' +
+        'buckets, bucket settings, users and access keys).',
     }),
     accessLogBucket: Type.Optional(
       Type.String({
         pattern: LOG_BUCKET_PATTERN,
         maxLength: 576,
         expected: 'BUCKET or BUCKET/PREFIX',
-        description: 'Where these lines are delivered too: `BUCKET`, or `BUCKET/PREFIX`. If absent, nowhere.',
+        description: 'Bucket that also receives the access log: `BUCKET` or `BUCKET/PREFIX`. If unset, the log is not delivered.',
       }),
     ),
     logDeliverySeconds: Type.Optional(
       Type.Integer({
         minimum: 1,
         maximum: 86_400,
-        description:
-          'How long a node gathers lines before it writes them into a bucket; also of the logs that buckets ask for. If absent, 60.',
+        description: 'Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.',
       }),
     ),
     websiteDomains: Type.Optional(
       Type.Array(Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', maxLength: 253, expected: 'a lower-case DNS name' }), {
         maxItems: 16,
-        description: 'DNS names under which buckets are websites, as `http://BUCKET.web.example.com:9000/`. If absent, none is.',
+        description: 'Domains for static website hosting, such as `http://BUCKET.web.example.com:9000/`. If unset, it is disabled.',
       }),
     ),
   },

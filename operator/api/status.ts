@@ -1,13 +1,12 @@
 /**
- * The status of an OpenLakeCluster: what was decided once and stays (id, members, layout, whether it was in service), and what the operator
- * saw last (sets, conditions).
+ * The status of an OpenLakeCluster: permanent decisions (ID, members, layout, bootstrap) and the latest observations (sets, conditions).
  */
 import { Type } from 'typebox';
 
 const Losses = Type.Object({ drives: Type.Integer(), nodes: Type.Integer() });
 
 const Member = Type.Object({
-  id: Type.Integer({ minimum: 0, maximum: 4294967295, description: 'Never changes, and is never used for another member.' }),
+  id: Type.Integer({ minimum: 0, maximum: 4294967295, description: 'Permanent ID of the member. Never reused.' }),
   pool: Type.String({ maxLength: 20 }),
   nodeName: Type.String({ maxLength: 253 }),
   address: Type.String({ maxLength: 253 }),
@@ -16,38 +15,35 @@ const Member = Type.Object({
   reason: Type.Optional(Type.String({ maxLength: 64 })),
   message: Type.Optional(Type.String({ maxLength: 512 })),
   podName: Type.Optional(Type.String({ maxLength: 253 })),
-  revision: Type.Optional(Type.String({ maxLength: 64, description: 'Revision of the template that its pod was made from.' })),
+  revision: Type.Optional(Type.String({ maxLength: 64, description: 'Revision of the template that its pod was created from.' })),
   configHash: Type.Optional(Type.String({ maxLength: 64, description: 'Hash of the configuration that the node uses.' })),
   engine: Type.Optional(Type.String({ maxLength: 32 })),
   rdma: Type.Optional(
-    Type.String({
-      maxLength: 256,
-      description: 'Devices that S3 over RDMA uses on this node, such as `mlx5_0 (verbs)`, or why there are none.',
-    }),
+    Type.String({ maxLength: 256, description: 'Devices used for S3 over RDMA, such as `mlx5_0 (verbs)`, or why there are none.' }),
   ),
   healing: Type.Optional(
     Type.Object(
       {
         drives: Type.Integer(),
-        objectsDone: Type.Integer({ description: 'Since the process of the node started.' }),
-        objectsLeft: Type.Optional(Type.Integer({ description: 'Absent until the other nodes were asked.' })),
-        minutesLeft: Type.Optional(Type.Integer({ description: 'At the pace so far. Absent where it is not known.' })),
+        objectsDone: Type.Integer({ description: 'Objects healed since the node process started.' }),
+        objectsLeft: Type.Optional(Type.Integer({ description: 'Objects left to heal. Unset until the peers have been queried.' })),
+        minutesLeft: Type.Optional(Type.Integer({ description: 'Estimated time left at the current rate. Unset if unknown.' })),
       },
-      { description: 'Progress of its drives that lack something. Numbers are rounded to two digits.' },
+      { description: "Healing progress of the member's drives, rounded to two significant digits." },
     ),
   ),
 });
 
-/** Which restart of pods is under way, or was the last one. */
+/** The current or most recent rolling restart. */
 const Rollout = Type.Object({
   id: Type.String({ maxLength: 64 }),
   done: Type.Integer(),
   total: Type.Integer(),
-  cause: Type.Optional(Type.String({ maxLength: 256, description: 'Fields of the resource whose change restarts pods, as far as known.' })),
-  current: Type.Optional(Type.Integer({ description: 'The member that is being restarted. Written before its pod is deleted.' })),
+  cause: Type.Optional(Type.String({ maxLength: 256, description: 'Spec fields whose change caused the restart, if known.' })),
+  current: Type.Optional(Type.Integer({ description: 'ID of the member that is restarting. Recorded before its pod is deleted.' })),
   currentSince: Type.Optional(Type.String({ maxLength: 40 })),
-  currentDrives: Type.Optional(Type.Integer({ description: 'How many drives of this member served before its restart.' })),
-  first: Type.Optional(Type.Integer({ description: 'The member that was restarted first.' })),
+  currentDrives: Type.Optional(Type.Integer({ description: 'Number of its drives that were serving before the restart.' })),
+  first: Type.Optional(Type.Integer({ description: 'ID of the member that was restarted first (the canary).' })),
   blockedReason: Type.Optional(Type.String({ maxLength: 64 })),
   blockedMessage: Type.Optional(Type.String({ maxLength: 512 })),
 });
@@ -60,7 +56,7 @@ const SetAssignment = Type.Object({
   weight: Type.Integer({ minimum: 0, maximum: 1_000_000 }),
   slots: Type.Array(Type.String({ pattern: '^[0-9]{1,10}/[0-9]{1,2}$', maxLength: 13 }), {
     maxItems: 16,
-    description: 'Each slot as node id/drive. Kept short, as there may be thousands.',
+    description: 'The slots, each as `MEMBER/DRIVE`. The format is compact because there may be thousands.',
   }),
 });
 
@@ -96,21 +92,21 @@ export const StatusSchema = Type.Object(
   {
     observedGeneration: Type.Integer({ default: -1 }),
     phase: Type.Optional(Type.Enum(['Pending', 'Starting', 'Ready', 'Degraded', 'Failed', 'Stopped'])),
-    bootstrapped: Type.Optional(Type.Boolean({ description: 'Whether the cluster was in service once. Never becomes false again.' })),
+    bootstrapped: Type.Optional(Type.Boolean({ description: 'Whether the cluster has entered service. Never reverts to false.' })),
     clusterId: Type.Optional(Type.String({ maxLength: 32 })),
     layout: Type.Optional(LayoutSchema),
     members: Type.Optional(Type.Array(Member, { maxItems: 256, 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['id'] })),
-    poolNames: Type.Optional(Type.String({ maxLength: 400, description: 'All names in one text, for a column of kubectl.' })),
+    poolNames: Type.Optional(Type.String({ maxLength: 400, description: 'Comma-separated pool names, for `kubectl get`.' })),
     membersReady: Type.Optional(Type.String({ maxLength: 16, description: 'Serving members / all members.' })),
     sets: Type.Optional(
       Type.Array(
         Type.Object({
           id: Type.Integer(),
           state: Type.Enum([...SET_STATES]),
-          voting: Type.Integer(),
+          voting: Type.Integer({ description: 'Number of available slots, which count toward the read and write quorums.' }),
           reason: Type.Optional(Type.String({ maxLength: 512 })),
         }),
-        { maxItems: 50, description: 'The first 50 sets that are not Healthy.' },
+        { maxItems: 50, description: 'The first 50 erasure sets that are not Healthy.' },
       ),
     ),
     setCounts: Type.Optional(
@@ -129,39 +125,42 @@ export const StatusSchema = Type.Object(
           pool: Type.String({ maxLength: 20 }),
           reason: Type.String({ maxLength: 1024 }),
         }),
-        { maxItems: 50, description: 'While there are too few nodes: those that were not chosen, and why.' },
+        { maxItems: 50, description: 'While too few nodes are eligible: the rejected nodes, each with the reason.' },
       ),
     ),
     rollout: Type.Optional(Rollout),
     rdma: Type.Optional(
       Type.Array(Type.Object({ pool: Type.String({ maxLength: 20 }), resource: Type.String({ maxLength: 255 }) }), {
         maxItems: 16,
-        description: 'Device-plugin resources for RDMA that were chosen for pools together with their members.',
+        description: 'RDMA device plugin resource of each pool, selected together with its members.',
       }),
     ),
     certificates: Type.Optional(
       Type.Array(Type.Object({ name: Type.String({ maxLength: 253 }), notAfter: Type.String({ maxLength: 40 }) }), {
         maxItems: 4,
-        description: 'Certificates that nodes show, by the Secret that they come from.',
+        description: 'Certificates that the nodes present, by Secret name, with their expiry.',
       }),
     ),
     s3Certificate: Type.Optional(
       Type.Enum(['CertManager'], {
-        description: 'Who makes the certificate for S3 clients although `spec.tls.s3` says nothing. Decided once, when the cluster is new.',
+        description: 'Issuer of the S3 certificate if `spec.tls.s3` specifies none. Decided once, when the cluster is created.',
       }),
     ),
     masterKeys: Type.Optional(
       Type.Array(Type.String({ maxLength: 32 }), {
         maxItems: 64,
-        description: 'Ids of the master keys that nodes have. The first one is for new objects.',
+        description: 'IDs of the master keys that the nodes have. The first one encrypts new objects.',
       }),
     ),
     config: Type.Optional(Type.Object({ hash: Type.String({ maxLength: 64 }), bytes: Type.Integer() })),
-    healing: Type.Optional(Type.String({ maxLength: 64, description: 'How many drives lack something, and what is left to heal.' })),
-    setsHealthy: Type.Optional(Type.String({ maxLength: 16, description: 'Healthy sets / all sets.' })),
-    writable: Type.Optional(Type.Boolean()),
+    healing: Type.Optional(Type.String({ maxLength: 64, description: 'Number of drives that are healing, and of objects left.' })),
+    setsHealthy: Type.Optional(Type.String({ maxLength: 16, description: 'Healthy erasure sets / all erasure sets.' })),
+    writable: Type.Optional(Type.Boolean({ description: 'Whether every erasure set has write quorum.' })),
     version: Type.Optional(
-      Type.Object({ target: Type.Optional(Type.String({ maxLength: 48 })), current: Type.Optional(Type.String({ maxLength: 48 })) }),
+      Type.Object(
+        { target: Type.Optional(Type.String({ maxLength: 48 })), current: Type.Optional(Type.String({ maxLength: 48 })) },
+        { description: '`target` is `spec.version`. `current` is the last release that all responding nodes reported.' },
+      ),
     ),
     endpoints: Type.Optional(
       Type.Object({ s3: Type.Optional(Type.String({ maxLength: 300 })), admin: Type.Optional(Type.String({ maxLength: 300 })) }),

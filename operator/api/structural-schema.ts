@@ -1,7 +1,4 @@
-/**
- * Schemas as the API server wants them: structural. So our own keywords are left out, and a choice of an integer and a word becomes
- * int-or-string.
- */
+/** Converts a schema to a Kubernetes structural schema: drops custom keywords, and maps integer-or-string unions to int-or-string. */
 
 export type Json = { [key: string]: unknown };
 
@@ -15,7 +12,7 @@ export function structural(schema: object): Json {
     else if (key !== 'additionalProperties') result[key] = value;
     else if (typeof value === 'object') result[key] = structural(value as object);
   }
-  // The API server checks a default as it stands, so it must contain the defaults of inner fields.
+  // The API server validates a default as written, so it must contain the defaults of nested fields.
   if (isTable(result['default'])) result['default'] = { ...innerDefaults(source), ...result['default'] };
   // A field with a default need not be written.
   const written = (required as string[] | undefined)?.filter(

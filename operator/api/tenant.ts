@@ -1,10 +1,10 @@
-/** What the resources for buckets and users share: the cluster that they are about, and how their status says how it stands. */
+/** Schema parts that OpenLakeBucket and OpenLakeUser share: the cluster reference and the common status fields. */
 import { Type } from 'typebox';
 import { Condition } from './status.ts';
 
 /**
- * Another version than that of OpenLakeCluster, as 0.1.0 of the operator takes the first kind of a version for its own. If it were
- * this one, it would wait for another definition, and do nothing.
+ * Differs from the API version of OpenLakeCluster, because operator 0.1.0 assumes that the first kind of its API version is its own. If it
+ * found one of these kinds there, it would wait for a CRD upgrade and do nothing.
  */
 export const TENANT_VERSION = 'v1alpha2';
 
@@ -17,7 +17,7 @@ export const ClusterReference = Type.Object(
       Type.String({
         minLength: 1,
         maxLength: 63,
-        description: 'Its namespace, if it is another one. The cluster has to allow that.',
+        description: "Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.",
       }),
     ),
   },
@@ -32,5 +32,5 @@ export const tenantStatus = {
   ),
 };
 
-/** A policy in AWS's language: as text, or as the object that the text stands for. */
+/** An IAM policy document, as a JSON string or as an object. */
 export const PolicyDocument = (description: string) => Type.Unsafe<unknown>({ 'x-kubernetes-preserve-unknown-fields': true, description });

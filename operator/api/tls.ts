@@ -1,4 +1,4 @@
-/** TLS between nodes and with S3 clients: how strict it is, and which Secrets hold the certificates. The resource itself never holds a key. */
+/** mTLS between nodes and TLS for S3 clients: the modes, and the Secrets with the certificates. The resource never contains a key. */
 import { Type } from 'typebox';
 
 const closed = { additionalProperties: false } as const;
@@ -10,32 +10,29 @@ const PeerTlsSettings = Type.Object(
     mode: Type.Enum(['Disabled', 'Accept', 'Require'], {
       default: 'Disabled',
       description:
-        'TLS between nodes. `Disabled`: links are authenticated, but not encrypted. `Accept`: encrypted where both ends can, as a step ' +
-        'towards `Require`: no link without TLS. Nodes change it while they run, in steps.',
+        'mTLS between nodes. `Disabled`: links are authenticated but not encrypted. `Accept`: encrypted if both ends support it. ' +
+        '`Require`: always encrypted. The operator applies a change in steps, without restarts.',
     }),
     secretRef: Type.Optional(
       Type.Object(
         { name: SecretName },
-        {
-          ...closed,
-          description: 'Secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. All nodes show this certificate.',
-        },
+        { ...closed, description: "Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it." },
       ),
     ),
     caSecretRef: Type.Optional(
       Type.Object(
         { name: SecretName, key: Type.String({ minLength: 1, maxLength: 253, default: 'ca.crt' }) },
-        { ...closed, description: 'Secret and key with the authorities to trust, instead of the `ca.crt` of `secretRef`.' },
+        { ...closed, description: 'Secret and key with the CA bundle to trust. Overrides the `ca.crt` of `secretRef`.' },
       ),
     ),
     name: Type.Optional(
       Type.String({
         pattern: '^([a-z0-9]|\\{id\\})(([-a-z0-9.]|\\{id\\})*([a-z0-9]|\\{id\\}))?$',
         maxLength: 253,
-        expected: 'a lower-case DNS name, with {id} where the node id stands if it does',
+        expected: 'a lowercase DNS name, optionally with {id} for the node ID',
         description:
-          'Name that the certificate is for. With `{id}` in it, the certificate must be for the name of every node. If absent, ' +
-          'NAME-nodes.NAMESPACE.svc.',
+          'DNS name that the certificate must be valid for. `{id}` expands to the ID of each node, and the certificate must then ' +
+          'cover all nodes. Defaults to NAME-nodes.NAMESPACE.svc.',
       }),
     ),
   },
@@ -47,9 +44,9 @@ const S3TlsSettings = Type.Object(
     mode: Type.Enum(['Auto', 'Disabled', 'Accept', 'Require'], {
       default: 'Auto',
       description:
-        'TLS with S3 clients. `Accept`: clients may come with TLS or without, on the same port. `Require`: requests without TLS are ' +
-        'refused, but for probes. `Auto`: `Accept` with `secretRef` or `issuerRef`, and for a cluster that is made where cert-manager is ' +
-        'installed; else `Disabled`. Nodes change it while they run.',
+        'TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: ' +
+        '`Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise ' +
+        '`Disabled`. Changes are applied without restarts.',
     }),
     secretRef: Type.Optional(
       Type.Object(
@@ -57,23 +54,21 @@ const S3TlsSettings = Type.Object(
         {
           ...closed,
           description:
-            'Secret with `tls.crt` and `tls.key`, as cert-manager makes it. The certificate must be for the names by which clients ' +
-            'reach the cluster. If absent, the operator asks cert-manager for one, in the Secret NAME-s3-tls.',
+            'TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the ' +
+            'operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.',
         },
       ),
     ),
     issuerRef: Type.Optional(
       Type.Object(
         {
-          name: Type.String({ minLength: 1, maxLength: 253, expected: 'the name of an issuer of cert-manager' }),
+          name: Type.String({ minLength: 1, maxLength: 253, expected: 'the name of a cert-manager issuer' }),
           kind: Type.String({ minLength: 1, maxLength: 63, default: 'Issuer' }),
           group: Type.String({ minLength: 1, maxLength: 253, default: 'cert-manager.io' }),
         },
         {
           ...closed,
-          description:
-            'The issuer that cert-manager uses: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. If absent, the cluster gets an ' +
-            'authority of its own.',
+          description: 'cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster.',
         },
       ),
     ),

@@ -1,4 +1,4 @@
-/** What may stop while nodes restart or are drained, and how long the operator waits for them. */
+/** Availability requirements and timeouts for rolling restarts and node drains. */
 import { Type } from 'typebox';
 
 const closed = { additionalProperties: false } as const;
@@ -7,11 +7,11 @@ export const Update = Type.Object(
   {
     type: Type.Enum(['Rolling', 'OnApproval'], {
       default: 'Rolling',
-      description: '`Rolling`: nodes restart one after another by themselves. `OnApproval`: each rollout waits for an annotation.',
+      description: '`Rolling`: nodes restart automatically, one at a time. `OnApproval`: each rollout waits for an annotation.',
     }),
-    availability: Type.Enum(['KeepWritable', 'KeepReadable'], {
+    availability: Type.Enum(['Writable', 'Readable', 'KeepWritable', 'KeepReadable'], {
       default: 'KeepWritable',
-      description: 'What must go on while a node restarts: reads and writes (`KeepWritable`), or only reads (`KeepReadable`).',
+      description: 'Quorum to keep during a restart: `Writable` or `Readable`. `KeepWritable` and `KeepReadable` are synonyms.',
     }),
     minReadySeconds: Type.Integer({
       minimum: 0,
@@ -24,25 +24,35 @@ export const Update = Type.Object(
       maximum: 86400,
       default: 900,
       description:
-        'If a restarted node is not back by then, no other one restarts. A new cluster goes into service without members that never ' +
-        'started once no other one has become ready for this long.',
+        'If a restarted node is not ready by this deadline, the rollout stops. A new cluster enters service without members that ' +
+        'never started once no other member has become ready for this long.',
     }),
   },
   { ...closed, default: {} },
 );
 
+/** The quorum that erasure sets must keep while members are down. */
+export type Keep = 'Writable' | 'Readable';
+
+export function keepOf({ availability }: Type.Static<typeof Update>): Keep {
+  return availability.endsWith('Readable') ? 'Readable' : 'Writable';
+}
+
 export const Disruption = Type.Object(
   {
-    guard: Type.Boolean({ default: true, description: 'Let the drain of a node wait until every erasure set can spare it.' }),
+    guard: Type.Boolean({
+      default: true,
+      description: 'Blocks a node drain, with PodDisruptionBudgets, until every erasure set tolerates it.',
+    }),
     keep: Type.Enum(['Writable', 'Readable'], {
       default: 'Writable',
-      description: 'What must go on while nodes are drained: reads and writes (`Writable`), or only reads (`Readable`).',
+      description: 'Quorum to keep during node drains: `Writable` (reads and writes) or `Readable` (reads only).',
     }),
     maxUnavailableNodes: Type.Integer({
       minimum: 1,
       maximum: 128,
       default: 1,
-      description: 'How many nodes that share erasure sets may be drained at a time. Never more than the sets can spare.',
+      description: 'Maximum number of nodes with shared erasure sets that may be drained at once. Capped at what the sets tolerate.',
     }),
   },
   { ...closed, default: {} },

@@ -1,4 +1,4 @@
-/** The OpenLakeUser resource: who may use which buckets, and the Secret with his keys. */
+/** The OpenLakeUser resource: an IAM user, their bucket permissions, and the Secret with their access key. */
 import { Type } from 'typebox';
 import { GROUP } from './cluster.ts';
 import { ClusterReference, PolicyDocument, TENANT_VERSION, tenantStatus } from './tenant.ts';
@@ -18,7 +18,7 @@ export const UserSpecSchema = Type.Object(
         {
           name: Type.String({ minLength: 1, maxLength: 253, description: 'Name of an OpenLakeBucket in the same namespace.' }),
           access: Type.Enum([...ACCESS_LEVELS], {
-            description: '`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete. Older versions stay.',
+            description: '`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete (not noncurrent versions).',
           }),
         },
         closed,
@@ -28,14 +28,13 @@ export const UserSpecSchema = Type.Object(
         default: [],
         'x-kubernetes-list-type': 'map',
         'x-kubernetes-list-map-keys': ['name'],
-        description: 'The buckets that the user may use.',
+        description: 'Buckets that the user may access.',
       },
     ),
     policies: Type.Optional(
-      Type.Array(PolicyDocument("A policy in AWS's language, as text or as YAML."), {
+      Type.Array(PolicyDocument('An IAM policy document, as a JSON string or as YAML.'), {
         maxItems: 10,
-        description:
-          "Further rights in AWS's language, each as text or as YAML. Only in the namespace of the cluster, as they can be about anything.",
+        description: "Additional IAM policies. Allowed only in the cluster's namespace, because they can grant any permission.",
       }),
     ),
     secretName: Type.Optional(
@@ -43,17 +42,17 @@ export const UserSpecSchema = Type.Object(
         pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$',
         maxLength: 253,
         expected: 'the name of a Secret',
-        description: 'The Secret that gets the keys. If absent, it has the name of the resource.',
+        description: 'Name of the Secret that receives the access key. Defaults to the name of the resource.',
       }),
     ),
     keys: Type.Object(
       {
-        rotation: Type.Optional(Type.String({ maxLength: 64, description: 'Any text. When it changes, the Secret gets new keys.' })),
+        rotation: Type.Optional(Type.String({ maxLength: 64, description: 'Any string. Changing it rotates the access key.' })),
         gracePeriodSeconds: Type.Integer({
           minimum: 0,
           maximum: 31_536_000,
           default: 86_400,
-          description: 'How long the old keys still work then, for pods that have them.',
+          description: 'How long the previous access key remains valid after a rotation.',
         }),
       },
       { ...closed, default: {} },
@@ -66,15 +65,15 @@ export type UserSpec = Type.Static<typeof UserSpecSchema>;
 
 export const UserStatusSchema = Type.Object({
   ...tenantStatus,
-  userName: Type.Optional(Type.String({ maxLength: 64, description: 'Name of the user in the cluster.' })),
-  arn: Type.Optional(Type.String({ maxLength: 256, description: 'By which policies of buckets can name him.' })),
+  userName: Type.Optional(Type.String({ maxLength: 64, description: 'IAM user name in the cluster.' })),
+  arn: Type.Optional(Type.String({ maxLength: 256, description: 'ARN of the user, for use as a principal in bucket policies.' })),
   secretName: Type.Optional(Type.String({ maxLength: 253 })),
-  accessKeyId: Type.Optional(Type.String({ maxLength: 128, description: 'The access key in the Secret.' })),
-  rotation: Type.Optional(Type.String({ maxLength: 64, description: '`keys.rotation` as it was when the keys were made.' })),
+  accessKeyId: Type.Optional(Type.String({ maxLength: 128, description: 'ID of the access key in the Secret.' })),
+  rotation: Type.Optional(Type.String({ maxLength: 64, description: 'Value of `keys.rotation` when the access key was created.' })),
   oldKey: Type.Optional(
     Type.Object(
       { accessKeyId: Type.String({ maxLength: 128 }), until: Type.String({ maxLength: 40, format: 'date-time' }) },
-      { description: 'The keys before, and when they end.' },
+      { description: 'The previous access key, and when it is revoked.' },
     ),
   ),
 });

@@ -1,7 +1,7 @@
 /**
- * Checks a resource as the API server does, with messages that name field, value and expectation.
+ * Validates a resource as the API server does, with messages that name the field, the value and the expectation.
  *
- * `openlake up` has only these checks. The operator repeats them, as the API server accepts invalid fields that don't change.
+ * `openlake up` has only this validation. The operator repeats it, because the API server accepts invalid fields that do not change.
  */
 import { check, type Problem } from '../../node/config/check.ts';
 import { ClusterSchema, type OpenLakeCluster } from './cluster.ts';
@@ -80,7 +80,9 @@ function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
   return lists.flatMap(({ path, field, entries }) =>
     entries.flatMap((entry, index) => {
       const first = entries.indexOf(entry);
-      return first === index ? [] : [{ path: `${path}[${index}]${field}`, value: entry, expected: `another one than at [${first}]` }];
+      return first === index
+        ? []
+        : [{ path: `${path}[${index}]${field}`, value: entry, expected: `a value different from entry [${first}]` }];
     }),
   );
 }

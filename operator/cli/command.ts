@@ -1,4 +1,4 @@
-/** What the commands of `openlake` share: options, help, and exit codes (0 done, 1 failed, 2 wrong usage). */
+/** Shared parts of the `openlake` commands: option parsing, help, and exit codes (0 success, 1 failure, 2 usage error). */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { messageOf } from '../../node/text/message-of.ts';
 import { LocalError } from '../local/local-error.ts';
@@ -70,7 +70,7 @@ export function print(text: string): void {
 export function requireKubernetesClient(): void {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major < 22 || (major === 22 && minor < 19))
-    throw new LocalError(`This is Node ${process.versions.node}: the client of Kubernetes needs 22.19 or newer`);
+    throw new LocalError(`Node ${process.versions.node} is too old: the Kubernetes client requires 22.19 or newer`);
 }
 
 /** Text of rows in aligned columns. */

@@ -22,8 +22,8 @@ const OLDER_NODE = 'node/runtime/older-node.js';
 
 const compiler = findCompiler();
 if (compiler === undefined) {
-  console.error('openlake: no TypeScript here, so this checkout cannot be packed: `npm install` without --omit=dev brings it.');
-  // After `npm install` that does no harm, but no package may be made without its JavaScript.
+  console.error('openlake: cannot pack this checkout without TypeScript: run `npm install` without --omit=dev.');
+  // That is harmless after `npm install`, but a package must not be built without its JavaScript.
   process.exit(process.env.npm_lifecycle_event === 'prepack' ? 1 : 0);
 }
 for (const part of ['operator', 'node']) rmSync(join(output, part), { recursive: true, force: true });

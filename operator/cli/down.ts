@@ -6,13 +6,13 @@ import { type Command, DATA_OPTION, parseOptions, print } from './command.ts';
 
 export const down: Command = {
   name: 'down',
-  summary: 'stop a cluster that runs on this machine',
+  summary: 'stop a local cluster',
   help: `Usage: openlake down [--data DIR]
 
-Stops the nodes and their supervisor. The data stays.
+Stops the nodes and their supervisor. The data is retained.
 
   --data DIR   the data directory (default: .openlake)
-  --help       this text
+  --help       show this help
 `,
   run: async (args) => {
     const { values } = parseOptions(args, { options: DATA_OPTION });

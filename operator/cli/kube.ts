@@ -1,4 +1,4 @@
-/** `openlake kube`, also `kubectl openlake`: shows clusters on Kubernetes, and changes nothing there. */
+/** `openlake kube`, also `kubectl openlake`: read-only inspection of clusters on Kubernetes. */
 import { ApiError, ConnectionError } from '../kube/errors.ts';
 import { LocalError } from '../local/local-error.ts';
 import { type Command, parseOptions, print, requireKubernetesClient, UsageError } from './command.ts';
@@ -13,24 +13,24 @@ const OPTIONS = {
 
 export const kube: Command = {
   name: 'kube',
-  summary: 'look at clusters on Kubernetes; also `kubectl openlake`',
+  summary: 'inspect clusters on Kubernetes (also `kubectl openlake`)',
   help: `Usage: kubectl openlake status [NAME]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
 
-The same as \`openlake kube\`. All of it only reads.
+Inspects OpenLakeCluster resources. The same as \`openlake kube\`. All commands are read-only.
 
-  status   how clusters are, in words: what needs attention, members, sets, how far healing is. Exit code 1: one is not Ready
-  plan     what applying a resource would change, which pods it would restart, or why it would be refused. Exit code 1: refused
-  report   writes a folder for whoever helps you: resource, events, pods, nodes, ends of logs, metrics. It holds no Secret and no
-           variable of a pod, but names of nodes and addresses, and what the logs say
+  status   show problems, members, erasure sets and healing progress. Exit code 1: a cluster is not Ready
+  plan     show what applying a resource would change and which pods it would restart. Exit code 1: it would be rejected
+  report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
+           addresses and log content, but no Secrets and no values of environment variables
 
-  -n, --namespace NAME  default: that of the context
-  --context NAME        default: the kubeconfig's current one
-  --kubeconfig FILE     default: KUBECONFIG, then ~/.kube/config
-  -f, --file FILE       the resource, YAML; - is standard input
-  -o, --output DIR      a new folder (default: openlake-report-NAME)
-  --help                this text
+  -n, --namespace NAME  the namespace (default: the context's)
+  --context NAME        the kubeconfig context (default: the current one)
+  --kubeconfig FILE     the kubeconfig (default: $KUBECONFIG, then ~/.kube/config)
+  -f, --file FILE       the resource as YAML; - reads standard input
+  -o, --output DIR      the directory to create (default: openlake-report-NAME)
+  --help                show this help
 `,
   run: async (args) => {
     const [verb, ...rest] = args;
@@ -53,7 +53,7 @@ The same as \`openlake kube\`. All of it only reads.
       if (verb === 'status') return await (await import('./kube/status.ts')).showStatus(access, { name, print });
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
-      if (values.file === undefined) throw new UsageError('no --file: expected the resource that would be applied');
+      if (values.file === undefined) throw new UsageError('--file is required: expected the resource to plan');
       return await (await import('./kube/plan.ts')).showPlan(access, { file: values.file, print });
     } catch (error) {
       throw error instanceof ApiError || error instanceof ConnectionError ? new LocalError(error.message) : error;

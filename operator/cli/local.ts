@@ -1,4 +1,4 @@
-/** `openlake local`: stops or starts one node of a local cluster, to try out a failure. */
+/** `openlake local`: stops or starts one node of a local cluster, to simulate a failure. */
 
 import { messageOf } from '../../node/text/message-of.ts';
 import { parseSignal, sendOrder } from '../local/control.ts';
@@ -10,15 +10,15 @@ import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './co
 
 export const local: Command = {
   name: 'local',
-  summary: 'stop or start one node of a cluster on this machine',
+  summary: 'stop or start one node of a local cluster',
   help: `Usage: openlake local stop-node NAME [--signal SIGNAL] [--data DIR]
        openlake local start-node NAME [--data DIR]
 
-A node that is stopped this way stays down until it is started again; one that ends by itself is restarted.
+Simulates a node failure. A stopped node stays down until start-node; a node that exits on its own is restarted automatically.
 
-  --signal SIGNAL  TERM (default: drain and end), KILL (as a power cut of one node), INT, QUIT or ABRT
+  --signal SIGNAL  TERM (default: graceful shutdown), KILL (simulates a crash), INT, QUIT or ABRT
   --data DIR       the data directory (default: .openlake)
-  --help           this text
+  --help           show this help
 `,
   run: async (args) => {
     const { values, positionals } = parseOptions(args, { options: { ...DATA_OPTION, signal: { type: 'string' } }, positionals: 2 });
@@ -29,7 +29,7 @@ A node that is stopped this way stays down until it is started again; one that e
     const paths = dataPaths(values.data);
     const control = readState(paths)?.control;
     const secrets = readSecrets(paths);
-    if (control === undefined || secrets === undefined) throw new LocalError(`No cluster runs in ${paths.root}`);
+    if (control === undefined || secrets === undefined) throw new LocalError(`No cluster is running in ${paths.root}`);
     const order = verb === 'stop-node' ? ({ kind: 'stop', name, signal } as const) : ({ kind: 'start', name } as const);
     try {
       const reply = await sendOrder(order, { control, token: secrets.adminToken });
@@ -38,7 +38,7 @@ A node that is stopped this way stays down until it is started again; one that e
       return 0;
     } catch (error) {
       if (error instanceof LocalError) throw error;
-      throw new LocalError(`The supervisor of ${paths.root} does not answer at ${control}: ${messageOf(error)}`);
+      throw new LocalError(`The supervisor of ${paths.root} does not respond at ${control}: ${messageOf(error)}`);
     }
   },
 };

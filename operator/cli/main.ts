@@ -38,7 +38,7 @@ An S3-compatible, erasure-coded object store.
 
 ${commands.map((command) => `  ${command.name.padEnd(10)}${command.summary}`).join('\n')}
 
-\`openlake COMMAND --help\` says more, \`openlake --version\` which one this is. Exit codes: 0 done, 1 failed, 2 wrong usage.
+\`openlake COMMAND --help\` describes a command; \`openlake --version\` prints the version. Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 
 /** Returns the exit code. */
@@ -74,6 +74,6 @@ async function main(args: readonly string[]): Promise<number> {
   }
 }
 
-// The reader of our output may end first, as in `| head`. That must not stop a cluster.
+// The reader of stdout may exit first, as in `| head`. That must not stop a cluster.
 process.stdout.on('error', () => undefined);
 process.exit(await main(process.argv.slice(2)));

@@ -1,6 +1,6 @@
 /**
- * The commands `openlake serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive` and `fabric`, which run programs of the storage
- * node with the same arguments.
+ * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive`,
+ * `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -9,40 +9,40 @@ import type { Command } from './command.ts';
 import { provideDataPlane } from './data-plane.ts';
 
 export const node: Command = passOn('node', { program: 'node/main.ts', summary: 'run one storage node (--config FILE)' });
-export const bench: Command = passOn('bench', { program: 'node/cli/bench.ts', summary: 'measure and verify an S3 endpoint' });
+export const bench: Command = passOn('bench', { program: 'node/cli/bench.ts', summary: 'benchmark and verify an S3 endpoint' });
 export const bucket: Command = passOn('bucket', {
   program: 'node/cli/bucket.ts',
-  summary: 'show what buckets use, set their quotas',
+  summary: 'show bucket usage and set quotas',
   needsDataPlane: false,
 });
 export const user: Command = passOn('user', {
   program: 'node/cli/user.ts',
-  summary: 'show, make and remove users with their keys and policies',
+  summary: 'manage IAM users',
   needsDataPlane: false,
 });
 export const key: Command = passOn('key', {
   program: 'node/cli/key.ts',
-  summary: 'show, make, rotate and end the access keys of users',
+  summary: 'manage and rotate access keys',
   needsDataPlane: false,
 });
 export const policy: Command = passOn('policy', {
   program: 'node/cli/policy.ts',
-  summary: 'show and write policies, give them to users, groups and roles',
+  summary: 'manage IAM policies and attach them to users, groups and roles',
   needsDataPlane: false,
 });
 export const drive: Command = passOn('drive', {
   program: 'node/cli/drive.ts',
-  summary: 'say whose a disk is, repair, wipe, inspect or verify a drive',
+  summary: 'identify, inspect, verify, repair or wipe a drive',
 });
 
 export const serve: Command = passOn('serve', {
   program: 'node/cli/serve.ts',
-  summary: 'serve a folder of this machine as an S3 bucket',
+  summary: 'serve a local directory as an S3 bucket',
 });
 
 export const fabric: Command = passOn('fabric', {
   program: 'node/cli/fabric.ts',
-  summary: 'say whether RDMA works here, or what keeps it from that',
+  summary: 'diagnose RDMA support on this host',
 });
 
 function passOn(name: string, target: { readonly program: string; readonly summary: string; readonly needsDataPlane?: false }): Command {

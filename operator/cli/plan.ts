@@ -17,21 +17,21 @@ import { readDocument } from '../local/resource/read-resource.ts';
 import { nodeNames, planLocally } from '../local/start/local-plan.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
 
-/** Takes the place of every secret, so that a plan can be shown to anyone. */
+/** Replaces every secret, so that a plan can be shared. */
 const HIDDEN = '0'.repeat(32);
 
 export const plan: Command = {
   name: 'plan',
-  summary: 'print the objects that a resource stands for',
+  summary: 'print the layout and the Kubernetes objects for a resource',
   help: `Usage: openlake plan [--file FILE] [--data DIR] [--json]
 
-Prints members, layout with what it tolerates, and the Kubernetes objects (secrets as zeros) that \`openlake up\` would run.
-It validates and shows the buckets and users of the file too, and names each document that \`openlake up\` would skip.
+Prints the members, the layout with its fault tolerance, and the Kubernetes objects (secrets redacted) that \`openlake up\` would run.
+Also validates and prints the buckets and users in the file, and lists the documents that \`openlake up\` would skip.
 
-  -f, --file FILE  the resource, YAML (default: the one that DIR was made for); - is standard input
-  --data DIR       the data directory, whose members and layout are kept (default: .openlake; with --file: a new one)
-  --json           JSON instead of YAML
-  --help           this text
+  -f, --file FILE  the resource as YAML (default: the one stored in DIR); - reads standard input
+  --data DIR       the data directory whose members and layout to keep (default: .openlake; with --file: plan a new cluster)
+  --json           print JSON instead of YAML
+  --help           show this help
 `,
   run: async (args) => {
     const { values } = parseOptions(args, {

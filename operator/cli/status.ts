@@ -6,19 +6,19 @@ import { type Command, DATA_OPTION, parseOptions, print, table } from './command
 
 export const status: Command = {
   name: 'status',
-  summary: 'show nodes, drives and sets of a cluster on this machine',
+  summary: 'show the nodes, drives and erasure sets of a local cluster',
   help: `Usage: openlake status [--data DIR] [--json]
 
-Names every node's process, endpoints, drives and restarts, and every set's health as the nodes themselves see it; a
-set's state needs two nodes that agree. Exit code 1: the cluster does not run.
+Shows each node's process, endpoints, drives and restarts, and the health of each erasure set as the nodes report it.
+The state of a set is Unknown unless two nodes agree on it. Exit code 1: the cluster is not running.
 
-  Ready        every set takes writes
-  Full         so it was, but a set takes no new data until some is deleted
-  Failed       a set takes no writes, or no node is ready
+  Ready        every set accepts writes
+  Full         every set has write quorum, but at least one is out of space
+  Failed       a set has no write quorum, or no node is ready
 
   --data DIR   the data directory (default: .openlake)
-  --json       the same as one JSON document
-  --help       this text
+  --json       print the status as JSON
+  --help       show this help
 `,
   run: async (args) => {
     const { values } = parseOptions(args, { options: { ...DATA_OPTION, json: { type: 'boolean', default: false } } });
@@ -38,7 +38,7 @@ function describe(report: StatusReport): string {
     `endpoint ${report.endpoint}, data ${report.dataDirectory}, supervisor ${report.supervisor === null ? 'none' : `pid ${report.supervisor.pid}`}`,
     ...(full.length === 0
       ? []
-      : [`full: ${full.length === 1 ? 'set' : 'sets'} ${full.join(', ')} cannot take new data until some is deleted`]),
+      : [`full: ${full.length === 1 ? 'set' : 'sets'} ${full.join(', ')} cannot accept new data until objects are deleted`]),
     '',
     table([
       ['NODE', 'ID', 'STATE', 'PID', 'RESTARTS', 'S3', 'ENGINE', 'DRIVES'],
@@ -75,11 +75,11 @@ function driveReasons(nodes: readonly NodeReport[]): string[] {
   return lines.length === 0 ? [] : ['', ...lines];
 }
 
-/** Of nodes that were asked for RDMA: what it goes over, and why requests went on without. */
+/** For nodes with RDMA enabled or requested: the devices, and why requests fell back to TCP. */
 function rdmaLines(nodes: readonly NodeReport[]): string[] {
   const lines = nodes.flatMap(({ name, rdma }) => {
     if (rdma === null || (!rdma.loaded && rdma.declined.length === 0)) return [];
-    const declined = rdma.declined.map(({ reason, requests }) => `${name} RDMA: not for ${requests} requests: ${reason}`);
+    const declined = rdma.declined.map(({ reason, requests }) => `${name} RDMA: declined for ${requests} requests: ${reason}`);
     return [`${name} RDMA: ${describeRdma(rdma)}`, ...declined];
   });
   return lines.length === 0 ? [] : ['', ...lines];

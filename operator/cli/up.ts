@@ -16,16 +16,16 @@ const minimal = path.join(installationRoot, 'crds/examples/minimal.yaml');
 
 export const up: Command = {
   name: 'up',
-  summary: 'run a cluster as processes on this machine',
+  summary: 'run a cluster as local processes',
   help: `Usage: openlake up [--file FILE] [--data DIR] [--detach]
 
-Runs an OpenLakeCluster resource as local processes on 127.0.0.x: the same pods that Kubernetes would run. The first start
-makes DIR with credentials, configuration and drives; later starts find the data there. Ctrl-C stops everything.
+Runs an OpenLakeCluster resource as local processes on loopback addresses: the same pods that Kubernetes would run. The first
+start creates DIR with credentials, configuration and drives; later starts reuse it. Ctrl-C stops the cluster.
 
-  -f, --file FILE  the resource, YAML (default: the one that DIR was made for, else crds/examples/minimal.yaml); - is standard input
+  -f, --file FILE  the resource as YAML (default: the one stored in DIR, or crds/examples/minimal.yaml); - reads standard input
   --data DIR       the data directory (default: .openlake)
-  --detach         return when the cluster is ready and leave it running; \`openlake down\` stops it
-  --help           this text
+  --detach         run in the background and return once the cluster is ready; \`openlake down\` stops it
+  --help           show this help
 `,
   run: async (args) => {
     const options = {
@@ -66,7 +66,7 @@ makes DIR with credentials, configuration and drives; later starts find the data
         print,
         stop: stopSignal(),
         background: values.background,
-        // Tells `openlake up --detach`, which started this process, that the cluster is ready.
+        // Notifies `openlake up --detach`, which started this process, that the cluster is ready.
         onReady: () => process.send?.('ready'),
       });
       return 0;
@@ -76,9 +76,7 @@ makes DIR with credentials, configuration and drives; later starts find the data
   },
 };
 
-/**
- * Aborted by the first SIGINT, SIGTERM or SIGHUP. Further ones have no effect, as nodes that don't end are killed after their grace period.
- */
+/** Aborted by the first SIGINT, SIGTERM or SIGHUP. Later signals are ignored: nodes are killed after their grace period anyway. */
 function stopSignal(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => controller.abort());

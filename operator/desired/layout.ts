@@ -9,6 +9,7 @@ import { type Coding, defaultCoding } from '../../node/layout/quorum.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
+import type { Keep } from '../api/update.ts';
 
 export type LayoutResult =
   | { readonly kind: 'ok'; readonly layout: LayoutStatus; readonly warnings: readonly string[] }
@@ -90,13 +91,13 @@ function describePool(name: string, sets: readonly ErasureSet[]): PoolStatus {
  * Which pools can't spare any node, so that a person has to approve restarts; undefined if there are none. `keep` is what must go on
  * without the node.
  */
-export function cannotSpareNode(layout: LayoutStatus, keep: 'KeepWritable' | 'KeepReadable'): string | undefined {
+export function cannotSpareNode(layout: LayoutStatus, keep: Keep): string | undefined {
   const worst = new Map<string, string>();
   for (const set of decodeSets(layout)) {
     const { tolerance: losses, drivesPerNode: most } = describeSet(set);
     const coding = `pool ${set.pool} (${set.data}+${set.parity}, ${most} of a set's slots on one node)`;
-    const lost = keep === 'KeepWritable' ? losses.writesLose : losses.readsLose;
-    if (lost.nodes === 0) worst.set(set.pool, `${coding}: ${keep === 'KeepWritable' ? 'writes' : 'reads'} stop while one node is away`);
+    const lost = keep === 'Writable' ? losses.writesLose : losses.readsLose;
+    if (lost.nodes === 0) worst.set(set.pool, `${coding}: ${keep === 'Writable' ? 'writes' : 'reads'} stop while one node is away`);
   }
   return worst.size === 0 ? undefined : [...worst.values()].join('; ');
 }
@@ -117,7 +118,7 @@ function warnPool(pool: PoolStatus): string[] {
 }
 
 function warnRestarts(layout: LayoutStatus): string[] {
-  const why = cannotSpareNode(layout, 'KeepReadable');
+  const why = cannotSpareNode(layout, 'Readable');
   return why === undefined ? [] : [`a rolling restart would need approval: ${why}`];
 }
 

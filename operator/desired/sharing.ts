@@ -6,10 +6,8 @@
 import { mostPerNode } from '../../node/layout/layout.ts';
 import { type Coding, quorums } from '../../node/layout/quorum.ts';
 import type { LayoutStatus } from '../api/status.ts';
+import type { Keep } from '../api/update.ts';
 import { decodeSets } from './layout.ts';
-
-/** What must go on without the members that are away. */
-export type Keep = 'Writable' | 'Readable';
 
 /** How many slots of a set must stay. */
 export function neededSlots(coding: Coding, keep: Keep): number {

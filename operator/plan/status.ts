@@ -4,6 +4,7 @@
 import type { ClusterSpec } from '../api/cluster.ts';
 import type { ConditionType } from '../api/reasons.ts';
 import type { ClusterStatus, LayoutStatus, MemberStatus, RolloutStatus } from '../api/status.ts';
+import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
 import { type Finding, type Findings, no, writeConditions, yes } from './conditions.ts';
 import { summarizeProgress } from './health/healing.ts';
@@ -101,7 +102,7 @@ function findConditions(input: StatusInput, members: readonly MemberStatus[]): R
 
 /** Whether the layout can spare a node at all; a restart that waits says more. */
 function upgradeSafety({ layout, spec }: StatusInput): Finding {
-  const why = layout === undefined || spec === undefined ? undefined : cannotSpareNode(layout, spec.update.availability);
+  const why = layout === undefined || spec === undefined ? undefined : cannotSpareNode(layout, keepOf(spec.update));
   return why === undefined ? yes('Safe') : no('LayoutCannotSpareNode', `rolling restarts wait for approval: ${why}`);
 }
 

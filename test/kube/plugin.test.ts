@@ -23,5 +23,5 @@ test('kubectl openlake runs the command', async () => {
     KUBECONFIG: join(folder, 'kubeconfig'),
   };
   const status = await runProgram(toolPath('kubectl'), { args: ['openlake', 'status', '-n', 'ns', 'sample'], env });
-  assert.deepEqual([status.code, status.stdout], [1, 'cluster ns/sample: no operator has looked at it yet\n'], status.stderr);
+  assert.deepEqual([status.code, status.stdout], [1, 'cluster ns/sample: not reconciled by an operator yet\n'], status.stderr);
 });

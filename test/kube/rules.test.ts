@@ -55,30 +55,30 @@ const breaking: Readonly<Record<string, Change>> = {
   },
   'as many names as count': { 'pools.0.nodes.names': ['a', 'b'] },
   'exactly one of directories and devices': { 'pools.0.drives.devices': { paths: ['/dev/nvme0n1'] } },
-  'every name once': { 'pools.0.drives.directories.names': ['d0', 'd0'] },
-  'every path once': { 'pools.0.drives': { devices: { paths: ['/dev/nvme0n1', '/dev/nvme0n1'] } } },
+  'unique names': { 'pools.0.drives.directories.names': ['d0', 'd0'] },
+  'unique paths': { 'pools.0.drives': { devices: { paths: ['/dev/nvme0n1', '/dev/nvme0n1'] } } },
   'three different ports': { network: { s3Port: 9000, peerPort: 9000 } },
-  'true: nodes listen at their own addresses, which the pod network does not have': { network: { host: false } },
+  'true: nodes listen on their host addresses, which the pod network does not have': { network: { host: false } },
   'at least 64Mi of memory': { io: { memory: '65535 kib' } },
   'a receiveWindow from 1M to 1024Gi': { network: { receiveWindow: '1.1TB' } },
-  'websiteDomains that are not in domains: a name is for S3 clients or for visitors': {
+  'websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint': {
     service: { domains: ['a.example.com'], websiteDomains: ['a.example.com'] },
   },
-  'another variable than NODE_NAME, which names the node': { pod: { env: [{ name: 'NODE_NAME', value: 'x' }] } },
-  'secretRef with the name of the Secret that holds the certificate, where mode is Accept or Require': {
+  'a variable other than NODE_NAME, which is reserved': { pod: { env: [{ name: 'NODE_NAME', value: 'x' }] } },
+  "secretRef with the name of the certificate's Secret if mode is Accept or Require": {
     tls: { peer: { mode: 'Accept' } },
   },
-  'kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault': {
+  'kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault': {
     encryption: { kms: { address: 'https://vault.example.com' } },
   },
   'secretRef or issuerRef, not both': { tls: { s3: { secretRef: { name: 'a' }, issuerRef: { name: 'b' } } } },
-  'no change: nodes find each other at peerPort, and cannot move there one by one': { network: { peerPort: 9101 } },
+  'no change: peerPort is immutable, because a rolling restart would partition the nodes': { network: { peerPort: 9101 } },
   'no change: region is immutable': { region: 'eu-west-1' },
-  'every pool that was there: pools are append-only': { 'pools.0.name': 'other' },
+  'every existing pool: pools are append-only': { 'pools.0.name': 'other' },
   'no change: count is immutable': { 'pools.0.nodes.count': 8 },
   'no change: drives are immutable': { 'pools.0.drives.directories.parent': '/mnt/other' },
-  'localhostProfile only where seccompProfile is Localhost': { pod: { localhostProfile: 'mine.json' } },
-  'no change: weight counts when the drives of a pool get their places': { 'pools.0.weight': 50 },
+  'localhostProfile only if seccompProfile is Localhost': { pod: { localhostProfile: 'mine.json' } },
+  'no change: weight is immutable': { 'pools.0.weight': 50 },
   'no change: erasure is immutable': { 'pools.0.erasure': { setSize: 4, parity: 1 } },
 };
 

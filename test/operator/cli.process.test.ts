@@ -49,7 +49,7 @@ const failing: readonly (readonly [readonly string[], RegExp])[] = [
   [['down', '--data', '/nonexistent'], /There is no cluster in \/nonexistent/],
   [['plan', '--file', '/nonexistent.yaml'], /Cannot read \/nonexistent\.yaml: ENOENT/],
   [['plan', '--file', path.join(import.meta.dirname, '../../package.json')], /package\.json: \d+ problems\n/],
-  [['local', 'start-node', 'p0-0', '--data', '/nonexistent'], /No cluster runs in \/nonexistent/],
+  [['local', 'start-node', 'p0-0', '--data', '/nonexistent'], /No cluster is running in \/nonexistent/],
 ];
 
 for (const [args, message] of failing) {

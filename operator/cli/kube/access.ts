@@ -19,7 +19,7 @@ export function connect(options: {
 }): Access {
   const config = new KubeConfig();
   const named = options.kubeconfig ?? process.env['KUBECONFIG'];
-  // Without a kubeconfig, the library would try an unprotected server on this machine.
+  // Without a kubeconfig, the library would fall back to an unauthenticated server on localhost.
   if (named === undefined && !existsSync(path.join(homedir(), '.kube', 'config')))
     throw new LocalError('There is no kubeconfig: expected ~/.kube/config, KUBECONFIG or --kubeconfig FILE');
   try {

@@ -1,4 +1,4 @@
-/** Describes a cluster for a terminal: first what needs attention and what that means for the data, then members and erasure sets. */
+/** Formats a cluster's status for a terminal: first the problems and their impact, then members and erasure sets. */
 import { type ConditionType, type Reason, reasons } from '../../api/reasons.ts';
 import type { ClusterStatus, Condition, MemberStatus } from '../../api/status.ts';
 import type { RawCluster } from '../../observe/observe.ts';
@@ -24,22 +24,22 @@ const ALSO_SHOWN: readonly string[] = ['Paused', 'CertificateExpiresSoon', 'Link
 
 export function describeCluster({ metadata, status }: RawCluster, warnings: readonly string[]): string {
   const title = `cluster ${metadata?.namespace}/${metadata?.name}`;
-  if (status?.conditions === undefined) return `${title}: no operator has looked at it yet`;
-  const old = status.observedGeneration === metadata?.generation ? [] : ['the operator has not seen the newest change of the resource yet'];
+  if (status?.conditions === undefined) return `${title}: not reconciled by an operator yet`;
+  const old = status.observedGeneration === metadata?.generation ? [] : ['the operator has not observed the latest generation yet'];
   const attention = [...old, ...status.conditions.filter(isNotable).map(describeCondition)];
   return [
     `${title}: ${summary(status)}`,
     ...(status.endpoints?.s3 === undefined ? [] : [`S3 at ${status.endpoints.s3}, cluster id ${status.clusterId}`]),
-    ...(status.masterKeys === undefined ? [] : [`new objects can be encrypted with master key ${status.masterKeys[0]}`]),
+    ...(status.masterKeys === undefined ? [] : [`master key for new objects: ${status.masterKeys[0]}`]),
     ...section('Needs attention', attention),
     ...section(
-      'Not used',
+      'Ineligible nodes',
       (status.candidates ?? []).map(({ nodeName, reason }) => `${nodeName}: ${reason}`),
     ),
     ...section('Members', memberLines(status.members ?? [])),
     ...section(
       'Sets that are not Healthy',
-      (status.sets ?? []).map(({ id, state, voting, reason }) => `set ${id} is ${state}, ${voting} slots vote: ${reason ?? ''}`),
+      (status.sets ?? []).map(({ id, state, voting, reason }) => `set ${id} is ${state}, ${voting} slots available: ${reason ?? ''}`),
     ),
     ...section('Latest warnings', warnings),
   ].join('\n');
@@ -48,10 +48,8 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
 function summary({ phase, membersReady, setsHealthy, writable, version }: ClusterStatus): string {
   return [
     phase ?? 'Pending',
-    ...(membersReady === undefined ? [] : [`${membersReady} nodes serve`]),
-    ...(setsHealthy === undefined
-      ? []
-      : [`${setsHealthy} sets are healthy`, writable === true ? 'all take writes' : 'not all take writes']),
+    ...(membersReady === undefined ? [] : [`${membersReady} nodes serving`]),
+    ...(setsHealthy === undefined ? [] : [`${setsHealthy} sets healthy`, writable === true ? 'all writable' : 'not all writable']),
     ...(version?.current === undefined ? [] : [`version ${version.current}`]),
   ].join(', ');
 }
@@ -63,7 +61,7 @@ function isNotable({ type, status, reason }: Condition): boolean {
 
 function describeCondition({ type, status, reason, message }: Condition): string {
   const impact = reasons[reason as Reason]?.impact;
-  const meaning = impact === undefined || impact.startsWith('none') ? '' : `\n    For the data: ${impact}`;
+  const meaning = impact === undefined || impact.startsWith('none') ? '' : `\n    Impact: ${impact}`;
   return `${type} is ${status} (${reason})${message === '' ? '' : `: ${message}`}${meaning}`;
 }
 

@@ -8,6 +8,7 @@ import { messageOf } from '../../../node/text/message-of.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
 import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
 import type { ClusterStatus } from '../../api/status.ts';
+import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { cannotSpareNode } from '../../desired/layout.ts';
 import { changedFields } from '../../desired/revision.ts';
@@ -49,8 +50,8 @@ async function describePlan(
   const title = `cluster ${namespace}/${name}`;
   const live = await readLive(access, { namespace, name });
   const refusal = await tryApply(access, document);
-  if (refusal?.final === true) return { lines: [`${title}: the API server refuses it: ${refusal.message}`], refused: true };
-  const notes = refusal === undefined ? [] : [`not tried on the API server: ${refusal.message}`];
+  if (refusal?.final === true) return { lines: [`${title}: the API server rejects it: ${refusal.message}`], refused: true };
+  const notes = refusal === undefined ? [] : [`server-side dry run skipped: ${refusal.message}`];
   const before = live === undefined ? undefined : validateCluster(asResource(live, { namespace, name }));
   if (live === undefined || before?.kind !== 'ok') {
     return { lines: [`${title} is new`, ...notes, ...describeNew(asked.cluster, await readNodes(access, { namespace }))], refused: false };
@@ -105,14 +106,14 @@ async function readNodes({ client }: Access, from: { readonly namespace: string 
 }
 
 function describeNew(cluster: OpenLakeCluster, nodes: readonly ObservedNode[] | string): readonly string[] {
-  if (typeof nodes === 'string') return [`which nodes it gets, cannot be said: ${nodes}`];
+  if (typeof nodes === 'string') return [`cannot determine its nodes: ${nodes}`];
   const result = planWith(cluster, { status: { observedGeneration: -1 }, nodes });
   if (result.kind === 'blocked') return [`it would wait: ${result.message}`];
   return [
     `members would be ${result.members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ')}`,
     ...result.layout.pools.map(
       ({ name, setSize, parity, writesLose, readsLose }) =>
-        `pool ${name}: ${setSize - parity} data and ${parity} parity shards; writes go on without ${writesLose.nodes} nodes, reads without ${readsLose.nodes}`,
+        `pool ${name}: ${setSize - parity} data and ${parity} parity shards; node failures tolerated: ${writesLose.nodes} for writes, ${readsLose.nodes} for reads`,
     ),
     ...result.warnings.map((warning) => `warning: ${warning}`),
   ];
@@ -127,9 +128,9 @@ function describeEffects(of: {
   const { before, after, status } = of;
   const pools = checkPools(after, status);
   if (pools.finding !== undefined && pools.kind === 'stop')
-    return [`it would not be carried out (${pools.finding.reason}): ${pools.finding.message}`];
+    return [`it would not be applied (${pools.finding.reason}): ${pools.finding.message}`];
   const notes = pools.finding === undefined ? [] : [`${pools.finding.reason}: ${pools.finding.message}`];
-  if (status.members === undefined || pools.kind === 'stop') return [...notes, 'no node was chosen yet, so nothing is restarted'];
+  if (status.members === undefined || pools.kind === 'stop') return [...notes, 'no nodes are selected yet, so no pod is restarted'];
   const [old, next] = [restartFieldsOf(before, status), restartFieldsOf(pools.cluster, status)];
   if (typeof next === 'string') return [...notes, `it would wait: ${next}`];
   const causes = new Map(
@@ -139,7 +140,7 @@ function describeEffects(of: {
   if (restarted.length === 0) return [...notes, 'no pod is restarted'];
   const pods = status.members.filter((member) => restarted.includes(member.pool)).length;
   const cause = [...new Set([...causes.values()].flat())].join(', ');
-  const unsafe = status.layout === undefined ? undefined : cannotSpareNode(status.layout, after.spec.update.availability);
+  const unsafe = status.layout === undefined ? undefined : cannotSpareNode(status.layout, keepOf(after.spec.update));
   return [
     ...notes,
     `${pods} pods of ${restarted.join(', ')} are restarted for ${cause}, one at a time${after.spec.paused ? ', once spec.paused is false' : ''}`,

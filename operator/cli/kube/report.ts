@@ -1,5 +1,5 @@
 /**
- * `kubectl openlake report`: writes a folder with everything that is needed to find a problem.
+ * `kubectl openlake report`: writes a support bundle.
  *
  * It contains no secrets: Secrets are not read, and environment variables are removed. What can't be read is listed in missing.txt.
  */
@@ -53,9 +53,9 @@ export async function writeReport(
   for (let first = 0; first < pods.length; first += PODS_AT_ONCE)
     await Promise.all(pods.slice(first, first + PODS_AT_ONCE).map((pod) => addPod(report, { access, pod })));
   if (report.missing.length > 0) report.write('missing.txt', `${report.missing.join('\n')}\n`);
-  const count = report.missing.length === 1 ? 'one thing' : `${report.missing.length} things`;
+  const count = report.missing.length === 1 ? '1 item' : `${report.missing.length} items`;
   const gaps = report.missing.length === 0 ? '' : `; ${count} could not be read, see missing.txt there`;
-  options.print(`wrote ${folder}${gaps}. Logs hold names of objects and addresses: look before you give it away.`);
+  options.print(`wrote ${folder}${gaps}. Logs contain object names and addresses: review them before sharing.`);
   return 0;
 }
 

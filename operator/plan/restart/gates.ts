@@ -15,6 +15,7 @@
 import type { ClusterSpec } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { LayoutStatus } from '../../api/status.ts';
+import { keepOf } from '../../api/update.ts';
 import { neededSlots } from '../../desired/sharing.ts';
 import { type Remainder, setsWithout, whyAway } from '../health/away.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
@@ -112,9 +113,8 @@ export function whyNotBack(
 
 /** An approved rollout passes where the layout itself can't spare a node, and only while nothing else is away. */
 function quorum(target: MemberFacts, input: SetsInput): Verdict {
-  const keep = input.update.availability === 'KeepReadable' ? 'Readable' : 'Writable';
   for (const { id, coding, size, own, left, missing } of input.remainders) {
-    const needed = neededSlots(coding, keep);
+    const needed = neededSlots(coding, keepOf(input.update));
     if (left >= needed) continue;
     const never = size - own < needed;
     if (never && input.approved && missing.length === 0) continue;

@@ -6,7 +6,7 @@ import { reasons } from '../../../operator/api/reasons.ts';
 
 test('the page and the table of reasons are the same', () => {
   const page = readFileSync(new URL('../../../docs/reference/reasons.md', import.meta.url), 'utf8');
-  const listed = [...page.matchAll(/^\| `(\w+)` \| ([\w, ]+) \| (.+) \|$/gm)].map(([, reason, place, impact]) => ({
+  const listed = [...page.matchAll(/^\| `(\w+)` \| ([\w, ]+) \| .+ \| (.+) \|$/gm)].map(([, reason, place, impact]) => ({
     reason,
     place,
     impact,

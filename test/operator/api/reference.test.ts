@@ -10,7 +10,7 @@ const page = readFileSync(new URL('../../../docs/reference/custom-resources.md',
 test('a row of the page has the default and the description from the schema', () => {
   const outdated = page.replace(/^\| `network\.s3Port` .*$/m, '| `network.s3Port` | `1` | outdated |');
   assert.notEqual(outdated, page);
-  assert.match(referencePage(outdated), /^\| `network\.s3Port` \| `9000` \| Port of a node for S3 clients\. \|$/m);
+  assert.match(referencePage(outdated), /^\| `network\.s3Port` \| `9000` \| Port of the S3 API\. \|$/m);
 });
 
 test('the table of default layouts is what the layout function chooses', () => {

@@ -63,7 +63,7 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'a name for both S3 clients and visitors',
     ({ spec }) => Object.assign(spec, { service: { domains: ['a.example.com'], websiteDomains: ['b.example.com', 'a.example.com'] } }),
-    'spec.service.websiteDomains = "a.example.com": expected websiteDomains that are not in domains: a name is for S3 clients or for visitors',
+    'spec.service.websiteDomains = "a.example.com": expected websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint',
   ],
   [
     'parity below set size',
@@ -103,12 +103,12 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'drive names once',
     ({ pool }) => Object.assign(pool, { drives: { directories: { parent: '/mnt', names: ['d0', 'd0'] } } }),
-    'spec.pools[0].drives.directories.names = "d0": expected every name once',
+    'spec.pools[0].drives.directories.names = "d0": expected unique names',
   ],
   [
     'device paths once',
     ({ pool }) => Object.assign(pool, { drives: { devices: { paths: ['/dev/sda', '/dev/sda'] } } }),
-    'spec.pools[0].drives.devices.paths = "/dev/sda": expected every path once',
+    'spec.pools[0].drives.devices.paths = "/dev/sda": expected unique paths',
   ],
   [
     'names excludes selector',
@@ -123,7 +123,7 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'names once',
     ({ pool }) => Object.assign(pool['nodes'] as object, { names: ['a', 'b', 'a', 'd'] }),
-    'spec.pools[0].nodes.names[2] = "a": expected another one than at [0]',
+    'spec.pools[0].nodes.names[2] = "a": expected a value different from entry [0]',
   ],
   [
     'ports distinct',
@@ -133,7 +133,7 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'host network only',
     ({ spec }) => Object.assign(spec, { network: { host: false } }),
-    'spec.network.host = false: expected true: nodes listen at their own addresses, which the pod network does not have',
+    'spec.network.host = false: expected true: nodes listen on their host addresses, which the pod network does not have',
   ],
   [
     'enough memory',
@@ -143,17 +143,17 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'NODE_NAME is ours',
     ({ spec }) => Object.assign(spec, { pod: { env: [{ name: 'NODE_NAME', value: 'x' }] } }),
-    'spec.pod.env = "NODE_NAME": expected another variable than NODE_NAME, which names the node',
+    'spec.pod.env = "NODE_NAME": expected a variable other than NODE_NAME, which is reserved',
   ],
   [
     'TLS needs a certificate',
     ({ spec }) => Object.assign(spec, { tls: { peer: { mode: 'Require' } } }),
-    'spec.tls.peer.secretRef is missing: expected secretRef with the name of the Secret that holds the certificate, where mode is Accept or Require',
+    "spec.tls.peer.secretRef is missing: expected secretRef with the name of the certificate's Secret if mode is Accept or Require",
   ],
   [
     'names of certificates',
     ({ spec }) => Object.assign(spec, { tls: { peer: { mode: 'Require', secretRef: { name: 'a' }, name: 'node-{node}.example' } } }),
-    'spec.tls.peer.name = "node-{node}.example": expected a lower-case DNS name, with {id} where the node id stands if it does',
+    'spec.tls.peer.name = "node-{node}.example": expected a lowercase DNS name, optionally with {id} for the node ID',
   ],
   [
     'at most 128 nodes',
@@ -163,7 +163,7 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
   [
     'pool names once',
     ({ spec, pool }) => Object.assign(spec, { pools: [pool, pool] }),
-    'spec.pools[1].name = "p0": expected another one than at [0]',
+    'spec.pools[1].name = "p0": expected a value different from entry [0]',
   ],
   ['cores', ({ spec }) => Object.assign(spec, { io: { cores: 0 } }), 'spec.io.cores = 0: expected "Auto" or an integer from 1 to 256'],
   [
@@ -182,7 +182,7 @@ const changes: readonly (readonly [Parameters<typeof sampleDocument>[0], string]
   [({ spec }) => Object.assign(spec, { region: 'eu-west-1' }), 'spec.region = "eu-west-1": expected no change: region is immutable'],
   [
     ({ spec }) => Object.assign(spec, { network: { peerPort: 9101 } }),
-    'spec.network.peerPort = 9101: expected no change: nodes find each other at peerPort, and cannot move there one by one',
+    'spec.network.peerPort = 9101: expected no change: peerPort is immutable, because a rolling restart would partition the nodes',
   ],
   [
     ({ pool }) => Object.assign(pool['nodes'] as object, { count: 8 }),
@@ -196,10 +196,7 @@ const changes: readonly (readonly [Parameters<typeof sampleDocument>[0], string]
     ({ pool }) => Object.assign(pool, { erasure: { setSize: 4, parity: 1 } }),
     'spec.pools[0].erasure = {"setSize":4,"parity":1}: expected no change: erasure is immutable',
   ],
-  [
-    ({ pool }) => Object.assign(pool, { name: 'p1' }),
-    'spec.pools = "without p0": expected every pool that was there: pools are append-only',
-  ],
+  [({ pool }) => Object.assign(pool, { name: 'p1' }), 'spec.pools = "without p0": expected every existing pool: pools are append-only'],
 ];
 
 for (const [change, message] of changes) {

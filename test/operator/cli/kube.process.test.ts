@@ -35,8 +35,8 @@ test('status says what needs attention and what it means for the data', async ()
   assert.ok(operator.lines.length > 0);
   const { code, output, errors } = await on(kube)('status', 'sample');
   assert.deepEqual([code, errors], [1, '']);
-  assert.match(output, /^cluster ns\/sample: Starting, 0\/4 nodes serve/);
-  assert.match(output, /Ready is False \(Bootstrapping\).*\n +For the data: not yet in service/);
+  assert.match(output, /^cluster ns\/sample: Starting, 0\/4 nodes serving/);
+  assert.match(output, /Ready is False \(Bootstrapping\).*\n +Impact: the cluster is not in service yet/);
   assert.match(output, /ID +NODE +POD +STATE +ENGINE +RDMA\n +0 +node-0 /);
   assert.match(output, /member 0: NoPod: there is no pod on node node-0 yet/);
 });
@@ -49,7 +49,7 @@ test('plan tells nodes and tolerance of a new cluster, and what would be refused
   const fresh = await run('plan', '--file', resourceFile());
   assert.deepEqual([fresh.code, fresh.errors], [0, '']);
   assert.match(fresh.output, /^cluster ns\/sample is new\nmembers would be 0: node-0, 1: node-1/);
-  assert.match(fresh.output, /pool p0: 2 data and 2 parity shards; writes go on without 1 nodes, reads without 2/);
+  assert.match(fresh.output, /pool p0: 2 data and 2 parity shards; node failures tolerated: 1 for writes, 2 for reads/);
   assert.equal(kube.store.get(place), undefined, 'nothing was written');
   const large = await run(
     'plan',
@@ -66,7 +66,7 @@ test('plan tells nodes and tolerance of a new cluster, and what would be refused
   assert.match(wrong.output, /spec\.region/);
   kube.fail('dryRun=All', { status: 422, reason: 'Invalid', times: 1 });
   const refused = await run('plan', '--file', resourceFile());
-  assert.deepEqual([refused.code, /the API server refuses it: .*422 Invalid/.test(refused.output)], [1, true], refused.output);
+  assert.deepEqual([refused.code, /the API server rejects it: .*422 Invalid/.test(refused.output)], [1, true], refused.output);
 });
 
 test('plan of a change names the fields and the pods that it restarts', async () => {
@@ -105,7 +105,7 @@ test('a report holds no secret, names what it could not read, and never writes i
   const before = kube.requests.length;
   const { code, output, errors } = await run('report', 'sample', '--output', target);
   assert.deepEqual([code, errors], [0, '']);
-  assert.match(output, /one thing could not be read/);
+  assert.match(output, /1 item could not be read/);
   const files = readdirSync(target, { recursive: true, encoding: 'utf8' });
   for (const file of ['status.txt', 'cluster.yaml', 'pods.yaml', 'nodes.yaml', 'events.yaml', 'logs/sample-p0-a.log', 'missing.txt'])
     assert.ok(files.includes(file), `${file} in ${files.join(', ')}`);
@@ -132,7 +132,7 @@ test('wrong usage and a missing cluster are said in a line', async () => {
   assert.match((await run('status')).errors, /There is no OpenLakeCluster in namespace ns/);
   assert.match((await run('status', '--context', 'other')).errors, /--context other: expected one of/);
   for (const [args, message] of [
-    [['plan'], /no --file/],
+    [['plan'], /--file is required/],
     [['report'], /0 arguments \(\): expected 1/],
     [['describe'], /no command describe: expected status, plan or report/],
     [['status', '--file', 'x'], /--file: status has no such option/],

@@ -183,7 +183,7 @@ test('a profile of the node, and SELinux, as the resource says', () => {
     profile: { type: 'Localhost', localhostProfile: 'mine.json' },
     seLinuxOptions: { type: 'spc_t' },
   });
-  assert.throws(() => confinementOf({ localhostProfile: 'mine.json' }), /localhostProfile only where seccompProfile is Localhost/);
+  assert.throws(() => confinementOf({ localhostProfile: 'mine.json' }), /localhostProfile only if seccompProfile is Localhost/);
 });
 
 /** The capabilities of a storage pod, and its user. */

@@ -23,15 +23,19 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
+          description: Whether the spec is applied.
         - name: Bucket
           type: string
           jsonPath: .status.bucketName
+          description: Name of the S3 bucket.
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
+          description: Name of the OpenLakeCluster.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          description: Reason of condition Ready. InForce means applied.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -39,10 +43,11 @@ spec:
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].message
           priority: 1
+          description: Message of condition Ready.
       schema:
         openAPIV3Schema:
           type: object
-          description: A bucket in an OpenLakeCluster.
+          description: An S3 bucket in an OpenLakeCluster, with its settings.
           required:
             - spec
           properties:
@@ -67,20 +72,20 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 63
-                      description: Its namespace, if it is another one. The cluster has to allow that.
+                      description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
                   required:
                     - name
                 bucketName:
                   type: string
                   pattern: ^[a-z0-9][-a-z0-9.]{1,61}[a-z0-9]$
                   maxLength: 63
-                  description: Name of the bucket. If absent, that of the resource. Immutable.
+                  description: Name of the bucket. Defaults to the name of the resource. Immutable.
                 versioning:
                   type: string
                   enum:
                     - Enabled
                     - Suspended
-                  description: "Whether older versions of objects are kept: `Enabled` or `Suspended`."
+                  description: "Versioning state of the bucket: `Enabled` or `Suspended`."
                 objectLock:
                   type: object
                   properties:
@@ -89,18 +94,18 @@ spec:
                       enum:
                         - GOVERNANCE
                         - COMPLIANCE
-                      description: How new objects are locked. Needs `days` or `years`.
+                      description: Default retention mode. Requires `days` or `years`.
                     days:
                       type: integer
                       minimum: 1
                       maximum: 36500
-                      description: For how many days.
+                      description: Default retention period in days.
                     years:
                       type: integer
                       minimum: 1
                       maximum: 100
-                      description: For how many years, instead of `days`.
-                  description: "Versions can be locked, which switches versioning on and can never be taken back. `{}`: only by uploads that ask for it."
+                      description: Default retention period in years.
+                  description: "Enables Object Lock and versioning. Cannot be disabled again. `{}`: no default retention."
                 encryption:
                   type: object
                   properties:
@@ -108,13 +113,13 @@ spec:
                       type: string
                       enum:
                         - AES256
-                      description: "`AES256`: under a master key of the cluster."
-                  description: "How new objects are encrypted on the drives. `{}`: not at all, unless their upload asks for it."
+                      description: "`AES256`: SSE-S3, with a master key of the cluster."
+                  description: "Default encryption of new objects. `{}`: objects are encrypted only if the request asks for it."
                 quota:
                   type: object
                   properties:
                     maxBytes:
-                      description: Bytes that it may hold, such as `500Gi`.
+                      description: Maximum total size, such as `500Gi`.
                       anyOf:
                         - type: integer
                         - type: string
@@ -123,8 +128,8 @@ spec:
                     maxObjects:
                       type: integer
                       minimum: 0
-                      description: Objects that it may hold.
-                  description: "What the bucket may hold. `{}`: no limits."
+                      description: Maximum number of objects.
+                  description: "Quota of the bucket. `{}`: no limits."
                 lifecycle:
                   type: array
                   items:
@@ -134,36 +139,36 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 255
-                        description: Any name.
+                        description: Identifier of the rule.
                       status:
                         type: string
                         enum:
                           - Enabled
                           - Disabled
                         default: Enabled
-                        description: "`Disabled`: the rule is kept, and does nothing."
+                        description: "`Enabled` or `Disabled`. A disabled rule is not applied."
                       filter:
                         type: object
                         properties:
                           prefix:
                             type: string
                             maxLength: 1024
-                            description: Only objects whose keys begin so.
+                            description: Matches objects whose keys have this prefix.
                           tags:
                             type: object
                             additionalProperties:
                               type: string
                               maxLength: 4096
                             maxProperties: 10
-                            description: Only objects with all of these tags.
+                            description: Matches objects that have all of these tags.
                           objectSizeGreaterThan:
                             type: integer
                             minimum: 0
-                            description: Only objects with more bytes.
+                            description: Matches objects larger than this, in bytes.
                           objectSizeLessThan:
                             type: integer
                             minimum: 1
-                            description: Only objects with fewer bytes.
+                            description: Matches objects smaller than this, in bytes.
                         default: {}
                       expiration:
                         type: object
@@ -172,14 +177,14 @@ spec:
                             type: integer
                             minimum: 1
                             maximum: 36500
-                            description: Objects go after so many days.
+                            description: Number of days after its creation at which an object expires.
                           date:
                             type: string
                             maxLength: 40
-                            description: Objects go at this midnight, such as `2030-01-01T00:00:00Z`.
+                            description: "Expiration date at midnight UTC: `2030-01-01T00:00:00Z`."
                           expiredObjectDeleteMarker:
                             type: boolean
-                            description: Delete markers go that have no older version.
+                            description: Removes delete markers with no noncurrent versions.
                       noncurrentVersionExpiration:
                         type: object
                         properties:
@@ -187,12 +192,12 @@ spec:
                             type: integer
                             minimum: 1
                             maximum: 36500
-                            description: Older versions go so many days after they were replaced.
+                            description: Number of days after which a noncurrent version expires, counted from when it became noncurrent.
                           newerNoncurrentVersions:
                             type: integer
                             minimum: 1
                             maximum: 100
-                            description: So many older versions of each object stay.
+                            description: Number of noncurrent versions of each object to retain.
                         required:
                           - noncurrentDays
                       abortIncompleteMultipartUpload:
@@ -202,14 +207,14 @@ spec:
                             type: integer
                             minimum: 1
                             maximum: 36500
-                            description: Uploads that nobody completed go after so many days.
+                            description: Number of days after which an incomplete multipart upload is aborted.
                         required:
                           - daysAfterInitiation
                   maxItems: 100
-                  description: "Rules by which objects go by themselves. `[]`: none."
+                  description: "Lifecycle rules. `[]`: none."
                 policy:
                   x-kubernetes-preserve-unknown-fields: true
-                  description: "Who else may use the bucket, in AWS's language, as text or as YAML. `{}`: no policy."
+                  description: "Bucket policy in the IAM policy language, as a JSON string or as YAML. `{}`: no policy."
                 cors:
                   type: array
                   items:
@@ -219,7 +224,7 @@ spec:
                         type: string
                         minLength: 1
                         maxLength: 255
-                        description: Any name.
+                        description: Identifier of the rule.
                       allowedOrigins:
                         type: array
                         items:
@@ -228,7 +233,7 @@ spec:
                           maxLength: 253
                         minItems: 1
                         maxItems: 32
-                        description: Websites whose scripts may use the bucket, such as `https://app.example.com`, or `*`.
+                        description: Origins that may send cross-origin requests, such as `https://app.example.com`, or `*`.
                       allowedMethods:
                         type: array
                         items:
@@ -237,7 +242,7 @@ spec:
                           maxLength: 253
                         minItems: 1
                         maxItems: 32
-                        description: "`GET`, `HEAD`, `PUT`, `POST`, `DELETE`."
+                        description: "Allowed HTTP methods: `GET`, `HEAD`, `PUT`, `POST`, `DELETE`."
                       allowedHeaders:
                         type: array
                         items:
@@ -246,7 +251,7 @@ spec:
                           maxLength: 253
                         minItems: 1
                         maxItems: 32
-                        description: Headers that requests may have, or `*`.
+                        description: Request headers that a preflight request may ask for, or `*`.
                       exposeHeaders:
                         type: array
                         items:
@@ -255,17 +260,17 @@ spec:
                           maxLength: 253
                         minItems: 1
                         maxItems: 32
-                        description: Headers of replies that scripts may read, such as `ETag`.
+                        description: Response headers that scripts may read, such as `ETag`.
                       maxAgeSeconds:
                         type: integer
                         minimum: 0
                         maximum: 86400
-                        description: How long browsers may remember this.
+                        description: How long browsers may cache a preflight.
                     required:
                       - allowedOrigins
                       - allowedMethods
                   maxItems: 100
-                  description: "Which websites may use the bucket from browsers. `[]`: none."
+                  description: "Cross-origin resource sharing (CORS) rules. `[]`: none."
                 tags:
                   type: object
                   additionalProperties:
@@ -279,7 +284,7 @@ spec:
                     - Retain
                     - Delete
                   default: Retain
-                  description: What happens to the bucket when the resource is deleted. `Delete` removes it if it is empty, and waits until it is.
+                  description: "`Retain` keeps the bucket when the resource is deleted. `Delete` waits until the bucket is empty and deletes it."
               required:
                 - clusterRef
               x-kubernetes-validations:
@@ -334,10 +339,10 @@ spec:
                 endpoint:
                   type: string
                   maxLength: 300
-                  description: Where S3 clients reach it.
+                  description: S3 endpoint of the cluster.
                 settings:
                   type: object
                   additionalProperties:
                     type: string
                     maxLength: 64
-                  description: "By setting: a hash of what was asked for and what the cluster made of it, by which changes of others are noticed."
+                  description: Hash of the desired and the stored value of each setting, used to detect drift.

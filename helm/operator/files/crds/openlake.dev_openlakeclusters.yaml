@@ -23,21 +23,27 @@ spec:
         - name: Phase
           type: string
           jsonPath: .status.phase
+          description: Overall state of the cluster.
         - name: Ready
           type: string
           jsonPath: .status.membersReady
+          description: Serving members / all members.
         - name: Sets
           type: string
           jsonPath: .status.setsHealthy
+          description: Healthy erasure sets / all erasure sets.
         - name: Healing
           type: string
           jsonPath: .status.healing
+          description: Drives that are healing, and objects left.
         - name: Writable
           type: boolean
           jsonPath: .status.writable
+          description: Whether every erasure set has write quorum.
         - name: Version
           type: string
           jsonPath: .status.version.current
+          description: Release that the nodes report.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -45,10 +51,12 @@ spec:
           type: string
           jsonPath: .status.poolNames
           priority: 1
+          description: Names of the pools.
         - name: Message
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].message
           priority: 1
+          description: Message of condition Ready.
       schema:
         openAPIV3Schema:
           type: object
@@ -74,7 +82,7 @@ spec:
                   type: string
                   pattern: ^[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}(-[a-z0-9.]{1,32})?$
                   maxLength: 48
-                  description: Release of the nodes, which is the tag of their image.
+                  description: Release of the storage nodes, used as the tag of the node image. Changing it starts a rolling upgrade.
                 image:
                   type: object
                   properties:
@@ -83,12 +91,12 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9._/:]{0,253}[a-z0-9])?$
                       maxLength: 255
                       default: your-registry.invalid/openlake/node
-                      description: Where you pushed the node image. The default leads nowhere, as no image is published.
+                      description: Repository of the node image. No image is published, so the default is a placeholder that must be replaced.
                     digest:
                       type: string
                       pattern: ^sha256:[0-9a-f]{64}$
                       maxLength: 71
-                      description: Selects the image, instead of the version as its tag.
+                      description: Image digest. If set, it selects the image instead of the tag in `version`.
                     pullPolicy:
                       type: string
                       enum:
@@ -96,7 +104,7 @@ spec:
                         - IfNotPresent
                         - Never
                       default: IfNotPresent
-                      description: "`Always`, `IfNotPresent` or `Never`."
+                      description: "Image pull policy: `Always`, `IfNotPresent` or `Never`."
                     pullSecrets:
                       type: array
                       items:
@@ -104,25 +112,25 @@ spec:
                         minLength: 1
                         maxLength: 253
                       maxItems: 8
-                      description: Names of Secrets, for a registry that needs a login.
+                      description: Names of image pull Secrets, for a private registry.
                   default:
                     repository: your-registry.invalid/openlake/node
                     pullPolicy: IfNotPresent
                 paused:
                   type: boolean
                   default: false
-                  description: Only observe and report. The operator writes nothing but the status.
+                  description: "Pauses reconciliation: the operator updates only the status."
                 region:
                   type: string
                   pattern: ^[a-z0-9][-a-z0-9]{0,62}$
                   maxLength: 63
                   default: us-east-1
-                  description: Region that S3 clients are told. Immutable.
+                  description: S3 region that the cluster reports to clients. Immutable.
                 adopt:
                   type: string
                   pattern: ^[0-9a-f]{32}$
                   maxLength: 32
-                  description: Id of a cluster whose drives hold data already, to serve that data with this resource.
+                  description: ID of an existing cluster (`status.clusterId`) whose drives this resource adopts, with their data.
                 pools:
                   type: array
                   items:
@@ -132,7 +140,7 @@ spec:
                         type: string
                         pattern: ^[a-z]([-a-z0-9]{0,18}[a-z0-9])?$
                         maxLength: 20
-                        description: Part of the names of pods. Immutable.
+                        description: Name of the pool, used in pod names. Immutable.
                       nodes:
                         type: object
                         properties:
@@ -140,14 +148,14 @@ spec:
                             type: integer
                             minimum: 1
                             maximum: 128
-                            description: How many nodes the pool has. Immutable.
+                            description: Number of nodes in the pool. Immutable.
                           gpu:
                             type: string
                             enum:
                               - Require
                               - Ignore
                             default: Require
-                            description: "`Require`: only nodes with a GPU are chosen. `Ignore`: any nodes."
+                            description: "`Require`: only nodes with a GPU are eligible. `Ignore`: GPUs are not considered."
                           rdma:
                             type: string
                             enum:
@@ -155,7 +163,7 @@ spec:
                               - Prefer
                               - Ignore
                             default: Prefer
-                            description: "`Require`: only nodes with RDMA are chosen. `Prefer`: those are chosen first. `Ignore`: any nodes."
+                            description: "`Require`: only nodes with RDMA are eligible. `Prefer`: they are selected first. `Ignore`: RDMA is not considered."
                           selector:
                             type: object
                             properties:
@@ -191,7 +199,7 @@ spec:
                                     - key
                                     - operator
                                 maxItems: 16
-                            description: Only nodes whose labels match. Not together with `names`.
+                            description: Label selector for eligible nodes. Cannot be combined with `names`.
                           names:
                             type: array
                             items:
@@ -201,7 +209,7 @@ spec:
                             minItems: 1
                             maxItems: 128
                             x-kubernetes-list-type: set
-                            description: Exactly these nodes, whatever `gpu` and `rdma` say. Not together with `selector`.
+                            description: Explicit node names. Overrides `gpu` and `rdma`. Cannot be combined with `selector`.
                           resources:
                             type: array
                             items:
@@ -209,14 +217,14 @@ spec:
                               minLength: 1
                               maxLength: 316
                             maxItems: 8
-                            description: Further resources that a node must have available.
+                            description: Additional resources that an eligible node must have allocatable.
                           topologyKey:
                             type: string
                             minLength: 1
                             maxLength: 316
                             default: topology.kubernetes.io/zone
-                            description: Label of nodes whose values are zones. The slots of an erasure set are spread over zones.
-                        description: Which nodes the pool gets. Looked at once, when its members are chosen; from then on `status.members` counts.
+                            description: Node label that identifies the failure domain. The slots of an erasure set are spread across its values.
+                        description: Node selection. Evaluated once; afterwards `status.members` determines the nodes of the pool.
                         required:
                           - count
                         x-kubernetes-validations:
@@ -248,8 +256,8 @@ spec:
                                   - Strict
                                   - Directory
                                 default: Strict
-                                description: "`Strict`: each directory must be a mount point with XFS or ext4. `Directory`: plain directories, for trials."
-                            description: "Drives as directories: each of `names` below `parent`. Either this or `devices`. `parent` and `names` are immutable."
+                                description: "`Strict`: each directory must be an XFS or ext4 mount point. `Directory`: any directory, for evaluation."
+                            description: "Directory drives: each of `names` under `parent`. Cannot be combined with `devices`. The paths are immutable."
                             required:
                               - parent
                               - names
@@ -264,21 +272,21 @@ spec:
                                   maxLength: 256
                                 minItems: 1
                                 maxItems: 64
-                            description: Drives as whole raw devices, by their `paths`. Pods become privileged. Immutable.
+                            description: Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.
                             required:
                               - paths
                           adoptBlank:
                             type: boolean
                             default: true
-                            description: "A blank drive in the place of a lost one replaces it and is healed. `false`: the node refuses it."
-                        description: The drives that each node of the pool has.
+                            description: Whether a blank drive at the path of a lost one automatically replaces it and is healed. If false, it is rejected.
+                        description: Drives of each node in the pool.
                         x-kubernetes-validations:
                           - rule: has(self.directories) != has(self.devices)
                             message: expected exactly one of directories and devices
                           - rule: "!has(self.directories) || self.directories.names.all(n, self.directories.names.exists_one(x, x == n))"
-                            message: expected every name once
+                            message: expected unique names
                           - rule: "!has(self.devices) || self.devices.paths.all(n, self.devices.paths.exists_one(x, x == n))"
-                            message: expected every path once
+                            message: expected unique paths
                       erasure:
                         type: object
                         properties:
@@ -286,13 +294,13 @@ spec:
                             type: integer
                             minimum: 2
                             maximum: 16
-                            description: Data and parity shards of an erasure set. Divides the number of drives in the pool.
+                            description: Number of data plus parity shards per erasure set. Must divide the number of drives in the pool.
                           parity:
                             type: integer
                             minimum: 1
                             maximum: 15
-                            description: "Parity shards: how many shards of an object may be lost."
-                        description: How objects are coded. If absent, with the least parity that lets writes go on without one node. Immutable.
+                            description: "Number of parity shards: how many shards an object can lose."
+                        description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down. Immutable.
                         required:
                           - setSize
                           - parity
@@ -301,7 +309,7 @@ spec:
                         minimum: 0
                         maximum: 1000000
                         default: 100
-                        description: Share of the objects that the pool gets, compared with other pools. Immutable.
+                        description: "Placement weight: the share of objects that this pool receives, relative to other pools. Immutable."
                     required:
                       - name
                       - nodes
@@ -318,18 +326,18 @@ spec:
                       - rule: has(self.erasure) == has(oldSelf.erasure) && (!has(self.erasure) || self.erasure == oldSelf.erasure)
                         message: "expected no change: erasure is immutable"
                       - rule: self.weight == oldSelf.weight
-                        message: "expected no change: weight counts when the drives of a pool get their places"
+                        message: "expected no change: weight is immutable"
                   minItems: 1
                   maxItems: 16
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
-                  description: "Nodes with equal drives, in 1 to 16 pools. All are there from the start: a pool that is added later is not used."
+                  description: "1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used."
                   x-kubernetes-validations:
                     - rule: self.map(p, p.nodes.count).sum() <= 128
                       message: expected at most 128 nodes in all pools together
                     - rule: oldSelf.all(o, self.exists(n, n.name == o.name))
-                      message: "expected every pool that was there: pools are append-only"
+                      message: "expected every existing pool: pools are append-only"
                 transport:
                   type: object
                   properties:
@@ -341,13 +349,13 @@ spec:
                           pattern: ^(None|Auto|[a-z0-9][-a-z0-9.]{0,126}/[A-Za-z0-9][-._A-Za-z0-9]{0,126})$
                           maxLength: 255
                           default: None
-                          description: "Device-plugin resource that pods ask for, to use RDMA. `Auto`: the `rdma/` resource that all members of a pool offered when they were chosen, if there is exactly one."
+                          description: "Device plugin resource that pods request for RDMA, or `None`. `Auto`: the `rdma/` resource that all members of a pool advertised when they were selected, if there is exactly one."
                         count:
                           type: integer
                           minimum: 1
                           maximum: 64
                           default: 1
-                          description: How many of that resource a pod asks for.
+                          description: Quantity of that resource that each pod requests.
                       default:
                         resource: None
                         count: 1
@@ -365,10 +373,10 @@ spec:
                         - Uring
                         - Poll
                       default: Auto
-                      description: "How nodes read, write and send: with io_uring (`Uring`), with epoll (`Poll`), or with io_uring where it works (`Auto`)."
+                      description: "I/O engine: `Uring` (io_uring), `Poll` (epoll), or `Auto` (io_uring if it is available, otherwise epoll)."
                     cores:
                       default: Auto
-                      description: "Data-plane threads of a node. `Auto`: two for each drive, from 4 to 32, and at most one for each core of the pod."
+                      description: "Data plane threads per node. `Auto`: two per drive, from 4 to 32, and at most one per CPU of the pod."
                       anyOf:
                         - type: integer
                         - type: string
@@ -382,7 +390,7 @@ spec:
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
                       maxLength: 20
                       default: 8Gi
-                      description: Memory of a node's data plane, at least 64Mi.
+                      description: Memory budget of a node's data plane. At least 64Mi.
                   default:
                     engine: Auto
                     cores: Auto
@@ -396,25 +404,25 @@ spec:
                     host:
                       type: boolean
                       default: true
-                      description: Use the host's network. Must be true, as nodes listen at the addresses of their hosts.
+                      description: Whether pods use the host network. Must be true, because nodes listen on their host addresses.
                     s3Port:
                       type: integer
                       minimum: 1
                       maximum: 65535
                       default: 9000
-                      description: Port of a node for S3 clients.
+                      description: Port of the S3 API.
                     peerPort:
                       type: integer
                       minimum: 1
                       maximum: 65535
                       default: 9001
-                      description: Port of a node for other nodes. Immutable.
+                      description: Port for traffic between nodes. Immutable.
                     adminPort:
                       type: integer
                       minimum: 1
                       maximum: 65535
                       default: 9002
-                      description: Port of a node for its admin API, probes and metrics.
+                      description: Port of the admin API, probes and metrics.
                     rdma:
                       type: string
                       enum:
@@ -422,7 +430,7 @@ spec:
                         - "Off"
                         - Required
                       default: Auto
-                      description: "Whether nodes move objects into and out of memory that clients registered. `Auto`: where libfabric is there, as in the image. `Required`: a node does not start without a card for it, and uses no TCP instead."
+                      description: "S3 over RDMA, to and from memory that clients register. `Auto`: enabled if libfabric is installed, as in the image. `Required`: a node does not start without an RDMA NIC, and does not fall back to TCP. `Off`: disabled."
                     rdmaDevices:
                       type: array
                       items:
@@ -431,7 +439,7 @@ spec:
                         maxLength: 63
                       minItems: 1
                       maxItems: 64
-                      description: Devices or network interfaces that may be used for that, such as `mlx5_0`. Without it, whichever leads to a client.
+                      description: RDMA devices or network interfaces to use, such as `mlx5_0`. Defaults to any that has a route to the client.
                     rdmaClientNetworks:
                       type: array
                       items:
@@ -440,12 +448,12 @@ spec:
                         maxLength: 43
                       minItems: 1
                       maxItems: 64
-                      description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Without it, any address.
+                      description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.
                     receiveWindow:
                       type: string
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
                       maxLength: 20
-                      description: What other nodes may have under way to a node at once, such as `16Mi`. Without it, as much as keeps its port busy.
+                      description: Maximum bytes in flight to a node from its peers, such as `16Mi`. Defaults to enough to saturate its link.
                     rdmaLinks:
                       type: string
                       enum:
@@ -453,7 +461,7 @@ spec:
                         - "Off"
                         - Always
                       default: Auto
-                      description: "Whether large messages between nodes go by RDMA, which encrypts nothing. `Auto`: where nodes have a device and no TLS between them. `Always`: beside TLS too."
+                      description: "Whether large messages between nodes use RDMA, which is not encrypted. `Auto`: if nodes have an RDMA device and mTLS is disabled. `Always`: also with mTLS. `Off`: never."
                   default:
                     host: true
                     s3Port: 9000
@@ -463,13 +471,13 @@ spec:
                     rdmaLinks: Auto
                   x-kubernetes-validations:
                     - rule: self.host
-                      message: "expected true: nodes listen at their own addresses, which the pod network does not have"
+                      message: "expected true: nodes listen on their host addresses, which the pod network does not have"
                     - rule: self.s3Port != self.peerPort && self.s3Port != self.adminPort && self.peerPort != self.adminPort
                       message: expected three different ports
                     - rule: "!has(self.receiveWindow) || [quantity(self.receiveWindow.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(window, window.compareTo(quantity('1M')) >= 0 && window.compareTo(quantity('1Ti')) <= 0)"
                       message: expected a receiveWindow from 1M to 1024Gi
                     - rule: self.peerPort == oldSelf.peerPort
-                      message: "expected no change: nodes find each other at peerPort, and cannot move there one by one"
+                      message: "expected no change: peerPort is immutable, because a rolling restart would partition the nodes"
                 tls:
                   type: object
                   properties:
@@ -483,7 +491,7 @@ spec:
                             - Accept
                             - Require
                           default: Disabled
-                          description: "TLS between nodes. `Disabled`: links are authenticated, but not encrypted. `Accept`: encrypted where both ends can, as a step towards `Require`: no link without TLS. Nodes change it while they run, in steps."
+                          description: "mTLS between nodes. `Disabled`: links are authenticated but not encrypted. `Accept`: encrypted if both ends support it. `Require`: always encrypted. The operator applies a change in steps, without restarts."
                         secretRef:
                           type: object
                           properties:
@@ -491,7 +499,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                          description: Secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. All nodes show this certificate.
+                          description: Secret with `tls.crt`, `tls.key` and `ca.crt` (cert-manager's format). All nodes present it.
                           required:
                             - name
                         caSecretRef:
@@ -506,19 +514,19 @@ spec:
                               minLength: 1
                               maxLength: 253
                               default: ca.crt
-                          description: Secret and key with the authorities to trust, instead of the `ca.crt` of `secretRef`.
+                          description: Secret and key with the CA bundle to trust. Overrides the `ca.crt` of `secretRef`.
                           required:
                             - name
                         name:
                           type: string
                           pattern: ^([a-z0-9]|\{id\})(([-a-z0-9.]|\{id\})*([a-z0-9]|\{id\}))?$
                           maxLength: 253
-                          description: Name that the certificate is for. With `{id}` in it, the certificate must be for the name of every node. If absent, NAME-nodes.NAMESPACE.svc.
+                          description: DNS name that the certificate must be valid for. `{id}` expands to the ID of each node, and the certificate must then cover all nodes. Defaults to NAME-nodes.NAMESPACE.svc.
                       default:
                         mode: Disabled
                       x-kubernetes-validations:
                         - rule: self.mode == 'Disabled' || has(self.secretRef)
-                          message: expected secretRef with the name of the Secret that holds the certificate, where mode is Accept or Require
+                          message: expected secretRef with the name of the certificate's Secret if mode is Accept or Require
                     s3:
                       type: object
                       properties:
@@ -530,7 +538,7 @@ spec:
                             - Accept
                             - Require
                           default: Auto
-                          description: "TLS with S3 clients. `Accept`: clients may come with TLS or without, on the same port. `Require`: requests without TLS are refused, but for probes. `Auto`: `Accept` with `secretRef` or `issuerRef`, and for a cluster that is made where cert-manager is installed; else `Disabled`. Nodes change it while they run."
+                          description: "TLS for S3 clients. `Accept`: HTTPS and HTTP on the same port. `Require`: HTTP is rejected, except for probes. `Auto`: `Accept` if `secretRef` or `issuerRef` is set, or if cert-manager was installed when the cluster was created; otherwise `Disabled`. Changes are applied without restarts."
                         secretRef:
                           type: object
                           properties:
@@ -538,7 +546,7 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
-                          description: Secret with `tls.crt` and `tls.key`, as cert-manager makes it. The certificate must be for the names by which clients reach the cluster. If absent, the operator asks cert-manager for one, in the Secret NAME-s3-tls.
+                          description: TLS Secret with `tls.crt` and `tls.key`. The certificate must cover the names that clients connect to. If unset, the operator requests a certificate from cert-manager, in the Secret NAME-s3-tls.
                           required:
                             - name
                         issuerRef:
@@ -558,7 +566,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                               default: cert-manager.io
-                          description: "The issuer that cert-manager uses: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. If absent, the cluster gets an authority of its own."
+                          description: "cert-manager issuer: `name`, `kind` (`Issuer` or `ClusterIssuer`) and `group`. Defaults to a CA for this cluster."
                           required:
                             - name
                       default:
@@ -602,7 +610,7 @@ spec:
                           - secretRef
                       minItems: 1
                       maxItems: 2
-                      description: One or two Secrets with root keys. Both are valid, so that keys can be replaced. If absent, one is generated.
+                      description: One or two Secrets with root credentials. Both are valid, which allows rotation. If unset, one is generated.
                   default: {}
                 allowedNamespaces:
                   type: object
@@ -614,7 +622,7 @@ spec:
                         - All
                         - Selector
                       default: Same
-                      description: "Namespaces whose buckets and users may be in this cluster. `Same`: only its own. `Selector`: those with the labels of `selector`."
+                      description: "Namespaces that may create buckets and users in this cluster: `Same` (its own), `All`, or `Selector`."
                     selector:
                       type: object
                       properties:
@@ -650,13 +658,13 @@ spec:
                               - key
                               - operator
                           maxItems: 16
-                      description: "Labels of namespaces, with `from: Selector`."
+                      description: "Label selector for namespaces. Used with `from: Selector`."
                     complianceLock:
                       type: string
                       enum:
                         - Allow
                         - Deny
-                      description: Whether other namespaces may lock objects in COMPLIANCE mode, which no administrator can undo. If absent, `Allow`. With `Deny`, a bucket keeps a default retention that it has.
+                      description: Whether other namespaces may use Object Lock in COMPLIANCE mode, which no administrator can override. Defaults to `Allow`. `Deny` does not remove a default retention that a bucket already has.
                   default:
                     from: Same
                 encryption:
@@ -666,7 +674,7 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]{0,30}[a-z0-9])?$
                       maxLength: 32
-                      description: "Id of the master key for new objects. Another id replaces the key: the operator makes one if there is none of this id, and nodes use it once all of them have it. If absent, the key in use stays."
+                      description: "ID of the master key for new objects. Changing it rotates the key: the operator generates the key if it does not exist, and nodes use it once all of them have it. If unset, the current key stays in use."
                     kms:
                       type: object
                       properties:
@@ -674,17 +682,17 @@ spec:
                           type: string
                           pattern: ^https?://[^ /@?#]+(/[^ ?#]*)?$
                           maxLength: 1024
-                          description: URL of a Vault server, for objects with SSE-KMS.
+                          description: URL of the Vault server that provides keys for SSE-KMS.
                         mount:
                           type: string
                           pattern: ^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$
                           maxLength: 256
-                          description: Path of its transit engine. If absent, `transit`.
+                          description: Mount path of the transit secrets engine. Defaults to `transit`.
                         key:
                           type: string
                           pattern: ^[A-Za-z0-9_.-]{1,128}$
                           maxLength: 128
-                          description: Key for objects whose request or bucket names none.
+                          description: Default transit key, used if neither the request nor the bucket specifies one.
                         tokenSecretRef:
                           type: object
                           properties:
@@ -697,7 +705,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                               default: token
-                          description: Secret with a token that may use the keys. Nodes renew it. It takes precedence over `kubernetesAuth`.
+                          description: Secret with a Vault token that may use the keys. Nodes renew it. Takes precedence over `kubernetesAuth`.
                           required:
                             - name
                         kubernetesAuth:
@@ -707,12 +715,12 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 256
-                              description: Role of Vault's Kubernetes auth method that nodes log in to.
+                              description: Role of Vault's Kubernetes auth method that nodes log in with.
                             mount:
                               type: string
                               pattern: ^[A-Za-z0-9_.-]+(/[A-Za-z0-9_.-]+)*$
                               maxLength: 256
-                              description: Path of the auth method. If absent, `kubernetes`.
+                              description: Mount path of the auth method. Defaults to `kubernetes`.
                             audience:
                               type: string
                               minLength: 1
@@ -733,7 +741,7 @@ spec:
                               minLength: 1
                               maxLength: 253
                               default: ca.crt
-                          description: Secret with the authorities of the server, if they are not well known.
+                          description: Secret with the CA bundle of the Vault server, if it uses a private CA.
                           required:
                             - name
                       required:
@@ -741,7 +749,7 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.kms) || has(self.kms.tokenSecretRef) || has(self.kms.kubernetesAuth)"
-                      message: expected kms with tokenSecretRef or kubernetesAuth, by which nodes authenticate to Vault
+                      message: expected kms with tokenSecretRef or kubernetesAuth, which nodes use to authenticate to Vault
                 service:
                   type: object
                   properties:
@@ -759,7 +767,7 @@ spec:
                         - Local
                         - Cluster
                       default: Cluster
-                      description: "`Cluster`: clients reach the storage node on their own machine while it serves (Kubernetes 1.34 or newer), else any other. `Local`: only the one on their own machine, and none while it restarts."
+                      description: "`Cluster`: clients prefer the storage node on their own host (Kubernetes 1.34 or newer) and fall back to any other. `Local`: clients use only the node on their own host, and have no endpoint while it restarts."
                     annotations:
                       type: object
                       additionalProperties:
@@ -779,7 +787,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$
                         maxLength: 253
                       maxItems: 16
-                      description: DNS names under which clients may name the bucket by the host, as `BUCKET.s3.example.com`. If absent, they name it by the path.
+                      description: Domains for virtual-hosted-style requests, such as `BUCKET.s3.example.com`. If unset, only path-style works.
                     accessLog:
                       type: string
                       enum:
@@ -787,17 +795,17 @@ spec:
                         - Changes
                         - All
                       default: "Off"
-                      description: "Which S3 requests get a line of JSON in the output of the pod that served them. `Changes`: those that change buckets, their settings, or users and their keys."
+                      description: "Which S3 requests are logged as JSON to the output of the pod that served them: `Off`, `All`, or `Changes` (changes of buckets, bucket settings, users and access keys)."
                     accessLogBucket:
                       type: string
                       pattern: ^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[!-~]{0,512})?$
                       maxLength: 576
-                      description: "Where these lines are delivered too: `BUCKET`, or `BUCKET/PREFIX`. If absent, nowhere."
+                      description: "Bucket that also receives the access log: `BUCKET` or `BUCKET/PREFIX`. If unset, the log is not delivered."
                     logDeliverySeconds:
                       type: integer
                       minimum: 1
                       maximum: 86400
-                      description: How long a node gathers lines before it writes them into a bucket; also of the logs that buckets ask for. If absent, 60.
+                      description: Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.
                     websiteDomains:
                       type: array
                       items:
@@ -805,14 +813,14 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$
                         maxLength: 253
                       maxItems: 16
-                      description: DNS names under which buckets are websites, as `http://BUCKET.web.example.com:9000/`. If absent, none is.
+                      description: Domains for static website hosting, such as `http://BUCKET.web.example.com:9000/`. If unset, it is disabled.
                   default:
                     type: ClusterIP
                     internalTrafficPolicy: Cluster
                     accessLog: "Off"
                   x-kubernetes-validations:
                     - rule: "!has(self.domains) || !has(self.websiteDomains) || !self.websiteDomains.exists(n, n in self.domains)"
-                      message: "expected websiteDomains that are not in domains: a name is for S3 clients or for visitors"
+                      message: "expected websiteDomains that are not in domains: a name is either an S3 endpoint or a website endpoint"
                 pod:
                   type: object
                   properties:
@@ -837,7 +845,7 @@ spec:
                             x-kubernetes-int-or-string: true
                             maxLength: 32
                           maxProperties: 16
-                      description: "Requests and limits. What they leave out is requested by default: 1 processor, and the memory that `io.memory` needs."
+                      description: "Resource requests and limits. Default requests: 1 CPU, and the memory that `io.memory` requires."
                     tolerations:
                       type: array
                       items:
@@ -864,23 +872,23 @@ spec:
                             type: integer
                             minimum: 0
                       maxItems: 32
-                      description: Added to the tolerations for taints of GPU nodes, which pods always have.
+                      description: Tolerations in addition to the built-in ones for the taints of GPU nodes.
                     priorityClassName:
                       type: string
                       maxLength: 253
-                      description: Of storage pods and drain guards. If absent, the class that the operator's chart makes, above ordinary jobs.
+                      description: PriorityClass of storage and guard pods. Defaults to the class from the operator's chart, above ordinary jobs.
                     seccompProfile:
                       type: string
                       enum:
                         - Unconfined
                         - RuntimeDefault
                         - Localhost
-                      description: "`Localhost` is a profile on the node. If absent, `RuntimeDefault` with `io.engine: Poll`, else `Unconfined`, as the profiles of container runtimes forbid io_uring."
+                      description: "Seccomp profile type. Defaults to `RuntimeDefault` with `io.engine: Poll`, otherwise to `Unconfined`, because the default profiles of container runtimes block io_uring."
                     localhostProfile:
                       type: string
                       pattern: ^[A-Za-z0-9][-._A-Za-z0-9]*(/[A-Za-z0-9][-._A-Za-z0-9]*)*$
                       maxLength: 256
-                      description: File of the `Localhost` profile, below the kubelet's folder. If absent, `openlake/node.json`, which the operator's chart can install.
+                      description: Path of the `Localhost` profile in the kubelet's seccomp directory. Defaults to `openlake/node.json`, which the operator's chart can install.
                     seLinuxOptions:
                       type: object
                       properties:
@@ -900,16 +908,16 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 128
-                      description: SELinux label of the processes. If absent, the container runtime chooses it.
+                      description: SELinux context of the containers. If unset, the container runtime assigns one.
                     runAsUser:
                       type: integer
                       minimum: 0
                       maximum: 2147483647
-                      description: If absent, root, as new filesystems belong to it.
+                      description: UID of the node. Defaults to root, which owns new filesystems.
                     serviceAccountName:
                       type: string
                       maxLength: 253
-                      description: An existing ServiceAccount. If absent, one is made.
+                      description: Existing ServiceAccount. If unset, one is created.
                     env:
                       type: array
                       items:
@@ -929,27 +937,27 @@ spec:
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
                         - name
-                      description: Further environment variables, except `NODE_NAME`.
+                      description: Additional environment variables. `NODE_NAME` is reserved.
                     labels:
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 4096
                       maxProperties: 32
-                      description: Added to the operator's own labels of storage pods.
+                      description: Additional labels of storage pods.
                     annotations:
                       type: object
                       additionalProperties:
                         type: string
                         maxLength: 4096
                       maxProperties: 32
-                      description: Added to the operator's own annotations of storage pods.
+                      description: Additional annotations of storage pods.
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.env) || self.env.all(e, e.name != 'NODE_NAME')"
-                      message: expected another variable than NODE_NAME, which names the node
+                      message: expected a variable other than NODE_NAME, which is reserved
                     - rule: "!has(self.localhostProfile) || (has(self.seccompProfile) && self.seccompProfile == 'Localhost')"
-                      message: expected localhostProfile only where seccompProfile is Localhost
+                      message: expected localhostProfile only if seccompProfile is Localhost
                 update:
                   type: object
                   properties:
@@ -959,14 +967,16 @@ spec:
                         - Rolling
                         - OnApproval
                       default: Rolling
-                      description: "`Rolling`: nodes restart one after another by themselves. `OnApproval`: each rollout waits for an annotation."
+                      description: "`Rolling`: nodes restart automatically, one at a time. `OnApproval`: each rollout waits for an annotation."
                     availability:
                       type: string
                       enum:
+                        - Writable
+                        - Readable
                         - KeepWritable
                         - KeepReadable
                       default: KeepWritable
-                      description: "What must go on while a node restarts: reads and writes (`KeepWritable`), or only reads (`KeepReadable`)."
+                      description: "Quorum to keep during a restart: `Writable` or `Readable`. `KeepWritable` and `KeepReadable` are synonyms."
                     minReadySeconds:
                       type: integer
                       minimum: 0
@@ -978,7 +988,7 @@ spec:
                       minimum: 10
                       maximum: 86400
                       default: 900
-                      description: If a restarted node is not back by then, no other one restarts. A new cluster goes into service without members that never started once no other one has become ready for this long.
+                      description: If a restarted node is not ready by this deadline, the rollout stops. A new cluster enters service without members that never started once no other member has become ready for this long.
                   default:
                     type: Rolling
                     availability: KeepWritable
@@ -990,20 +1000,20 @@ spec:
                     guard:
                       type: boolean
                       default: true
-                      description: Let the drain of a node wait until every erasure set can spare it.
+                      description: Blocks a node drain, with PodDisruptionBudgets, until every erasure set tolerates it.
                     keep:
                       type: string
                       enum:
                         - Writable
                         - Readable
                       default: Writable
-                      description: "What must go on while nodes are drained: reads and writes (`Writable`), or only reads (`Readable`)."
+                      description: "Quorum to keep during node drains: `Writable` (reads and writes) or `Readable` (reads only)."
                     maxUnavailableNodes:
                       type: integer
                       minimum: 1
                       maximum: 128
                       default: 1
-                      description: How many nodes that share erasure sets may be drained at a time. Never more than the sets can spare.
+                      description: Maximum number of nodes with shared erasure sets that may be drained at once. Capped at what the sets tolerate.
                   default:
                     guard: true
                     keep: Writable
@@ -1031,7 +1041,7 @@ spec:
                     - Stopped
                 bootstrapped:
                   type: boolean
-                  description: Whether the cluster was in service once. Never becomes false again.
+                  description: Whether the cluster has entered service. Never reverts to false.
                 clusterId:
                   type: string
                   maxLength: 32
@@ -1076,7 +1086,7 @@ spec:
                               pattern: ^[0-9]{1,10}/[0-9]{1,2}$
                               maxLength: 13
                             maxItems: 16
-                            description: Each slot as node id/drive. Kept short, as there may be thousands.
+                            description: The slots, each as `MEMBER/DRIVE`. The format is compact because there may be thousands.
                         required:
                           - id
                           - pool
@@ -1144,7 +1154,7 @@ spec:
                         type: integer
                         minimum: 0
                         maximum: 4294967295
-                        description: Never changes, and is never used for another member.
+                        description: Permanent ID of the member. Never reused.
                       pool:
                         type: string
                         maxLength: 20
@@ -1180,7 +1190,7 @@ spec:
                       revision:
                         type: string
                         maxLength: 64
-                        description: Revision of the template that its pod was made from.
+                        description: Revision of the template that its pod was created from.
                       configHash:
                         type: string
                         maxLength: 64
@@ -1191,7 +1201,7 @@ spec:
                       rdma:
                         type: string
                         maxLength: 256
-                        description: Devices that S3 over RDMA uses on this node, such as `mlx5_0 (verbs)`, or why there are none.
+                        description: Devices used for S3 over RDMA, such as `mlx5_0 (verbs)`, or why there are none.
                       healing:
                         type: object
                         properties:
@@ -1199,14 +1209,14 @@ spec:
                             type: integer
                           objectsDone:
                             type: integer
-                            description: Since the process of the node started.
+                            description: Objects healed since the node process started.
                           objectsLeft:
                             type: integer
-                            description: Absent until the other nodes were asked.
+                            description: Objects left to heal. Unset until the peers have been queried.
                           minutesLeft:
                             type: integer
-                            description: At the pace so far. Absent where it is not known.
-                        description: Progress of its drives that lack something. Numbers are rounded to two digits.
+                            description: Estimated time left at the current rate. Unset if unknown.
+                        description: Healing progress of the member's drives, rounded to two significant digits.
                         required:
                           - drives
                           - objectsDone
@@ -1223,7 +1233,7 @@ spec:
                 poolNames:
                   type: string
                   maxLength: 400
-                  description: All names in one text, for a column of kubectl.
+                  description: Comma-separated pool names, for `kubectl get`.
                 membersReady:
                   type: string
                   maxLength: 16
@@ -1245,6 +1255,7 @@ spec:
                           - Unknown
                       voting:
                         type: integer
+                        description: Number of available slots, which count toward the read and write quorums.
                       reason:
                         type: string
                         maxLength: 512
@@ -1253,7 +1264,7 @@ spec:
                       - state
                       - voting
                   maxItems: 50
-                  description: The first 50 sets that are not Healthy.
+                  description: The first 50 erasure sets that are not Healthy.
                 setCounts:
                   type: object
                   properties:
@@ -1292,7 +1303,7 @@ spec:
                       - pool
                       - reason
                   maxItems: 50
-                  description: "While there are too few nodes: those that were not chosen, and why."
+                  description: "While too few nodes are eligible: the rejected nodes, each with the reason."
                 rollout:
                   type: object
                   properties:
@@ -1306,19 +1317,19 @@ spec:
                     cause:
                       type: string
                       maxLength: 256
-                      description: Fields of the resource whose change restarts pods, as far as known.
+                      description: Spec fields whose change caused the restart, if known.
                     current:
                       type: integer
-                      description: The member that is being restarted. Written before its pod is deleted.
+                      description: ID of the member that is restarting. Recorded before its pod is deleted.
                     currentSince:
                       type: string
                       maxLength: 40
                     currentDrives:
                       type: integer
-                      description: How many drives of this member served before its restart.
+                      description: Number of its drives that were serving before the restart.
                     first:
                       type: integer
-                      description: The member that was restarted first.
+                      description: ID of the member that was restarted first (the canary).
                     blockedReason:
                       type: string
                       maxLength: 64
@@ -1344,7 +1355,7 @@ spec:
                       - pool
                       - resource
                   maxItems: 16
-                  description: Device-plugin resources for RDMA that were chosen for pools together with their members.
+                  description: RDMA device plugin resource of each pool, selected together with its members.
                 certificates:
                   type: array
                   items:
@@ -1360,19 +1371,19 @@ spec:
                       - name
                       - notAfter
                   maxItems: 4
-                  description: Certificates that nodes show, by the Secret that they come from.
+                  description: Certificates that the nodes present, by Secret name, with their expiry.
                 s3Certificate:
                   type: string
                   enum:
                     - CertManager
-                  description: Who makes the certificate for S3 clients although `spec.tls.s3` says nothing. Decided once, when the cluster is new.
+                  description: Issuer of the S3 certificate if `spec.tls.s3` specifies none. Decided once, when the cluster is created.
                 masterKeys:
                   type: array
                   items:
                     type: string
                     maxLength: 32
                   maxItems: 64
-                  description: Ids of the master keys that nodes have. The first one is for new objects.
+                  description: IDs of the master keys that the nodes have. The first one encrypts new objects.
                 config:
                   type: object
                   properties:
@@ -1387,13 +1398,14 @@ spec:
                 healing:
                   type: string
                   maxLength: 64
-                  description: How many drives lack something, and what is left to heal.
+                  description: Number of drives that are healing, and of objects left.
                 setsHealthy:
                   type: string
                   maxLength: 16
-                  description: Healthy sets / all sets.
+                  description: Healthy erasure sets / all erasure sets.
                 writable:
                   type: boolean
+                  description: Whether every erasure set has write quorum.
                 version:
                   type: object
                   properties:
@@ -1403,6 +1415,7 @@ spec:
                     current:
                       type: string
                       maxLength: 48
+                  description: "`target` is `spec.version`. `current` is the last release that all responding nodes reported."
                 endpoints:
                   type: object
                   properties:

@@ -23,15 +23,19 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].status
+          description: Whether the spec is applied.
         - name: Secret
           type: string
           jsonPath: .status.secretName
+          description: Secret with the access key.
         - name: Cluster
           type: string
           jsonPath: .spec.clusterRef.name
+          description: Name of the OpenLakeCluster.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          description: Reason of condition Ready. InForce means applied.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -39,10 +43,11 @@ spec:
           type: string
           jsonPath: .status.conditions[?(@.type=="Ready")].message
           priority: 1
+          description: Message of condition Ready.
       schema:
         openAPIV3Schema:
           type: object
-          description: Who may use which buckets of an OpenLakeCluster, with his keys in a Secret.
+          description: An IAM user of an OpenLakeCluster, with bucket permissions and an access key in a Secret.
           required:
             - spec
           properties:
@@ -67,7 +72,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 63
-                      description: Its namespace, if it is another one. The cluster has to allow that.
+                      description: Namespace of the cluster, if different. The cluster's `allowedNamespaces` must permit this namespace.
                   required:
                     - name
                 buckets:
@@ -86,7 +91,7 @@ spec:
                           - ReadOnly
                           - WriteOnly
                           - ReadWrite
-                        description: "`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete. Older versions stay."
+                        description: "`ReadOnly`: list and read. `WriteOnly`: upload. `ReadWrite`: both, and delete (not noncurrent versions)."
                     required:
                       - name
                       - access
@@ -95,32 +100,32 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
-                  description: The buckets that the user may use.
+                  description: Buckets that the user may access.
                 policies:
                   type: array
                   items:
                     x-kubernetes-preserve-unknown-fields: true
-                    description: A policy in AWS's language, as text or as YAML.
+                    description: An IAM policy document, as a JSON string or as YAML.
                   maxItems: 10
-                  description: Further rights in AWS's language, each as text or as YAML. Only in the namespace of the cluster, as they can be about anything.
+                  description: Additional IAM policies. Allowed only in the cluster's namespace, because they can grant any permission.
                 secretName:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$
                   maxLength: 253
-                  description: The Secret that gets the keys. If absent, it has the name of the resource.
+                  description: Name of the Secret that receives the access key. Defaults to the name of the resource.
                 keys:
                   type: object
                   properties:
                     rotation:
                       type: string
                       maxLength: 64
-                      description: Any text. When it changes, the Secret gets new keys.
+                      description: Any string. Changing it rotates the access key.
                     gracePeriodSeconds:
                       type: integer
                       minimum: 0
                       maximum: 31536000
                       default: 86400
-                      description: How long the old keys still work then, for pods that have them.
+                      description: How long the previous access key remains valid after a rotation.
                   default:
                     gracePeriodSeconds: 86400
               required:
@@ -172,22 +177,22 @@ spec:
                 userName:
                   type: string
                   maxLength: 64
-                  description: Name of the user in the cluster.
+                  description: IAM user name in the cluster.
                 arn:
                   type: string
                   maxLength: 256
-                  description: By which policies of buckets can name him.
+                  description: ARN of the user, for use as a principal in bucket policies.
                 secretName:
                   type: string
                   maxLength: 253
                 accessKeyId:
                   type: string
                   maxLength: 128
-                  description: The access key in the Secret.
+                  description: ID of the access key in the Secret.
                 rotation:
                   type: string
                   maxLength: 64
-                  description: "`keys.rotation` as it was when the keys were made."
+                  description: Value of `keys.rotation` when the access key was created.
                 oldKey:
                   type: object
                   properties:
@@ -198,7 +203,7 @@ spec:
                       type: string
                       maxLength: 40
                       format: date-time
-                  description: The keys before, and when they end.
+                  description: The previous access key, and when it is revoked.
                   required:
                     - accessKeyId
                     - until

@@ -41,12 +41,18 @@ test('one dead node of 64 stops neither rollout nor drain of those that share no
   }
 });
 
-test('neighbours of a dead node are restarted all the same where reads are enough', () => {
-  const fleet = new LargeFleet({ setSize: 16, parity: 2 }, { availability: 'KeepReadable' });
-  fleet.kill(63);
-  fleet.settle();
-  assert.equal(fleet.updated().length, NODES - 1);
-});
+for (const [availability, restartsAll] of [
+  ['Readable', true],
+  ['KeepReadable', true],
+  ['Writable', false],
+] as const) {
+  test(`with availability ${availability}, neighbors of a dead node ${restartsAll ? 'are' : 'are not'} restarted`, () => {
+    const fleet = new LargeFleet({ setSize: 16, parity: 2 }, { availability });
+    fleet.kill(63);
+    fleet.settle();
+    assert.equal(fleet.updated().length === NODES - 1, restartsAll);
+  });
+}
 
 const anyMember = fc.nat(NODES - 1);
 const anyStep = fc.oneof(
