@@ -32,7 +32,7 @@ pub fn plan_tls(config: Option<PeerTlsConfig>) -> Result<Option<PeerTls>, String
         required: config.required,
         certificate: config.certificate,
         key: config.key,
-        authority: config.authority,
+        ca: config.authority,
         name: config.name,
     };
     PeerTls::new(&options).map(Some).map_err(|error| format!("peerTls: {error}"))

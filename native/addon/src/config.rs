@@ -8,7 +8,7 @@ use crate::hex::{from_hex, hex16};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
-use openlake_node::{DrivePlan, IoEngine, LinkWindows, MemoryShares, NodePlan, Rdma, choose_cores};
+use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, Rdma, RdmaLinks, choose_cores};
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -165,7 +165,7 @@ pub fn plan_engine(config: EngineConfig) -> Result<NodePlan, String> {
         listen_peer: address("listenPeer", &config.listen_peer)?,
         engine,
         rdma,
-        link_windows: plan_link_windows(config.rdma_links)?,
+        rdma_links: plan_rdma_links(config.rdma_links)?,
         cores,
         pin: config.pin,
         deadline: Duration::from_millis(config.deadline_ms.into()),
@@ -179,13 +179,13 @@ pub fn plan_engine(config: EngineConfig) -> Result<NodePlan, String> {
     })
 }
 
-fn plan_link_windows(config: Option<RdmaLinksConfig>) -> Result<LinkWindows, String> {
-    let Some(config) = config else { return Ok(LinkWindows::default()) };
+fn plan_rdma_links(config: Option<RdmaLinksConfig>) -> Result<RdmaLinks, String> {
+    let Some(config) = config else { return Ok(RdmaLinks::default()) };
     let addresses = config.addresses.iter().map(|text| {
         let parsed = text.parse::<IpAddr>();
         parsed.map_err(|_| format!("rdmaLinks.addresses: '{text}' is not an IP address"))
     });
-    Ok(LinkWindows {
+    Ok(RdmaLinks {
         addresses: addresses.collect::<Result<_, String>>()?,
         always: config.always,
     })

@@ -163,14 +163,14 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
         microseconds: latency.total_us as f64,
         slow: latency.slow as f64,
     });
-    let windows = status.windows;
-    let requests = [("moved", windows.moved), ("declined", windows.declined), ("failed", windows.failed)];
+    let counts = status.rdma;
+    let requests = [("moved", counts.moved), ("declined", counts.declined), ("failed", counts.failed)];
     let devices = status.rdma_devices.into_iter().map(|(device, endpoints)| RdmaDeviceObject {
         provider: device.provider,
         name: device.name,
         endpoints: endpoints as u32,
     });
-    let reasons = windows
+    let reasons = counts
         .reasons
         .into_iter()
         .map(|(name, count)| CounterObject { name, value: count as f64 });
@@ -179,8 +179,8 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
         reason: status.rdma_reason,
         devices: devices.collect(),
         requests: requests.map(counter_object).into(),
-        written_bytes: windows.written_bytes as f64,
-        read_bytes: windows.read_bytes as f64,
+        written_bytes: counts.written_bytes as f64,
+        read_bytes: counts.read_bytes as f64,
         reasons: reasons.collect(),
     };
     let memory = [("buffers", status.buffers.in_use.max(0) as u64), ("kept", status.buffers.kept)];
@@ -209,7 +209,7 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
 }
 
 fn port_object(port: &PortStatus) -> PortObject {
-    let turns = Urgency::ALL.into_iter().zip(&port.turns).map(|(urgency, counts)| TurnsObject {
+    let turns = Urgency::ALL.into_iter().zip(&port.grants).map(|(urgency, counts)| TurnsObject {
         urgency: format!("{urgency:?}").to_lowercase(),
         bytes: counts.bytes as f64,
         waited: counts.waited as f64,
@@ -217,7 +217,7 @@ fn port_object(port: &PortStatus) -> PortObject {
     });
     PortObject {
         window_bytes: port.window_bytes as f64,
-        under_way_bytes: port.under_way_bytes as f64,
+        under_way_bytes: port.in_flight_bytes as f64,
         turns: turns.collect(),
     }
 }

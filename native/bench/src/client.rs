@@ -4,7 +4,7 @@ use crate::connection::Connection;
 use crate::options::Endpoint;
 use crate::sign::{Signable, Signer};
 use bytes::Bytes;
-use openlake_fabric::{OfferedWindow, Offers, OwnWindow};
+use openlake_fabric::{LocalRegion, OfferedRegion, Offers};
 use openlake_io::{AlignedBuffer, Runtime};
 use std::io;
 use std::rc::Rc;
@@ -103,8 +103,8 @@ impl Client {
     }
     /// Sends a request and reads its reply. After an error the next call opens a new connection.
     pub async fn call(&mut self, mut call: Call<'_>) -> io::Result<Reply> {
-        let window = self.offer(&mut call)?;
-        let token = window.as_ref().map(|window| window.remote().token()).unwrap_or_default();
+        let region = self.offer(&mut call)?;
+        let token = region.as_ref().map(|region| region.remote().token()).unwrap_or_default();
         let connection = match self.connection.take() {
             Some(connection) => connection,
             None => Connection::open(&self.runtime, &self.endpoint).await?,
@@ -122,26 +122,26 @@ impl Client {
         if !close {
             self.connection = Some(connection);
         }
-        if let Some(window) = window {
+        if let Some(region) = region {
             if !moved && reply.status < 300 {
                 return Err(invalid("the server does not use the window: see x-amz-rdma-detail".to_owned()));
             }
             if call.method == "GET" && moved {
-                reply.body = window.bytes(call.object_bytes);
+                reply.body = region.bytes(call.object_bytes);
             }
         }
         Ok(reply)
     }
 
     /// Offers memory for the object of a call, instead of its body.
-    fn offer(&self, call: &mut Call<'_>) -> io::Result<Option<OfferedWindow>> {
+    fn offer(&self, call: &mut Call<'_>) -> io::Result<Option<OfferedRegion>> {
         let Some(offers) = self.offers.as_ref().filter(|_| call.object_bytes > 0) else {
             return Ok(None);
         };
         let mut memory = AlignedBuffer::with_stale_capacity(call.object_bytes);
         memory.append(&std::mem::take(&mut call.body));
-        let window = offers.offer(memory, call.object_bytes);
-        window.map(Some).map_err(|error| io::Error::other(error.to_string()))
+        let region = offers.offer(memory, call.object_bytes);
+        region.map(Some).map_err(|error| io::Error::other(error.to_string()))
     }
 
     fn head(&mut self, call: &Call<'_>, token: &str) -> Bytes {

@@ -83,9 +83,9 @@ pub enum Mutation {
     /// After the first grant for what a peer has queued, the rest is forgotten.
     LostGrant,
     /// A turn at a port is not given back if whoever waited for it has given up.
-    LostTurn,
+    LeakedGrant,
     /// Memory that a peer may still write into serves for something else.
-    WindowKept,
+    RegionKept,
     /// Whoever removes an older version only reads which one is the newest.
     RemovalOnRead,
     /// A version is kept without another look whether it is still the newest.
@@ -134,8 +134,8 @@ impl Mutation {
         Mutation::PartsOfUnfinished,
         Mutation::PartUnderComplete,
         Mutation::LostGrant,
-        Mutation::LostTurn,
-        Mutation::WindowKept,
+        Mutation::LeakedGrant,
+        Mutation::RegionKept,
         Mutation::RemovalOnRead,
         Mutation::PreservedUnchecked,
     ];

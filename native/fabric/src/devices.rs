@@ -1,6 +1,6 @@
 //! The network devices that libfabric finds, and which of them are in use.
 
-use crate::wire::CARDS;
+use crate::wire::NICS;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -15,18 +15,18 @@ pub struct Device {
 
 impl Device {
     /// Whether it reads and writes memory by itself. All others leave that to the processor.
-    pub fn is_card(&self) -> bool {
-        self.provider == CARDS
+    pub fn is_nic(&self) -> bool {
+        self.provider == NICS
     }
 
     /// The card itself: the library also lists cards by ways to use them, such as `mlx5_0-dgram`.
-    pub(crate) fn by_its_card(self) -> Device {
+    pub(crate) fn by_its_nic(self) -> Device {
         if !self.provider.starts_with("verbs") {
             return self;
         }
         let name = ["-dgram", "-xrc"].iter().find_map(|way| self.name.strip_suffix(way));
         Device {
-            provider: CARDS.to_owned(),
+            provider: NICS.to_owned(),
             name: name.unwrap_or(&self.name).to_owned(),
         }
     }
@@ -76,13 +76,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_card_has_one_name_whatever_way_it_is_listed_by() {
+    fn a_nic_has_one_name_whatever_way_it_is_listed_by() {
         let named = |provider: &str, name: &str| {
             let device = Device {
                 provider: provider.to_owned(),
                 name: name.to_owned(),
             };
-            let Device { provider, name } = device.by_its_card();
+            let Device { provider, name } = device.by_its_nic();
             format!("{name} by {provider}")
         };
         assert_eq!(named("verbs;ofi_rxd", "mlx5_0-dgram"), "mlx5_0 by verbs;ofi_rxm");

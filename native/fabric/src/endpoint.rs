@@ -3,7 +3,7 @@
 use crate::abi::{self, AddressVector, CompletionError, CompletionQueue, Domain, Fabric, Info, MemoryRegion, Object};
 use crate::devices::{Device, Use};
 use crate::library::{FabricError, Library, device_of};
-use crate::own_window::Access;
+use crate::local_region::Access;
 use crate::provider::{Purpose, Search};
 use crate::wire::Wire;
 use std::ffi::{c_int, c_void};

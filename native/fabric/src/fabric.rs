@@ -4,8 +4,8 @@ use crate::devices::Device;
 use crate::endpoint::{Endpoint, RemoteSpan};
 use crate::library::{FabricError, Library};
 use crate::provider::Purpose;
+use crate::region::{Opening, Region, Regions, RemoteRegion};
 use crate::transfers::{Memory, Transfers};
-use crate::window::{Opening, RemoteWindow, Window, Windows};
 use crate::wire::Wire;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -106,7 +106,7 @@ impl Fabric {
     /// Remembers the device of a host that is to be replaced, if the device may be the cause. With TCP, a client that ended looks the same as
     /// one that broke a connection, so only silence counts.
     fn note_failure(&self, route: Route, host: &Host) {
-        if host.spoilt.get() && (host.device.is_card() || host.transfers.was_silent()) {
+        if host.spoilt.get() && (host.device.is_nic() || host.transfers.was_silent()) {
             self.failures.borrow_mut().push(Failure {
                 route,
                 device: host.device.name.clone(),
@@ -143,33 +143,33 @@ impl Host {
 }
 
 impl Fabric {
-    fn open_window(&self, window: &RemoteWindow) -> Result<Rc<dyn Window>, FabricError> {
-        let (name, target) = window.address_of_endpoint()?;
-        let host = self.host(window.wire, target)?;
+    fn open_region(&self, region: &RemoteRegion) -> Result<Rc<dyn Region>, FabricError> {
+        let (name, target) = region.address_of_endpoint()?;
+        let host = self.host(region.wire, target)?;
         let endpoint = host.number(&name)?;
-        Ok(Rc::new(OpenWindow {
+        Ok(Rc::new(OpenRegion {
             host,
             start: RemoteSpan {
                 endpoint,
-                address: window.address,
-                key: window.key,
+                address: region.address,
+                key: region.key,
             },
         }))
     }
 }
 
-impl Windows for Fabric {
-    fn open<'a>(&'a self, window: &'a RemoteWindow) -> Opening<'a> {
-        Box::pin(ready(self.open_window(window)))
+impl Regions for Fabric {
+    fn open<'a>(&'a self, region: &'a RemoteRegion) -> Opening<'a> {
+        Box::pin(ready(self.open_region(region)))
     }
 }
 
-struct OpenWindow {
+struct OpenRegion {
     host: Rc<Host>,
     start: RemoteSpan,
 }
 
-impl OpenWindow {
+impl OpenRegion {
     fn transfer(&self, offset: u64, memory: Memory) -> impl Future<Output = Result<Memory, FabricError>> + use<> {
         let host = self.host.clone();
         let at = RemoteSpan {
@@ -186,7 +186,7 @@ impl OpenWindow {
     }
 }
 
-impl Window for OpenWindow {
+impl Region for OpenRegion {
     fn write(&self, offset: u64, bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>> {
         let written = self.transfer(offset, Memory::Source(bytes));
         async move { written.await.map(drop) }.boxed_local()

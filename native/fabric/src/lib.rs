@@ -27,29 +27,29 @@ mod devices;
 mod endpoint;
 mod fabric;
 mod library;
+mod local_region;
 mod offered;
-mod own_window;
 mod pool;
 mod provider;
 mod queue_pair;
+mod region;
 #[cfg(feature = "simulation")]
 mod simulated;
 mod transfers;
 mod verbs;
-mod window;
 mod wire;
 
 pub use devices::Device;
 pub use fabric::Fabric;
 pub use library::{FabricError, Library};
-pub use offered::{OfferedWindow, Offers};
-pub use own_window::{Access, OwnWindow, OwnWindows};
-pub use pool::{PooledWindow, WindowPool};
+pub use local_region::{Access, LocalRegion, LocalRegions};
+pub use offered::{OfferedRegion, Offers};
+pub use pool::{PooledRegion, RegionPool};
 pub use queue_pair::{
-    Arrival, Connecting, Connection, Direction, Gid, MakingPair, NoQueuePair, PairAddress, PairMemory, PairWish, QueuePair, QueuePairs,
+    Arrival, Connecting, Connection, Direction, Gid, MakingPair, NoQueuePair, PairAddress, PairMemory, PairRequest, QueuePair, QueuePairs,
 };
+pub use region::{Opening, Region, Regions, RemoteRegion, Unreachable};
 #[cfg(feature = "simulation")]
-pub use simulated::{SimMemory, SimTransferCounts, SimTransferFaults, SimWindows};
+pub use simulated::{SimMemory, SimRegions, SimTransferCounts, SimTransferFaults};
 pub use verbs::Verbs;
-pub use window::{Opening, RemoteWindow, Unreachable, Window, Windows};
 pub use wire::Wire;

@@ -2,7 +2,7 @@
 
 use crate::abi::{self, Fabric, FabricAttributes, Info};
 use crate::devices::{Device, Uses};
-use crate::wire::{CARDS, Wire};
+use crate::wire::{NICS, Wire};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::fmt;
@@ -78,7 +78,7 @@ pub struct Library {
     /// What was found when it was loaded.
     found: Vec<Device>,
     /// Whether only cards that do RDMA may be used, and shared memory.
-    only_cards: bool,
+    only_nics: bool,
     pub(crate) uses: Uses,
 }
 
@@ -100,7 +100,7 @@ impl Library {
                 version: version(),
                 allowed,
                 found: Vec::new(),
-                only_cards: false,
+                only_nics: false,
                 uses: Uses::default(),
             }
         };
@@ -110,9 +110,9 @@ impl Library {
     }
 
     /// From here on TCP takes the place of no card. Fails if there is no card that may be used.
-    pub fn only_cards(mut self) -> Result<Library, FabricError> {
-        self.only_cards = true;
-        if self.found.iter().any(|device| device.is_card() && self.allows(&device.name)) {
+    pub fn only_nics(mut self) -> Result<Library, FabricError> {
+        self.only_nics = true;
+        if self.found.iter().any(|device| device.is_nic() && self.allows(&device.name)) {
             return Ok(self);
         }
         Err(FabricError(format!("{} finds no RDMA device that may be used", self.describe())))
@@ -129,10 +129,10 @@ impl Library {
                 .collect();
             names.into_iter().collect::<Vec<_>>().join(", ")
         };
-        let cards = names(&|device| device.is_card() && self.allows(&device.name));
+        let nics = names(&|device| device.is_nic() && self.allows(&device.name));
         let release = format!("libfabric {}", self.release());
-        if !cards.is_empty() {
-            format!("{release} with {cards}")
+        if !nics.is_empty() {
+            format!("{release} with {nics}")
         } else if names(&|device| self.allows(&device.name)).is_empty() {
             let (allowed, all) = (self.allowed.join(", "), names(&|device| device.name != "shm"));
             format!("{release}, but network.rdma_devices allows only {allowed}, and there are {all}")
@@ -144,7 +144,7 @@ impl Library {
     /// Cards that may be used, and whatever else was, each with its open endpoints.
     pub fn devices(&self) -> BTreeMap<Device, usize> {
         let mut devices = self.uses.counts();
-        for device in self.found.iter().filter(|device| device.is_card() && self.allows(&device.name)) {
+        for device in self.found.iter().filter(|device| device.is_nic() && self.allows(&device.name)) {
             devices.entry(device.clone()).or_default();
         }
         devices
@@ -165,7 +165,7 @@ impl Library {
             if let Ok(first) = self.find(wishes, None, 0) {
                 let mut info = first;
                 while !info.is_null() {
-                    interfaces.push(device_of(&*info).by_its_card());
+                    interfaces.push(device_of(&*info).by_its_nic());
                     info = (*info).next;
                 }
                 (self.free_info)(first);
@@ -195,7 +195,7 @@ impl Library {
     /// Providers that an endpoint may have, the fastest first.
     pub(crate) fn providers(&self, wire: Wire) -> impl Iterator<Item = &'static str> {
         let all = wire.providers().iter().copied();
-        all.filter(move |provider| !self.only_cards || *provider == CARDS || wire == Wire::Shm)
+        all.filter(move |provider| !self.only_nics || *provider == NICS || wire == Wire::Shm)
     }
 
     /// The error behind a negative result. `action`: what was tried.

@@ -4,10 +4,10 @@ use crate::abi::MemoryRegion;
 use crate::devices::Device;
 use crate::endpoint::Endpoint;
 use crate::library::{FabricError, Library};
-use crate::own_window::{Access, OwnWindow};
+use crate::local_region::{Access, LocalRegion};
 use crate::provider::Purpose;
+use crate::region::RemoteRegion;
 use crate::transfers::Transfers;
-use crate::window::RemoteWindow;
 use crate::wire::Wire;
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Runtime};
@@ -54,7 +54,7 @@ impl Offers {
     }
 
     /// Offers the first `length` bytes of a buffer's room, until the result is dropped.
-    pub fn offer(&self, mut memory: AlignedBuffer, length: usize) -> Result<OfferedWindow, FabricError> {
+    pub fn offer(&self, mut memory: AlignedBuffer, length: usize) -> Result<OfferedRegion, FabricError> {
         memory.set_len(length);
         let room = memory.as_mut_slice();
         let (start, length) = (room.as_mut_ptr(), room.len());
@@ -67,11 +67,11 @@ impl Offers {
                 Ok((region, endpoint.place(region, start)))
             }
         })?;
-        Ok(OfferedWindow {
+        Ok(OfferedRegion {
             transfers: self.transfers.clone(),
             region,
             memory: Arc::new(memory),
-            remote: RemoteWindow {
+            remote: RemoteRegion {
                 wire: self.wire,
                 endpoint: self.name.clone(),
                 address,
@@ -83,11 +83,11 @@ impl Offers {
 }
 
 /// A buffer that others may read and write.
-pub struct OfferedWindow {
+pub struct OfferedRegion {
     transfers: Rc<Transfers>,
     region: *mut MemoryRegion,
     memory: Arc<AlignedBuffer>,
-    remote: RemoteWindow,
+    remote: RemoteRegion,
 }
 
 /// Bytes of a window.
@@ -103,8 +103,8 @@ impl AsRef<[u8]> for View {
     }
 }
 
-impl OwnWindow for OfferedWindow {
-    fn remote(&self) -> &RemoteWindow {
+impl LocalRegion for OfferedRegion {
+    fn remote(&self) -> &RemoteRegion {
         &self.remote
     }
 
@@ -118,7 +118,7 @@ impl OwnWindow for OfferedWindow {
     }
 }
 
-impl Drop for OfferedWindow {
+impl Drop for OfferedRegion {
     fn drop(&mut self) {
         // A closed endpoint has no regions left.
         let _ = self.transfers.with_endpoint(|endpoint| {

@@ -4,7 +4,7 @@
 //! writes into memory of the other.
 
 use crate::library::FabricError;
-use crate::window::Unreachable;
+use crate::region::Unreachable;
 use bytes::Bytes;
 use futures_util::future::{LocalBoxFuture, ready};
 use openlake_io::Runtime;
@@ -42,7 +42,7 @@ pub enum Direction {
 
 /// What a queue pair is to be.
 #[derive(Clone, Debug)]
-pub struct PairWish {
+pub struct PairRequest {
     /// Whose transfer it is for. No user gets all of the memory.
     pub user: String,
     /// The port that it will be connected to; `None`: the card's own.
@@ -74,7 +74,7 @@ pub type Connecting = LocalBoxFuture<'static, Result<Box<dyn Connection>, Fabric
 /// Makes queue pairs.
 pub trait QueuePairs {
     /// Makes one. Nobody can reach it yet.
-    fn make(&self, wish: PairWish) -> MakingPair<'_>;
+    fn make(&self, wish: PairRequest) -> MakingPair<'_>;
 }
 
 /// A queue pair that waits for its peer. Any core may connect it.
@@ -107,7 +107,7 @@ pub trait Connection {
 }
 
 impl QueuePairs for Unreachable {
-    fn make(&self, _wish: PairWish) -> MakingPair<'_> {
+    fn make(&self, _wish: PairRequest) -> MakingPair<'_> {
         Box::pin(ready(Err(NoQueuePair::Unsupported(self.0.clone()))))
     }
 }

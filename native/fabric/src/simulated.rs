@@ -1,8 +1,8 @@
 //! Windows of simulated nodes: the memory of a whole cluster in one place, where transfers take time, get lost, and arrive late.
 
 use crate::library::FabricError;
-use crate::own_window::{OwnWindow, OwnWindows};
-use crate::window::{Opening, RemoteWindow, Window, Windows};
+use crate::local_region::{LocalRegion, LocalRegions};
+use crate::region::{Opening, Region, Regions, RemoteRegion};
 use crate::wire::Wire;
 use bytes::Bytes;
 use futures_channel::oneshot;
@@ -45,12 +45,12 @@ pub struct SimTransferCounts {
 struct Memory {
     bytes: RefCell<Vec<u8>>,
     /// Writes on their way into it.
-    under_way: Cell<u32>,
+    in_flight: Cell<u32>,
 }
 
 #[derive(Default)]
 struct Cluster {
-    windows: RefCell<HashMap<u64, Rc<Memory>>>,
+    regions: RefCell<HashMap<u64, Rc<Memory>>>,
     last_key: Cell<u64>,
     faults: Cell<SimTransferFaults>,
     counts: Cell<SimTransferCounts>,
@@ -63,8 +63,8 @@ pub struct SimMemory(Rc<Cluster>);
 
 impl SimMemory {
     /// What a node offers its windows by, and reaches those of others.
-    pub fn of_node(&self, runtime: &Runtime) -> Rc<SimWindows> {
-        Rc::new(SimWindows {
+    pub fn of_node(&self, runtime: &Runtime) -> Rc<SimRegions> {
+        Rc::new(SimRegions {
             runtime: runtime.clone(),
             cluster: self.0.clone(),
         })
@@ -83,24 +83,24 @@ impl SimMemory {
 }
 
 /// A node's way to windows.
-pub struct SimWindows {
+pub struct SimRegions {
     runtime: Runtime,
     cluster: Rc<Cluster>,
 }
 
-impl OwnWindows for SimWindows {
-    fn open(&self, length: usize) -> Result<Box<dyn OwnWindow>, FabricError> {
+impl LocalRegions for SimRegions {
+    fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError> {
         let key = self.cluster.last_key.get() + 1;
         self.cluster.last_key.set(key);
         let memory = Rc::new(Memory {
             bytes: RefCell::new(vec![0; length]),
-            under_way: Cell::new(0),
+            in_flight: Cell::new(0),
         });
-        self.cluster.windows.borrow_mut().insert(key, memory.clone());
-        Ok(Box::new(SimOwnWindow {
+        self.cluster.regions.borrow_mut().insert(key, memory.clone());
+        Ok(Box::new(SimLocalRegion {
             cluster: self.cluster.clone(),
             memory,
-            remote: RemoteWindow {
+            remote: RemoteRegion {
                 wire: Wire::Rxm,
                 endpoint: b"simulated".to_vec(),
                 address: 0,
@@ -109,24 +109,24 @@ impl OwnWindows for SimWindows {
             },
         }))
     }
-    fn heard(&self, _window: &dyn OwnWindow, _in_time: bool) {}
+    fn heard(&self, _region: &dyn LocalRegion, _in_time: bool) {}
     fn now(&self) -> Instant {
         self.runtime.now()
     }
 }
 
-struct SimOwnWindow {
+struct SimLocalRegion {
     cluster: Rc<Cluster>,
     memory: Rc<Memory>,
-    remote: RemoteWindow,
+    remote: RemoteRegion,
 }
 
-impl OwnWindow for SimOwnWindow {
-    fn remote(&self) -> &RemoteWindow {
+impl LocalRegion for SimLocalRegion {
+    fn remote(&self) -> &RemoteRegion {
         &self.remote
     }
     fn bytes(&self, length: usize) -> Bytes {
-        if self.memory.under_way.get() > 0 {
+        if self.memory.in_flight.get() > 0 {
             let text = format!("window {} is read while somebody writes into it", self.remote.key);
             self.cluster.problems.borrow_mut().push(text);
         }
@@ -137,30 +137,30 @@ impl OwnWindow for SimOwnWindow {
     }
 }
 
-impl Drop for SimOwnWindow {
+impl Drop for SimLocalRegion {
     fn drop(&mut self) {
-        self.cluster.windows.borrow_mut().remove(&self.remote.key);
+        self.cluster.regions.borrow_mut().remove(&self.remote.key);
     }
 }
 
-impl Windows for SimWindows {
-    fn open<'a>(&'a self, window: &'a RemoteWindow) -> Opening<'a> {
-        let open: Rc<dyn Window> = Rc::new(SimWindow {
+impl Regions for SimRegions {
+    fn open<'a>(&'a self, region: &'a RemoteRegion) -> Opening<'a> {
+        let open: Rc<dyn Region> = Rc::new(SimRegion {
             runtime: self.runtime.clone(),
             cluster: self.cluster.clone(),
-            key: window.key,
+            key: region.key,
         });
         Box::pin(ready(Ok(open)))
     }
 }
 
-struct SimWindow {
+struct SimRegion {
     runtime: Runtime,
     cluster: Rc<Cluster>,
     key: u64,
 }
 
-impl SimWindow {
+impl SimRegion {
     /// How long a transfer takes; `None`: it fails. The outer one: nobody ever hears of it again.
     fn fate(&self) -> Option<Option<Duration>> {
         let faults = self.cluster.faults.get();
@@ -197,12 +197,12 @@ impl SimWindow {
         };
         let (sender, receiver) = oneshot::channel();
         let (runtime, cluster, key) = (self.runtime.clone(), self.cluster.clone(), self.key);
-        let target = cluster.windows.borrow().get(&key).cloned();
+        let target = cluster.regions.borrow().get(&key).cloned();
         let on_its_way = target.map(OnItsWay::new);
         self.runtime.spawn(async move {
             runtime.sleep(after).await;
-            let window = cluster.windows.borrow().get(&key).cloned();
-            let moved = window.and_then(|memory| act(&mut memory.bytes.borrow_mut()));
+            let region = cluster.regions.borrow().get(&key).cloned();
+            let moved = region.and_then(|memory| act(&mut memory.bytes.borrow_mut()));
             let mut counts = cluster.counts.get();
             if moved.is_some() {
                 counts.transfers += 1;
@@ -225,18 +225,18 @@ struct OnItsWay(Rc<Memory>);
 
 impl OnItsWay {
     fn new(memory: Rc<Memory>) -> OnItsWay {
-        memory.under_way.set(memory.under_way.get() + 1);
+        memory.in_flight.set(memory.in_flight.get() + 1);
         OnItsWay(memory)
     }
 }
 
 impl Drop for OnItsWay {
     fn drop(&mut self) {
-        self.0.under_way.set(self.0.under_way.get() - 1);
+        self.0.in_flight.set(self.0.in_flight.get() - 1);
     }
 }
 
-impl Window for SimWindow {
+impl Region for SimRegion {
     fn write(&self, offset: u64, bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>> {
         self.transfer(bytes.len(), move |memory| {
             let place = memory.get_mut(offset as usize..)?.get_mut(..bytes.len())?;

@@ -54,7 +54,7 @@ pub(crate) struct Transfers {
     endpoint: RefCell<Option<Endpoint>>,
     watch: Option<Watch>,
     slots: RefCell<Vec<Option<Box<Slot>>>>,
-    under_way: Cell<usize>,
+    in_flight: Cell<usize>,
     progressing: Cell<bool>,
     /// Whether one ended because nothing arrived on the other side.
     silent: Cell<bool>,
@@ -71,7 +71,7 @@ impl Transfers {
             endpoint: RefCell::new(Some(endpoint)),
             watch,
             slots: RefCell::default(),
-            under_way: Cell::new(0),
+            in_flight: Cell::new(0),
             progressing: Cell::new(false),
             silent: Cell::new(false),
         }))
@@ -121,7 +121,7 @@ impl Transfers {
             transfers: self,
         };
         self.begin(running.index, at).await?;
-        self.under_way.set(self.under_way.get() + 1);
+        self.in_flight.set(self.in_flight.get() + 1);
         if !self.progressing.replace(true) {
             self.runtime.spawn(progress(self.clone()));
         }
@@ -218,7 +218,7 @@ impl Transfers {
     }
 
     fn complete(&self, index: usize, outcome: Result<(), FabricError>) {
-        self.under_way.set(self.under_way.get() - 1);
+        self.in_flight.set(self.in_flight.get() - 1);
         let mut slots = self.slots.borrow_mut();
         let Some(slot) = slots[index].as_mut() else { return };
         match std::mem::replace(&mut slot.state, State::Done(outcome)) {
@@ -232,8 +232,8 @@ impl Transfers {
     fn is_stuck(&self) -> bool {
         let now = self.runtime.now();
         let slots = self.slots.borrow();
-        let mut under_way = slots.iter().flatten().filter(|slot| !matches!(slot.state, State::Done(_)));
-        under_way.any(|slot| now.since(slot.begun) > SILENCE)
+        let mut in_flight = slots.iter().flatten().filter(|slot| !matches!(slot.state, State::Done(_)));
+        in_flight.any(|slot| now.since(slot.begun) > SILENCE)
     }
 
     /// Closes the endpoint, so that nothing more is sent or written into memory of this process.
@@ -258,7 +258,7 @@ async fn progress(transfers: Rc<Transfers>) {
                 break FabricError("nothing arrived at the window's endpoint for 10 s".to_owned());
             }
         }
-        if transfers.under_way.get() == 0 {
+        if transfers.in_flight.get() == 0 {
             transfers.progressing.set(false);
             return;
         }
@@ -268,8 +268,8 @@ async fn progress(transfers: Rc<Transfers>) {
     runtime.sleep(STRAGGLERS).await;
     let waiting: Vec<usize> = {
         let slots = transfers.slots.borrow();
-        let under_way = slots.iter().flatten().filter(|slot| !matches!(slot.state, State::Done(_)));
-        under_way.map(|slot| slot.index).collect()
+        let in_flight = slots.iter().flatten().filter(|slot| !matches!(slot.state, State::Done(_)));
+        in_flight.map(|slot| slot.index).collect()
     };
     for index in waiting {
         transfers.complete(index, Err(failure.clone()));

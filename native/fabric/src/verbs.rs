@@ -20,12 +20,12 @@ mod ports;
 mod room;
 
 use crate::library::FabricError;
-use crate::queue_pair::{MakingPair, NoQueuePair, PairWish, QueuePair, QueuePairs};
+use crate::queue_pair::{MakingPair, NoQueuePair, PairRequest, QueuePair, QueuePairs};
 use crate::verbs::aside::aside;
 use crate::verbs::connection::WaitingPair;
 use crate::verbs::library::Library;
 use crate::verbs::parts::{Parts, staging_bytes};
-use crate::verbs::ports::{Card, Port, choose, open_cards};
+use crate::verbs::ports::{Nic, Port, choose, open_nics};
 use crate::verbs::room::Room;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -38,7 +38,7 @@ struct State {
     allowed: Vec<String>,
     room: Arc<Room>,
     /// Cards that are open.
-    cards: Mutex<Vec<Arc<Card>>>,
+    nics: Mutex<Vec<Arc<Nic>>>,
 }
 
 impl Verbs {
@@ -47,33 +47,33 @@ impl Verbs {
         Verbs(Arc::new(State {
             allowed,
             room: Room::new(bytes),
-            cards: Mutex::default(),
+            nics: Mutex::default(),
         }))
     }
 
     /// Waits for a library that is being loaded: a process must not end meanwhile.
     pub fn settle(&self) {
-        drop(self.0.cards());
+        drop(self.0.nics());
     }
 }
 
 impl State {
-    fn cards(&self) -> MutexGuard<'_, Vec<Arc<Card>>> {
-        self.cards.lock().unwrap_or_else(PoisonError::into_inner)
+    fn nics(&self) -> MutexGuard<'_, Vec<Arc<Nic>>> {
+        self.nics.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The port for a peer. Cards are looked for again if none of those that are open has one.
-    fn port(&self, wish: &PairWish) -> Result<Port, FabricError> {
-        let mut cards = self.cards();
-        if let Ok(port) = choose(&cards, &self.allowed, wish.peer) {
+    fn port(&self, wish: &PairRequest) -> Result<Port, FabricError> {
+        let mut nics = self.nics();
+        if let Ok(port) = choose(&nics, &self.allowed, wish.peer) {
             return Ok(port);
         }
-        *cards = Vec::new();
-        *cards = open_cards(&Arc::new(Library::load()?))?;
-        choose(&cards, &self.allowed, wish.peer)
+        *nics = Vec::new();
+        *nics = open_nics(&Arc::new(Library::load()?))?;
+        choose(&nics, &self.allowed, wish.peer)
     }
 
-    fn make(&self, wish: &PairWish) -> Result<Box<dyn QueuePair>, NoQueuePair> {
+    fn make(&self, wish: &PairRequest) -> Result<Box<dyn QueuePair>, NoQueuePair> {
         let unsupported = |error: FabricError| NoQueuePair::Unsupported(error.0);
         let port = self.port(wish).map_err(unsupported)?;
         let share = self.room.take(&wish.user, staging_bytes(wish))?;
@@ -81,7 +81,7 @@ impl State {
             Ok(parts) => Ok(Box::new(WaitingPair::new(parts, wish.first_packet))),
             Err(error) => {
                 // The card may have been reset. The next one begins anew.
-                self.cards().clear();
+                self.nics().clear();
                 Err(unsupported(error))
             }
         }
@@ -89,7 +89,7 @@ impl State {
 }
 
 impl QueuePairs for Verbs {
-    fn make(&self, wish: PairWish) -> MakingPair<'_> {
+    fn make(&self, wish: PairRequest) -> MakingPair<'_> {
         let state = self.0.clone();
         Box::pin(async move {
             let made = aside(move || state.make(&wish)).await;
@@ -105,9 +105,9 @@ mod tests {
     use openlake_io::{EngineKind, Runtime};
 
     #[test]
-    fn without_a_card_that_may_be_used_there_is_no_queue_pair() {
+    fn without_a_nic_that_may_be_used_there_is_no_queue_pair() {
         let verbs = Verbs::new(vec!["no-such-card".to_owned()], 1 << 20);
-        let wish = PairWish {
+        let wish = PairRequest {
             user: "anna".to_owned(),
             peer: None,
             direction: Direction::ToPeer,

@@ -1,7 +1,7 @@
 //! Wire protocols of libfabric. Two endpoints understand each other if both have the same one, whatever their providers are called.
 
 /// The provider for cards that do RDMA.
-pub(crate) const CARDS: &str = "verbs;ofi_rxm";
+pub(crate) const NICS: &str = "verbs;ofi_rxm";
 
 /// A wire protocol, in the only version that exists of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -37,7 +37,7 @@ impl Wire {
     /// Providers that speak it, the fastest first.
     pub(crate) fn providers(self) -> &'static [&'static str] {
         match self {
-            Wire::Rxm => &[CARDS, "tcp;ofi_rxm"],
+            Wire::Rxm => &[NICS, "tcp;ofi_rxm"],
             Wire::Xnet => &["tcp", "net"],
             Wire::Shm => &["shm"],
         }

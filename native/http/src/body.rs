@@ -7,4 +7,3 @@ pub(crate) mod failure;
 pub(crate) mod form_body;
 pub(crate) mod integrity;
 pub(crate) mod payload;
-pub(crate) mod window_source;

@@ -3,5 +3,5 @@
 pub(crate) mod counters;
 pub(crate) mod kind;
 pub(crate) mod latency;
+pub(crate) mod rdma;
 pub(crate) mod slow;
-pub(crate) mod windows;

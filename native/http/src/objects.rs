@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use openlake_object::{
-    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientWindow, CustomerKey, HeldMemory, Lease, ObjectBody, ObjectInfo, Piece,
+    AskedEncryption, AskedLock, Body, BucketView, CallMark, ClientRegion, CustomerKey, HeldMemory, Lease, ObjectBody, ObjectInfo, Piece,
     PutTarget, Range, Removed, Sealing, Store, StoreError, StoredBytes, UploadInfo, VersionId,
 };
 use std::future::Future;
@@ -18,7 +18,7 @@ pub trait ObjectReader {
     /// The next bytes; `None` at the end. After an error nothing more comes.
     fn next(&mut self) -> impl Future<Output = Option<Result<Bytes, StoreError>>>;
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
-    fn next_into(&mut self, _window: &Rc<ClientWindow>, _at: u64) -> impl Future<Output = Option<Result<Piece, StoreError>>> {
+    fn next_into(&mut self, _region: &Rc<ClientRegion>, _at: u64) -> impl Future<Output = Option<Result<Piece, StoreError>>> {
         async { self.next().await.map(|next| next.map(Piece::Bytes)) }
     }
     /// The next bytes if they are there already, without waiting.
@@ -168,8 +168,8 @@ impl ObjectReader for ObjectBody {
     async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         ObjectBody::next(self).await
     }
-    async fn next_into(&mut self, window: &Rc<ClientWindow>, at: u64) -> Option<Result<Piece, StoreError>> {
-        ObjectBody::next_into(self, window, at).await
+    async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
+        ObjectBody::next_into(self, region, at).await
     }
     fn next_ready(&mut self) -> Option<Bytes> {
         ObjectBody::next_ready(self)

@@ -17,7 +17,6 @@ pub(crate) mod route;
 pub(crate) mod tags;
 pub(crate) mod version_id;
 pub(crate) mod website;
-pub(crate) mod window_token;
 
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::auth::credential::is_query;
@@ -41,6 +40,9 @@ use bytes::Bytes;
 use openlake_object::{Access, BucketView, CallMark, Condition, StoreError, VersionId};
 use std::cell::{Cell, OnceCell};
 
+/// The header with which a client proposes an RDMA transfer.
+pub(crate) const RDMA_TOKEN: &str = "x-amz-rdma-token";
+
 /// A request whose signature is valid, if it has one.
 pub(crate) struct Request<'r> {
     pub id: &'r str,
@@ -61,8 +63,8 @@ pub(crate) struct Request<'r> {
     pub operation: Operation,
     /// Set once the request is authorized, unless no policy can apply to it.
     pub authorization: OnceCell<Authorization>,
-    framing: Framing,
-    payload_hash: PayloadHash,
+    pub framing: Framing,
+    pub payload_hash: PayloadHash,
     chunk_signer: Option<ChunkSigner>,
     /// What its bucket allowed when the request was judged.
     access: Cell<Access>,

@@ -3,6 +3,7 @@
 pub(crate) mod accept;
 pub(crate) mod access_log;
 pub(crate) mod connection;
+pub(crate) mod dispatch;
 pub(crate) mod log_delivery;
 pub(crate) mod plain;
 pub(crate) mod probe;
@@ -13,11 +14,11 @@ use crate::metrics::counters::ServerCounters;
 use crate::objects::Objects;
 use crate::server::log_delivery::{deliver_rest, keep_delivering};
 use crate::state::ServerState;
-use crate::state::sessions::Sessions;
+use crate::state::rdma_sessions::Sessions;
 use crate::{Control, SlowRequest, Tables};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use openlake_fabric::{QueuePairs, Windows};
+use openlake_fabric::{QueuePairs, Regions};
 use openlake_io::{Instant, Listener, Runtime};
 use openlake_object::Store;
 use std::net::SocketAddr;
@@ -41,7 +42,7 @@ pub struct ServerOptions {
 trait Port {
     fn open(&self);
     fn set_tables(&self, tables: Arc<Tables>);
-    fn set_windows(&self, windows: Rc<dyn Windows>);
+    fn set_regions(&self, regions: Rc<dyn Regions>);
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>);
     fn counters(&self) -> ServerCounters;
     /// Accepts connections from one more listener.
@@ -62,8 +63,8 @@ impl<O: Objects> Port for ServerState<O> {
     fn set_tables(&self, tables: Arc<Tables>) {
         ServerState::set_tables(self, tables);
     }
-    fn set_windows(&self, windows: Rc<dyn Windows>) {
-        *self.windows.borrow_mut() = self.counters.windows.watch(windows);
+    fn set_regions(&self, regions: Rc<dyn Regions>) {
+        *self.regions.borrow_mut() = self.counters.rdma.watch(regions);
     }
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         *self.queue_pairs.borrow_mut() = (pairs, sessions);
@@ -146,8 +147,8 @@ impl Server {
         self.port.set_tables(tables);
     }
     /// What reaches memory that clients registered. Without this, nothing does.
-    pub fn set_windows(&self, windows: Rc<dyn Windows>) {
-        self.port.set_windows(windows);
+    pub fn set_regions(&self, regions: Rc<dyn Regions>) {
+        self.port.set_regions(regions);
     }
     /// What makes queue pairs for clients that connect theirs. `sessions`: the same for all cores. Without this, there are none.
     pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {

@@ -3,7 +3,7 @@
 pub(crate) mod bucket_policies;
 pub(crate) mod drain;
 pub(crate) mod lifecycle_rules;
-pub(crate) mod sessions;
+pub(crate) mod rdma_sessions;
 pub(crate) mod settings;
 pub(crate) mod signers;
 
@@ -16,12 +16,12 @@ use crate::metrics::counters::Counters;
 use crate::state::bucket_policies::KnownPolicies;
 use crate::state::drain::Drain;
 use crate::state::lifecycle_rules::KnownLifecycleRules;
-use crate::state::sessions::Sessions;
+use crate::state::rdma_sessions::Sessions;
 use crate::state::settings::Settings;
 use crate::state::signers::KnownSigners;
 use crate::transport::timer::{Timer, Timers};
 use openlake_checksum::DigestLanes;
-use openlake_fabric::{QueuePairs, Unreachable, Windows};
+use openlake_fabric::{QueuePairs, Regions, Unreachable};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -42,7 +42,7 @@ pub(crate) struct ServerState<O> {
     pub open: Cell<bool>,
     pub drain: Drain,
     /// Reaches memory that clients registered.
-    pub windows: RefCell<Rc<dyn Windows>>,
+    pub regions: RefCell<Rc<dyn Regions>>,
     /// Makes queue pairs for clients that connect theirs, and what these are for.
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// What buckets allow to whom.
@@ -77,7 +77,7 @@ impl<O> ServerState<O> {
             digest_lanes: DigestLanes::new(),
             open: Cell::new(false),
             drain: Drain::default(),
-            windows: RefCell::new(Rc::new(no_rdma())),
+            regions: RefCell::new(Rc::new(no_rdma())),
             queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
             policies: KnownPolicies::default(),
             lifecycle_rules: KnownLifecycleRules::default(),

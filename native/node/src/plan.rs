@@ -1,13 +1,13 @@
 //! What a node was configured to be, in the data plane's own types.
 
 pub(crate) mod io_engine;
-pub(crate) mod link_windows;
 pub(crate) mod rdma;
+pub(crate) mod rdma_links;
 pub(crate) mod sizing;
 
 use crate::plan::io_engine::IoEngine;
-use crate::plan::link_windows::LinkWindows;
 use crate::plan::rdma::Rdma;
+use crate::plan::rdma_links::RdmaLinks;
 use openlake_drive::{DriveOptions, OpenError};
 use openlake_folder::Folder;
 use openlake_object::MasterKey;
@@ -59,7 +59,7 @@ pub struct NodePlan {
     pub listen_peer: SocketAddr,
     pub engine: IoEngine,
     pub rdma: Rdma,
-    pub link_windows: LinkWindows,
+    pub rdma_links: RdmaLinks,
     pub cores: usize,
     /// Each thread stays on one processor.
     pub pin: bool,

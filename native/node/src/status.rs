@@ -7,7 +7,7 @@ use crate::node::Node;
 use crate::node::drive_record::DriveRecord;
 use openlake_drive::{DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::Device;
-use openlake_http::{Latency, ServerCounters, WindowCounters};
+use openlake_http::{Latency, RdmaCounters, ServerCounters};
 use openlake_io::BufferMemory;
 use openlake_object::{HealStatus, LifecycleStatus, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId};
@@ -26,7 +26,7 @@ pub struct NodeStatus {
     /// Devices for RDMA, each with its open endpoints.
     pub rdma_devices: BTreeMap<Device, usize>,
     /// Requests that named memory of the client.
-    pub windows: WindowCounters,
+    pub rdma: RdmaCounters,
     pub cores: usize,
     pub live_cores: usize,
     pub boot: u32,
@@ -138,7 +138,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         rdma_loaded: node.plan.rdma.is_loaded(),
         rdma_reason: node.plan.rdma.reason(),
         rdma_devices: node.plan.rdma.devices(),
-        windows: WindowCounters::default(),
+        rdma: RdmaCounters::default(),
         cores: node.plan.cores,
         live_cores: node.live_cores(),
         boot,
@@ -168,7 +168,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         for (operation, latency) in part.counters.latencies {
             status.latencies.entry(operation).or_default().merge(&latency);
         }
-        status.windows.merge(part.counters.windows);
+        status.rdma.merge(part.counters.rdma);
         part.peers.into_iter().for_each(|link| links::add(&mut peers, link));
         drives.extend(part.drives);
         healing.extend(part.healing);

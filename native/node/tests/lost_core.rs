@@ -3,7 +3,7 @@
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_http::{ControlRequest, Tables};
 use openlake_node::{
-    ControlPlane, Done, DrivePlan, IoEngine, LinkWindows, NodePlan, NodeStatus, NoticeKind, Rdma, gather_status, start, stop,
+    ControlPlane, Done, DrivePlan, IoEngine, NodePlan, NodeStatus, NoticeKind, Rdma, RdmaLinks, gather_status, start, stop,
 };
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::io::{Read, Write};
@@ -98,7 +98,7 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
         listen_peer,
         engine: IoEngine::new(engine).unwrap(),
         rdma: Rdma::new("off", Vec::new(), 0).unwrap(),
-        link_windows: LinkWindows::default(),
+        rdma_links: RdmaLinks::default(),
         cores: CORES as usize,
         pin: false,
         deadline: Duration::from_secs(10),

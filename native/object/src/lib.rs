@@ -69,7 +69,7 @@ pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, 
 pub use multipart::upload::UploadInfo;
 pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::Signer;
-pub use read::client_window::{ClientWindow, Piece};
+pub use read::rdma::{ClientRegion, Piece};
 pub use set::bucket_view::{Access, BucketView, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;

@@ -1,12 +1,12 @@
 //! Reads one key: finds the version that may be returned, resolves it if it is in doubt, and reads its bytes.
 
-pub(crate) mod client_window;
 pub(crate) mod fetches;
 pub(crate) mod find;
 pub(crate) mod gather;
 pub(crate) mod locate;
 pub(crate) mod moved_version;
 pub(crate) mod payload_reader;
+pub(crate) mod rdma;
 pub(crate) mod reconstruct;
 pub(crate) mod resolve;
 pub(crate) mod sealed_reader;

@@ -2,12 +2,12 @@
 //!
 //! `cargo bench -p openlake-peer --bench round_trip`
 
-#[path = "../tests/mesh/authority.rs"]
+#[path = "../tests/mesh/ca.rs"]
 #[allow(dead_code)]
-mod authority;
+mod ca;
 
-use authority::{Authority, ready};
 use bytes::Bytes;
+use ca::{Ca, ready};
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Ballot, Key, KeyState, Request, Space, Want, WriteId};
 use openlake_io::{EngineKind, Runtime, process_time};
@@ -70,7 +70,7 @@ fn node(runtime: &Runtime, id: u32, tls: Option<PeerTls>) -> Mesh {
         versions: openlake_peer::Versions::SPOKEN,
         budget_bytes: openlake_peer::DEFAULT_BUDGET_BYTES,
         port: openlake_peer::SharedPort::new(None),
-        windows: None,
+        regions: None,
         remote_memory: None,
         secrets: vec![b"secret".to_vec()],
         tls,
@@ -90,7 +90,7 @@ fn node(runtime: &Runtime, id: u32, tls: Option<PeerTls>) -> Mesh {
 fn main() {
     for kind in [EngineKind::Poll, EngineKind::Uring] {
         let Ok(runtime) = Runtime::new(kind) else { continue };
-        let tls = ready(&Authority::new().certify(&["127.0.0.1"]));
+        let tls = ready(&Ca::new().certify(&["127.0.0.1"]));
         // In turns, so that both see the same machine.
         for _ in 0..2 {
             runtime.run(measure(&runtime, &format!("{kind:?}"), None));

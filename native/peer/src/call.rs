@@ -1,7 +1,7 @@
 //! What else can be asked of a node, how asking fails, and how links look from outside.
 
 use openlake_drive::Ballot;
-use openlake_fabric::RemoteWindow;
+use openlake_fabric::RemoteRegion;
 
 /// Why no answer came.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub enum NodeRequest {
     },
     Ping,
     /// The node is to lend a window for the bulk of the request that will have the same number.
-    Window {
+    Region {
         bytes: u32,
     },
 }
@@ -42,7 +42,7 @@ pub enum NodeAnswer {
         loaded: bool,
     },
     /// `None`: it has none to lend.
-    Window(Option<RemoteWindow>),
+    Region(Option<RemoteRegion>),
 }
 
 /// A link as status shows it.

@@ -16,14 +16,15 @@
 mod answer;
 mod cursor;
 mod envelope;
+pub mod frame;
 mod node;
 mod record;
+mod region;
 mod request;
 mod state;
 mod step;
 #[cfg(test)]
 mod tests;
-mod window;
 mod writer;
 
 pub use cursor::{Cursor, DecodeError};
@@ -31,9 +32,6 @@ pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};
-
-/// Byte strings from this length on travel as bulk: a page, so that short ones cost no buffer of their own.
-pub const BULK_MIN_BYTES: usize = 4096;
 
 /// A value with a drawn form.
 pub trait Wire: Sized {

@@ -13,47 +13,35 @@
 //! reflected. It covers both nonces, node ids, boot numbers, the cluster id and the layouts, and with TLS the session and both
 //! certificates, so that no proof can be passed on into another session.
 
-mod judge;
+mod credentials;
 mod message;
+pub mod opening;
 mod proof;
 #[cfg(test)]
 mod tests;
+mod validate;
 mod versions;
 
-pub use judge::describe_stranger;
+pub use credentials::{Credentials, KnownBoots};
 pub use message::{Confirm, Hello, Ready, Refused, Welcome};
 pub use proof::{key_id, prove};
 pub use versions::Versions;
 
-use crate::NodeAddress;
+use crate::codec::frame::{FrameError, FrameKind, HANDSHAKE_VERSION, HEADER_BYTES, Header};
 use crate::codec::{Wire, Writer, decode_all};
-use crate::frame::{FrameError, FrameKind, HANDSHAKE_VERSION, HEADER_BYTES, Header, MAX_STRANGER_BYTES};
-use crate::incoming::{Incoming, ReceiveError, Received};
-use crate::stream::Stream;
-use crate::tls::{Channel, PeerTls};
+use crate::tls::Channel;
+use crate::transport::incoming::{Incoming, ReceiveError, Received};
+use crate::transport::stream::Stream;
 use bytes::Bytes;
 use openlake_io::Runtime;
 use proof::Side;
+use std::time::Duration;
+
+/// Connecting and the handshake together: many round trips even across continents.
+pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Longest reason shown of those that a peer sends, in characters.
 const MAX_REASON_CHARS: usize = 400;
-
-/// What a side says of itself, and what it knows.
-#[derive(Clone)]
-pub struct Credentials {
-    pub cluster: [u8; 16],
-    pub node: u32,
-    pub boot: u32,
-    pub epoch: u32,
-    pub layout_hash: [u8; 16],
-    pub versions: Versions,
-    /// The first signs as initiator, each is accepted as responder.
-    pub secrets: Vec<Vec<u8>>,
-    /// Links are made and taken by it; none: without TLS.
-    pub tls: Option<PeerTls>,
-    /// All nodes of the layout.
-    pub nodes: Vec<NodeAddress>,
-}
 
 /// Who the other side has proven to be, and how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +68,7 @@ pub struct Refusal {
 
 impl Refusal {
     /// Someone only looked whether the port is open: no news.
-    pub fn of_nobody() -> Refusal {
+    pub fn of_probe() -> Refusal {
         Refusal {
             node: None,
             reason: String::new(),
@@ -141,7 +129,7 @@ pub async fn initiate(
         .await
         .map_err(|error| refusal(wanted, error))?;
     let welcome: Welcome = expect(incoming, FrameKind::Welcome).await.map_err(|error| error.from(wanted))?;
-    if let Err(reason) = judge::welcome(me, &hello, &welcome, secret, binding) {
+    if let Err(reason) = validate::welcome(me, &hello, &welcome, secret, binding) {
         // Best effort: it lets the other side's operator see the reason too.
         let _ = send(stream, FrameKind::Refused, &Refused { reason: reason.clone() }).await;
         return Err(refusal(wanted, reason));
@@ -163,15 +151,6 @@ pub async fn initiate(
     })
 }
 
-/// What is known of the boot numbers of a node when it comes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct KnownBoots {
-    /// The newest of those with a session here.
-    pub newest_session: Option<u32>,
-    /// The one that answers right now at the address that the layout gives the node.
-    pub at_address: Option<u32>,
-}
-
 /// Answers an initiator, who gets `credit` to begin with. `known` says what is known of a node right now. The caller bounds the time.
 pub async fn respond(
     runtime: &Runtime,
@@ -183,14 +162,14 @@ pub async fn respond(
 ) -> Result<Peer, Refusal> {
     let hello = match expect::<Hello>(incoming, FrameKind::Hello).await {
         Ok(hello) => hello,
-        Err(NoMessage::Closed) => return Err(Refusal::of_nobody()),
+        Err(NoMessage::Closed) => return Err(Refusal::of_probe()),
         Err(NoMessage::Refused(error) | NoMessage::Failed(error)) => {
             let reason = format!("node {} refuses a connection: {error}", me.node);
             return Err(refuse(stream, None, reason).await);
         }
     };
     let node = Some(hello.from);
-    let (secret, version) = match judge::hello(me, &hello, stream.channel()) {
+    let (secret, version) = match validate::hello(me, &hello, stream.channel()) {
         Ok(accepted) => accepted,
         Err(reason) => return Err(refuse(stream, node, reason).await),
     };
@@ -211,7 +190,7 @@ pub async fn respond(
     let failed = |reason| refusal(hello.from, reason);
     send(stream, FrameKind::Welcome, &welcome).await.map_err(failed)?;
     let confirm: Confirm = expect(incoming, FrameKind::Confirm).await.map_err(|error| error.from(hello.from))?;
-    if let Err(reason) = judge::confirm(me, &hello, &welcome, &confirm, secret, binding, known(hello.from)) {
+    if let Err(reason) = validate::confirm(me, &hello, &welcome, &confirm, secret, binding, known(hello.from)) {
         return Err(refuse(stream, node, reason).await);
     }
     send(stream, FrameKind::Ready, &Ready { credit }).await.map_err(failed)?;
@@ -230,21 +209,6 @@ fn refusal(node: u32, reason: String) -> Refusal {
         node: Some(node),
         reason,
         is_theirs: false,
-    }
-}
-
-/// Refuses someone of whom nothing is known yet; returns the reason.
-pub async fn refuse_stranger(stream: &Stream, me: &Credentials, why: &str) -> String {
-    let reason = judge::describe_stranger(me, why);
-    refuse(stream, None, reason).await.reason
-}
-
-/// What a side that was spoken to in TLS said in frames: a refusal, most likely.
-pub async fn said_instead(runtime: &Runtime, stream: &Stream) -> String {
-    let mut incoming = Incoming::new(runtime, stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
-    match expect::<Welcome>(&mut incoming, FrameKind::Welcome).await {
-        Err(NoMessage::Refused(reason)) => reason,
-        _ => "the other side does not speak TLS, or is no OpenLake peer".to_owned(),
     }
 }
 

@@ -1,17 +1,17 @@
 //! What all links and sessions of one core share: who this node is, what it knows, and whether a request may be served at all.
 
+use crate::cluster::fence::Passage;
+use crate::cluster::skew::Skew;
 use crate::codec::RequestEnvelope;
-use crate::credit::window_bytes;
-use crate::fence::Passage;
+use crate::flow::credit::credit_bytes;
 use crate::handshake::{Credentials, Versions};
 use crate::local::{Address, LocalDrive, register, unregister};
 use crate::notify::Notify;
-use crate::remote_memory::RemoteMemory;
-use crate::skew::Skew;
+use crate::rdma::remote_memory::RemoteMemory;
 use crate::tls::PeerTls;
 use crate::{Clock, ClusterLayout, Fences, MAX_SKEW_MS, NodeAnswer, NodeRequest, PeerEvent, Port, SlotId};
 use openlake_drive::{Answer, Ballot, Request};
-use openlake_fabric::Windows;
+use openlake_fabric::Regions;
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap};
@@ -41,7 +41,7 @@ pub struct Home {
     pub budget_bytes: u64,
     pub port: Port,
     /// The way to the memory of clients, if there is any.
-    pub windows: Option<Rc<dyn Windows>>,
+    pub regions: Option<Rc<dyn Regions>>,
     /// How bulk goes by RDMA; none: it does not.
     pub remote_memory: Option<RemoteMemory>,
     /// Open sessions, which share it.
@@ -90,9 +90,9 @@ impl Home {
 
     /// Bytes of bulk that one session may have under way: its part of the budget. Every peer of the layout is counted from the start, so
     /// that those who come first are not granted what the others will need.
-    pub fn window_bytes(&self) -> u64 {
+    pub fn credit_bytes(&self) -> u64 {
         let peers = self.layout.borrow().nodes.len().saturating_sub(1);
-        window_bytes(self.budget_bytes, self.sessions.get().max(peers))
+        credit_bytes(self.budget_bytes, self.sessions.get().max(peers))
     }
 
     /// The clock as other nodes get to see it: at least the wall clock's time, so that a wrong wall clock is noticed, and at most
@@ -190,7 +190,7 @@ impl Home {
                 NodeAnswer::Done
             }
             // Sessions lend windows. This node itself needs none.
-            NodeRequest::Window { .. } => NodeAnswer::Window(None),
+            NodeRequest::Region { .. } => NodeAnswer::Region(None),
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
                 loaded: self.fences.is_loaded(),
@@ -199,7 +199,7 @@ impl Home {
     }
 
     /// Tells the log.
-    pub fn tell(&self, event: &PeerEvent) {
+    pub fn emit(&self, event: &PeerEvent) {
         let listeners = self.events.borrow().clone();
         listeners.iter().for_each(|listener| listener(event));
     }
@@ -222,6 +222,6 @@ impl Home {
                 refusals.insert(node, reason.clone());
             }
         }
-        self.tell(&PeerEvent::Refused { node, reason });
+        self.emit(&PeerEvent::Refused { node, reason });
     }
 }

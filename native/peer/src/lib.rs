@@ -5,47 +5,33 @@
 
 #![forbid(unsafe_code)]
 
-mod backoff;
 mod call;
-mod clock;
+mod cluster;
 mod codec;
-mod credit;
-mod delivery;
-mod estimate;
 mod event;
-mod fence;
-mod frame;
+mod flow;
 mod handshake;
 mod home;
-mod incoming;
-mod lane;
-mod layout;
-mod lent_windows;
 mod link;
 mod local;
 mod mesh;
 mod notify;
-mod outgoing;
-mod page;
-mod pending;
 mod port;
-mod remote_memory;
-mod schedule;
+mod rdma;
 mod serve;
-mod skew;
-mod stream;
 mod tls;
+mod transport;
 
 pub use call::{CallError, NodeAnswer, NodeRequest, PeerStatus, RdmaCounts};
-pub use clock::{Clock, MAX_SKEW_MS};
-pub use credit::DEFAULT_BUDGET_BYTES;
-pub use delivery::{Delivered, DeliveredBlock, Destination};
+pub use cluster::clock::{Clock, MAX_SKEW_MS};
+pub use cluster::fence::{Fence, Fences, Signer};
+pub use cluster::layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 pub use event::PeerEvent;
-pub use fence::{Fence, Fences, Signer};
+pub use flow::credit::DEFAULT_BUDGET_BYTES;
 pub use handshake::Versions;
-pub use layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 pub use local::{Answering, LocalDrive, SlotServer};
 pub use mesh::{Mesh, MeshOptions};
-pub use port::{Port, PortStatus, SharedPort, Turn, TurnCounts, Urgency};
-pub use remote_memory::RemoteMemory;
+pub use port::{Grant, GrantCounts, Port, PortStatus, SharedPort, Urgency};
+pub use rdma::delivery::{Delivered, DeliveredBlock, Destination};
+pub use rdma::remote_memory::RemoteMemory;
 pub use tls::{PeerTls, TlsOptions};

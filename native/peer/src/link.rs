@@ -4,24 +4,26 @@
 //! one. While there is no connection, or the peer is silent, requests fail at once as `Unreachable`. A connection that was made by an
 //! older secret or certificate is replaced while it works: new requests take the new one, and the old one ends when its last answer came.
 
+mod backoff;
 mod connection;
+mod estimate;
+pub mod pending;
+mod rdma;
 mod watch;
-mod windows;
 
+use crate::codec::frame::FrameKind;
 use crate::codec::{RequestEnvelope, Wire};
-use crate::estimate::Estimate;
-use crate::frame::FrameKind;
+use crate::flow::lane::{Lanes, answer_bytes, bulk_bytes};
 use crate::handshake::key_id;
 use crate::home::Home;
-use crate::lane::{Lanes, answer_bytes, bulk_bytes};
-use crate::lent_windows::LentWindows;
+use crate::link::estimate::Estimate;
+use crate::link::pending::{AnyAnswer, Pending};
 use crate::notify::Notify;
-use crate::outgoing::Outgoing;
-use crate::pending::{AnyAnswer, Pending};
-use crate::remote_memory::Confidence;
-use crate::stream::Stream;
+use crate::rdma::exposed_regions::ExposedRegions;
+use crate::rdma::remote_memory::CircuitBreaker;
+use crate::transport::outgoing::Outgoing;
+use crate::transport::stream::Stream;
 use crate::{CallError, PeerTls, RdmaCounts, SlotId};
-pub use connection::HANDSHAKE_TIMEOUT;
 use openlake_drive::Request;
 use openlake_io::Instant;
 use std::cell::{Cell, RefCell};
@@ -55,7 +57,7 @@ struct Line {
     outgoing: Outgoing,
     pending: Rc<Pending>,
     /// Windows for answers.
-    lent: Rc<LentWindows>,
+    exposed: Rc<ExposedRegions>,
     stream: Stream,
     /// When bytes last came.
     heard: Rc<Cell<u64>>,
@@ -63,7 +65,7 @@ struct Line {
     /// Its other end closed it, or is gone.
     ended_by_peer: Cell<bool>,
     /// Why this side gave the connection up.
-    verdict: RefCell<Option<String>>,
+    close_reason: RefCell<Option<String>>,
 }
 
 /// A link as seen from outside.
@@ -94,11 +96,11 @@ pub struct Link {
     lanes: Rc<Lanes>,
     stop: Notify,
     /// Woken when the connection ended, or should be replaced.
-    turn: Notify,
+    reconnect: Notify,
     estimate: Cell<Estimate>,
-    answers_by_window: Confidence,
-    deliveries: Confidence,
-    requests_by_window: Confidence,
+    answers_by_region: CircuitBreaker,
+    deliveries: CircuitBreaker,
+    requests_by_region: CircuitBreaker,
     /// Of the protocol, as the last connection spoke it; 0 before the first.
     version: Cell<u8>,
     /// Frames and sends of earlier connections.
@@ -122,11 +124,11 @@ impl Link {
             change,
             lanes: Rc::default(),
             stop: Notify::default(),
-            turn: Notify::default(),
+            reconnect: Notify::default(),
             estimate: Cell::default(),
-            answers_by_window: Confidence::default(),
-            deliveries: Confidence::default(),
-            requests_by_window: Confidence::default(),
+            answers_by_region: CircuitBreaker::default(),
+            deliveries: CircuitBreaker::default(),
+            requests_by_region: CircuitBreaker::default(),
             version: Cell::default(),
             counted: Cell::default(),
         });
@@ -145,14 +147,14 @@ impl Link {
             line.pending.end_all();
         }
         self.stop.notify();
-        self.turn.notify();
+        self.reconnect.notify();
         self.change.notify();
     }
 
     /// Replaces the connection if it was made by another secret than the one that signs now, or by other certificates, or without.
     pub fn renew(&self) {
         if self.is_outdated() {
-            self.turn.notify();
+            self.reconnect.notify();
         }
     }
 
@@ -229,22 +231,22 @@ impl Link {
                 .saturating_add(u64::try_from(deadline.as_nanos()).unwrap_or(u64::MAX)),
         );
         let line = self.line_with_room(end, asking.bulk_bytes > 0).await?;
-        if let Some(outcome) = self.ask_by_window(&line, (kind, message), asking, end).await {
+        if let Some(outcome) = self.ask_by_region(&line, (kind, message), asking, end).await {
             return outcome;
         }
         if line.outgoing.is_closed() {
             return Err(CallError::Unreachable(self.reason.borrow().clone()));
         }
         let id = line.pending.next_id();
-        let loan = self.lend(&line, id, asking.answer_bytes);
+        let exposure = self.expose(&line, id, asking.answer_bytes);
         let bytes = line
             .outgoing
             .push(kind, id, message)
             .map_err(|error| CallError::Unreachable(error.to_string()))?;
         let outcome = self.outcome(&line, id, bytes, asking.timed, end).await;
-        if let (Some(loan), Ok(answer)) = (&loan, &outcome) {
-            self.learn_from(loan, answer);
-            line.lent.give_back(id);
+        if let (Some(exposure), Ok(answer)) = (&exposure, &outcome) {
+            self.learn_from(exposure, answer);
+            line.exposed.give_back(id);
         }
         outcome
     }

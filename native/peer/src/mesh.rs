@@ -1,19 +1,19 @@
-//! One core's view of the cluster: ask any slot, ask any node (`ask`), wait for turns (`turn`), serve what others ask.
+//! One core's view of the cluster: ask any slot, ask any node (`ask`), wait for turns (`grant`), serve what others ask.
 
 mod ask;
-mod deliver;
-mod turn;
+mod grant;
+mod rdma;
 
 use crate::handshake::key_id;
 use crate::home::Home;
 use crate::link::Link;
 use crate::local::LocalDrive;
 use crate::notify::Notify;
-use crate::remote_memory::RemoteMemory;
+use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::Sessions;
 use crate::{Clock, ClusterLayout, Fences, PeerEvent, PeerStatus, PeerTls, Port, RdmaCounts, SharedPort, SlotId, Versions};
 use openlake_drive::Ballot;
-use openlake_fabric::Windows;
+use openlake_fabric::Regions;
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ pub struct MeshOptions {
     /// Where everything arrives that others send to this node.
     pub port: Arc<SharedPort>,
     /// The way to the memory of clients, if there is any.
-    pub windows: Option<Rc<dyn Windows>>,
+    pub regions: Option<Rc<dyn Regions>>,
     /// How bulk goes by RDMA; none: it does not.
     pub remote_memory: Option<RemoteMemory>,
     /// One or two secrets: the first signs, either is accepted.
@@ -89,7 +89,7 @@ impl Mesh {
             versions: options.versions,
             budget_bytes: options.budget_bytes,
             port: Port::new(runtime, options.port),
-            windows: options.windows,
+            regions: options.regions,
             remote_memory: options.remote_memory,
             sessions: Cell::default(),
             secrets: RefCell::new(options.secrets),
@@ -202,7 +202,7 @@ impl Mesh {
     pub fn set_tls(&self, tls: Option<PeerTls>) {
         if let Some(tls) = &tls {
             self.sessions.close(|session| match session.stream.channel() {
-                Some(channel) => !tls.still_believes(channel),
+                Some(channel) => !tls.still_trusts(channel),
                 None => tls.is_required(),
             });
         }

@@ -8,19 +8,19 @@
 //! Only the receiver knows all that is under way to it. So it decides who may send: what a switch would queue, and then lose, waits here instead
 //! or on the drives. Few bytes need no turn.
 
-mod turns;
-mod window;
+mod fair_queue;
+mod receive_window;
 
-pub use turns::Urgency;
+pub use fair_queue::Urgency;
 
+use fair_queue::{FairQueue, Waiting};
 use futures_channel::oneshot;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_io::{Instant, Runtime};
+use receive_window::ReceiveWindow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
-use turns::{Turns, Waiting};
-use window::Window;
 
 /// Up to so many bytes are sent without a turn.
 pub const UNSCHEDULED_BYTES: u64 = 64 << 10;
@@ -33,7 +33,7 @@ const RETRANSMISSION: Duration = Duration::from_millis(200);
 
 /// The port of a node as its cores share it.
 pub struct SharedPort {
-    book: Mutex<Book>,
+    ledger: Mutex<Ledger>,
 }
 
 /// What happened at a port.
@@ -41,23 +41,23 @@ pub struct SharedPort {
 pub struct PortStatus {
     pub window_bytes: u64,
     /// Bytes of the turns that are out.
-    pub under_way_bytes: u64,
+    pub in_flight_bytes: u64,
     /// By [`Urgency`].
-    pub turns: [TurnCounts; Urgency::ALL.len()],
+    pub grants: [GrantCounts; Urgency::ALL.len()],
 }
 
 /// Turns of one urgency so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct TurnCounts {
+pub struct GrantCounts {
     pub bytes: u64,
     /// How many had to wait, and how long in all.
     pub waited: u64,
     pub waited_ns: u64,
 }
 
-struct Book {
-    window: Window,
-    turns: Turns<Asked>,
+struct Ledger {
+    window: ReceiveWindow,
+    queue: FairQueue<Asked>,
     /// The turns that count, in the order in which they were given.
     out: BTreeMap<u64, Out>,
     out_bytes: u64,
@@ -65,7 +65,7 @@ struct Book {
     late: Option<(u32, Instant)>,
     last: u64,
     now: Instant,
-    counts: [TurnCounts; Urgency::ALL.len()],
+    counts: [GrantCounts; Urgency::ALL.len()],
 }
 
 /// Who sends, and what for.
@@ -103,7 +103,7 @@ struct Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        if is_on(Mutation::LostTurn) && self.arrived.is_none() {
+        if is_on(Mutation::LeakedGrant) && self.arrived.is_none() {
             return;
         }
         self.port.end(self);
@@ -113,9 +113,9 @@ impl Drop for Claim {
 impl SharedPort {
     /// A port with a window of so many bytes; `None`: it finds out how many are right.
     pub fn new(window_bytes: Option<u64>) -> Arc<SharedPort> {
-        let book = Mutex::new(Book {
-            window: Window::new(window_bytes),
-            turns: Turns::default(),
+        let ledger = Mutex::new(Ledger {
+            window: ReceiveWindow::new(window_bytes),
+            queue: FairQueue::default(),
             out: BTreeMap::new(),
             out_bytes: 0,
             late: None,
@@ -123,76 +123,77 @@ impl SharedPort {
             now: Instant(0),
             counts: Default::default(),
         });
-        Arc::new(SharedPort { book })
+        Arc::new(SharedPort { ledger })
     }
 
     /// For status and metrics.
     pub fn status(&self) -> PortStatus {
-        let book = self.lock();
+        let ledger = self.lock();
         PortStatus {
-            window_bytes: book.window.bytes(),
-            under_way_bytes: book.out_bytes,
-            turns: book.counts,
+            window_bytes: ledger.window.bytes(),
+            in_flight_bytes: ledger.out_bytes,
+            grants: ledger.counts,
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Book> {
+    fn lock(&self) -> MutexGuard<'_, Ledger> {
         // The book is complete at every moment at which a panic is possible.
-        self.book.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+        self.ledger.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     /// A turn, if nobody is before and there is room.
     fn take(self: &Arc<Self>, now: Instant, source: Source, bytes: u64) -> Option<Claim> {
-        let mut book = self.lock();
-        book.move_to(now);
-        (book.turns.is_empty() && book.has_room_for(bytes)).then(|| book.give(self, source, bytes))
+        let mut ledger = self.lock();
+        ledger.move_to(now);
+        (ledger.queue.is_empty() && ledger.has_room_for(bytes)).then(|| ledger.give(self, source, bytes))
     }
 
     fn ask(self: &Arc<Self>, bytes: u64, asked: Asked) {
-        self.change(|book| {
-            book.move_to(asked.since);
-            book.turns
+        self.change(|ledger| {
+            ledger.move_to(asked.since);
+            ledger
+                .queue
                 .enter(asked.source.node, asked.source.urgency, Waiting { bytes, waiter: asked });
         });
     }
 
     fn end(self: &Arc<Self>, claim: &Claim) {
-        self.change(|book| {
-            if let Some(out) = book.out.remove(&claim.number) {
-                book.out_bytes -= out.bytes;
+        self.change(|ledger| {
+            if let Some(out) = ledger.out.remove(&claim.number) {
+                ledger.out_bytes -= out.bytes;
             }
             if let Some(at) = claim.arrived {
-                book.move_to(at);
-                let in_demand = !book.turns.is_empty();
-                book.window.arrived(claim.bytes, at, in_demand);
+                ledger.move_to(at);
+                let in_demand = !ledger.queue.is_empty();
+                ledger.window.arrived(claim.bytes, at, in_demand);
                 if claim.source.is_sure && at.since(claim.since) >= RETRANSMISSION {
-                    book.note_late(claim.source.node, at);
+                    ledger.note_late(claim.source.node, at);
                 }
             }
         });
     }
 
     /// Changes the book, and gives turns to all that are next and have room then.
-    fn change(self: &Arc<Self>, change: impl FnOnce(&mut Book)) {
+    fn change(self: &Arc<Self>, change: impl FnOnce(&mut Ledger)) {
         let mut granted = Vec::new();
-        let mut book = self.lock();
-        change(&mut book);
-        while let Some(first) = book.turns.first() {
+        let mut ledger = self.lock();
+        change(&mut ledger);
+        while let Some(first) = ledger.queue.first() {
             let (bytes, is_there) = (first.bytes, !first.waiter.granted.is_canceled());
-            if is_there && !book.has_room_for(bytes) {
+            if is_there && !ledger.has_room_for(bytes) {
                 break;
             }
-            if let Some(Waiting { waiter, .. }) = book.turns.take_first(is_there)
+            if let Some(Waiting { waiter, .. }) = ledger.queue.take_first(is_there)
                 && is_there
             {
-                let waited_ns = book.now.since(waiter.since).as_nanos() as u64;
-                let counts = &mut book.counts[waiter.source.urgency as usize];
+                let waited_ns = ledger.now.since(waiter.since).as_nanos() as u64;
+                let counts = &mut ledger.counts[waiter.source.urgency as usize];
                 counts.waited += 1;
                 counts.waited_ns += waited_ns;
-                granted.push((waiter.granted, book.give(self, waiter.source, bytes)));
+                granted.push((waiter.granted, ledger.give(self, waiter.source, bytes)));
             }
         }
-        drop(book);
+        drop(ledger);
         // Outside of the lock: a claim that nobody takes any more comes back at once.
         for (waiter, claim) in granted {
             let _ = waiter.send(claim);
@@ -200,7 +201,7 @@ impl SharedPort {
     }
 }
 
-impl Book {
+impl Ledger {
     /// Lets go of turns that count no longer.
     fn move_to(&mut self, now: Instant) {
         self.now = self.now.max(now);
@@ -249,12 +250,12 @@ pub struct Port {
 }
 
 /// Bytes that may be sent to this node now. Ends when dropped: when they are here, or nobody waits for them any more.
-pub struct Turn {
+pub struct Grant {
     claim: Claim,
     runtime: Runtime,
 }
 
-impl Turn {
+impl Grant {
     /// The bytes are here. This also teaches how fast the port is.
     pub fn arrived(mut self) {
         self.claim.arrived = Some(self.runtime.now());
@@ -272,27 +273,27 @@ impl Port {
 
     /// Waits until `node` may send so many bytes to this node. What has to come together takes one turn: whoever waits for a second one while
     /// it holds the first could wait for ever.
-    pub async fn turn(&self, node: u32, urgency: Urgency, bytes: u64) -> Turn {
+    pub async fn request_grant(&self, node: u32, urgency: Urgency, bytes: u64) -> Grant {
         let source = Source {
             node,
             urgency,
             is_sure: true,
         };
-        if let Some(turn) = self.take(source, bytes) {
-            return turn;
+        if let Some(grant) = self.take(source, bytes) {
+            return grant;
         }
         let (granted, claim) = oneshot::channel();
         let since = self.runtime.now();
         self.shared.ask(bytes, Asked { source, since, granted });
         let runtime = self.runtime.clone();
-        Turn {
+        Grant {
             claim: self.wait(claim).await,
             runtime,
         }
     }
 
     /// A turn for bytes that `node` may soon have, if nobody waits and there is room for it right now.
-    pub fn turn_ahead(&self, node: u32, urgency: Urgency, bytes: u64) -> Option<Turn> {
+    pub fn grant_ahead(&self, node: u32, urgency: Urgency, bytes: u64) -> Option<Grant> {
         let source = Source {
             node,
             urgency,
@@ -301,23 +302,23 @@ impl Port {
         self.take(source, bytes)
     }
 
-    fn take(&self, source: Source, bytes: u64) -> Option<Turn> {
+    fn take(&self, source: Source, bytes: u64) -> Option<Grant> {
         let claim = self.shared.take(self.runtime.now(), source, bytes)?;
         let runtime = self.runtime.clone();
-        Some(Turn { claim, runtime })
+        Some(Grant { claim, runtime })
     }
 
     async fn wait(&self, mut claim: oneshot::Receiver<Claim>) -> Claim {
-        let mut patience = COUNTED_FOR;
+        let mut timeout = COUNTED_FOR;
         loop {
-            match self.runtime.timeout(patience, &mut claim).await {
+            match self.runtime.timeout(timeout, &mut claim).await {
                 Ok(Ok(claim)) => return claim,
                 // Nobody but `change` takes the other end.
                 Ok(Err(_)) => std::future::pending().await,
                 // If all turns that are out are held up, nobody else looks at the time. Those who came lately look often enough for all.
                 Err(_) => {
-                    self.shared.change(|book| book.move_to(self.runtime.now()));
-                    patience = (2 * patience).min(16 * COUNTED_FOR);
+                    self.shared.change(|ledger| ledger.move_to(self.runtime.now()));
+                    timeout = (2 * timeout).min(16 * COUNTED_FOR);
                 }
             }
         }

@@ -1,35 +1,32 @@
 //! The other end of peers' links: authenticated sessions, each request a task of its own, answers of one tick in one send.
 
 mod answer;
-mod deliver;
 mod grant;
-mod running;
-mod windows;
+mod granting;
+mod page;
+mod rdma;
+mod rdma_delivery;
+mod session;
 
 use crate::PeerEvent;
+use crate::codec::frame::{BulkPlace, FrameKind, MAX_STRANGER_BYTES};
 use crate::codec::{NodeEnvelope, RequestEnvelope, decode_all};
-use crate::credit::{Allowance, Grants};
-use crate::delivery::Destination;
-use crate::frame::{BulkPlace, FrameKind, MAX_STRANGER_BYTES};
-use crate::handshake::{Credentials, KnownBoots, Peer, Refusal, respond};
+use crate::flow::credit::{Allowance, Grants};
+use crate::flow::schedule::{GRANTS_SINCE, Schedule};
+use crate::handshake::{Credentials, HANDSHAKE_TIMEOUT, KnownBoots, Peer, Refusal, opening, respond};
 use crate::home::Home;
-use crate::incoming::{Incoming, Received};
-use crate::lent_windows::LentWindows;
-use crate::link::HANDSHAKE_TIMEOUT;
 use crate::local::{self, Reply};
 use crate::notify::Notify;
-use crate::outgoing::Outgoing;
-use crate::schedule::{GRANTS_SINCE, Schedule};
-use crate::stream::Stream;
-use deliver::Awaited;
+use crate::transport::incoming::{Incoming, Received};
+use crate::transport::outgoing::Outgoing;
+use crate::transport::stream::Stream;
 use openlake_drive::Request;
-use openlake_fabric::RemoteWindow;
 use openlake_io::{Instant, Listener, Socket};
-use running::{Place, Running};
+use session::{Asker, Offered, Running, Session};
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use std::time::Duration;
 
 /// Requests of one session under way at most, in bytes: above what a link has in flight, so that only a peer that ignores its own
@@ -56,47 +53,6 @@ pub struct Sessions {
     strangers: Cell<usize>,
     /// Woken by `close`.
     pub stop: Notify,
-}
-
-pub struct Session {
-    pub peer: Peer,
-    pub stream: Stream,
-    outgoing: Outgoing,
-    grants: Grants,
-    granting: grant::Granting,
-    /// Where the answers to requests go that come next.
-    offered: RefCell<BTreeMap<u64, Offered>>,
-    /// Bytes on their way into the memory of clients.
-    delivering: Cell<u64>,
-    /// Windows of ours, for the bulk of requests.
-    lent: Rc<LentWindows>,
-    home: Rc<Home>,
-    /// Requests under way: how many, and their bytes.
-    running: Cell<(usize, usize)>,
-    /// The same in the order in which they came, each with the time until which it is counted.
-    places: RefCell<VecDeque<(Instant, Weak<Place>)>>,
-    /// When bytes last came; every link sends at least a ping a second.
-    heard: Rc<Cell<u64>>,
-    /// Whether it waits for room instead of reading.
-    waiting: Cell<bool>,
-    /// Woken when a request ends or bytes leave.
-    room: Rc<Notify>,
-}
-
-/// Who waits for an answer.
-struct Asker {
-    /// The number of the request.
-    id: u64,
-    /// Where the answer's bulk may go.
-    window: Option<RemoteWindow>,
-    /// Where its blocks are to be delivered.
-    awaited: Option<Rc<Awaited>>,
-}
-
-/// Where the bulk of an answer may go.
-enum Offered {
-    Window(RemoteWindow),
-    Destination(Destination),
 }
 
 impl Sessions {
@@ -156,9 +112,9 @@ impl Sessions {
             newest_session: self.newest_boot(node),
             at_address: home.linked_boots.borrow().get(&node).copied(),
         };
-        let stream = match Stream::accept(&home.runtime, socket, &me).await {
+        let stream = match opening::accept(&home.runtime, socket, &me).await {
             Ok(Some(stream)) => stream,
-            Ok(None) => return Err(Refusal::of_nobody()),
+            Ok(None) => return Err(Refusal::of_probe()),
             // Who it is has not been said yet; whoever is at that address by the layout, most likely.
             Err(reason) => {
                 let (node, address) = (home.node_at(address.ip()), address.ip());
@@ -171,7 +127,7 @@ impl Sessions {
             }
         };
         let mut incoming = Incoming::new(&home.runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
-        let peer = respond(&home.runtime, &stream, &mut incoming, &me, home.window_bytes(), known).await?;
+        let peer = respond(&home.runtime, &stream, &mut incoming, &me, home.credit_bytes(), known).await?;
         Ok((stream, incoming, peer))
     }
 
@@ -195,10 +151,10 @@ impl Sessions {
             stream,
             outgoing: Outgoing::new(peer.version, (Allowance::unbounded(), Schedule::of_answers()), room.clone()),
             grants: Grants::new(peer.credit),
-            granting: grant::Granting::default(),
+            granting: granting::Granting::default(),
             offered: RefCell::default(),
             delivering: Cell::default(),
-            lent: incoming.lent(),
+            exposed: incoming.exposed(),
             home: home.clone(),
             running: Cell::default(),
             places: RefCell::default(),
@@ -221,10 +177,10 @@ impl Sessions {
             }
         });
         if peer.version >= GRANTS_SINCE {
-            home.runtime.spawn(session.clone().grant_turns());
+            home.runtime.spawn(session.clone().send_grants());
         }
         if let Err(reason) = session.clone().take_requests(&home, &mut incoming).await {
-            home.tell(&PeerEvent::Disconnected {
+            home.emit(&PeerEvent::Disconnected {
                 node: peer.node,
                 reason: format!("its session broke: {reason}"),
             });
@@ -270,7 +226,7 @@ impl Session {
         let id = received.header.request;
         let bulk = received.bulk.clone();
         // What came by a window needed no credit.
-        let credited = if received.header.place == BulkPlace::Window {
+        let credited = if received.header.place == BulkPlace::Region {
             0
         } else {
             bulk.len()
@@ -285,17 +241,17 @@ impl Session {
                 let (envelope, request): (RequestEnvelope, Request) = decode_all(head, bulk).map_err(unreadable)?;
                 let running = self.clone().running(head.len() + received.bulk.len(), credited);
                 let asker = (received.header.kind == FrameKind::Request).then(|| self.asker(home, id));
-                self.lent.give_back(id);
+                self.exposed.give_back(id);
                 self.slot_request(home, asker, envelope, request, running).await;
                 Ok(())
             }
-            FrameKind::Window => self.take_offer(id, decode_all(head, bulk).map(Offered::Window)),
+            FrameKind::Region => self.take_offer(id, decode_all(head, bulk).map(Offered::Region)),
             FrameKind::Destination => self.take_offer(id, decode_all(head, bulk).map(Offered::Destination)),
             FrameKind::NodeRequest => {
                 let (envelope, request): (NodeEnvelope, crate::NodeRequest) = decode_all(head, bulk).map_err(unreadable)?;
                 home.merge_clock(self.peer.node, envelope.clock);
-                if let crate::NodeRequest::Window { bytes } = request {
-                    self.lend(home, id, bytes);
+                if let crate::NodeRequest::Region { bytes } = request {
+                    self.expose(home, id, bytes);
                     return Ok(());
                 }
                 let answer = home.answer(&request);
@@ -357,16 +313,5 @@ impl Session {
             done,
         )
         .await;
-    }
-
-    /// A request with so much bulk ended: its room is the peer's again.
-    fn give_credit(&self, bulk_bytes: usize) {
-        if bulk_bytes == 0 {
-            return;
-        }
-        if let Some(credit) = self.grants.finish(bulk_bytes, self.home.window_bytes()) {
-            // A few bytes always fit in a frame.
-            let _ = self.outgoing.push(FrameKind::Credit, 0, &credit);
-        }
     }
 }

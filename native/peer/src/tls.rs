@@ -7,21 +7,21 @@
 
 mod channel;
 mod reason;
+mod session;
 mod trial;
 
 pub use channel::Channel;
+pub use session::{NoTls, Secured};
 
-use bytes::Bytes;
 use openlake_checksum::sha256::digest;
-use openlake_io::{Runtime, Socket};
-use openlake_tls::{NoSession, RECORD_BYTES, Room, Session, Wall, certificates, private_key};
+use openlake_tls::{RECORD_BYTES, Wall, certificates, private_key};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::version::TLS13;
-use rustls::{ClientConfig, ClientConnection, Connection, RootCertStore, ServerConfig, ServerConnection};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -30,11 +30,6 @@ use std::sync::Arc;
 const PROTOCOL: &[u8] = b"openlake-peer/1";
 /// Stands for a node's id in a name.
 const ID: &str = "{id}";
-/// Bodies of blocks come in bursts.
-const ROOM: Room = Room {
-    quiet_bytes: 16 << 10,
-    busy_bytes: 256 << 10,
-};
 
 /// What TLS between peers is made of. Texts are PEM.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +40,7 @@ pub struct TlsOptions {
     pub certificate: String,
     pub key: String,
     /// Certificates of the authorities that issue certificates of nodes.
-    pub authority: String,
+    pub ca: String,
     /// The name that a node's certificate must be for, with `{id}` for its id; none: its address.
     pub name: Option<String>,
 }
@@ -74,9 +69,9 @@ impl PeerTls {
         let own = chain[0].clone();
         let key = || private_key(&options.key);
         let mut roots = RootCertStore::empty();
-        for authority in certificates("authority's certificate", &options.authority)? {
+        for ca in certificates("authority's certificate", &options.ca)? {
             roots
-                .add(authority)
+                .add(ca)
                 .map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
         }
         let roots = Arc::new(roots);
@@ -142,57 +137,6 @@ impl PeerTls {
             }
         }
     }
-
-    /// Begins TLS as the one who connects to `node`, which is at `address` by the layout.
-    pub async fn connect(&self, runtime: &Runtime, socket: &Socket, node: u32, address: IpAddr) -> Result<Secured, NoTls> {
-        self.inner.wall.set_ms(runtime.wall_ms());
-        let name = self.name_of(node, address).map_err(NoTls::Failed)?;
-        let connection = ClientConnection::new(self.inner.client.clone(), name).map_err(|error| NoTls::Failed(reason::of(&error)))?;
-        self.shake_hands(socket, Connection::Client(connection), Bytes::new()).await
-    }
-
-    /// Begins TLS as the one who was connected to, and has received `early` already.
-    pub async fn accept(&self, runtime: &Runtime, socket: &Socket, early: Bytes) -> Result<Secured, NoTls> {
-        self.inner.wall.set_ms(runtime.wall_ms());
-        let connection = ServerConnection::new(self.inner.server.clone()).map_err(|error| NoTls::Failed(reason::of(&error)))?;
-        self.shake_hands(socket, Connection::Server(connection), early).await
-    }
-
-    async fn shake_hands(&self, socket: &Socket, connection: Connection, early: Bytes) -> Result<Secured, NoTls> {
-        let session = Session::shake_hands(socket, connection, early, ROOM).await;
-        let session = session.map_err(|reason| match reason {
-            NoSession::NotSpoken(said) => NoTls::NotSpoken(said),
-            NoSession::Failed(error) => NoTls::Failed(explain(error).to_string()),
-        })?;
-        let channel = session.inspect(|connection| Channel::of(self, connection));
-        Ok(Secured {
-            channel: channel.map_err(|error| NoTls::Failed(reason::of(&error)))?,
-            session,
-        })
-    }
-
-    /// Whether a connection that was made by an earlier configuration would be made by this one too. That a certificate has expired
-    /// since is no reason: a connection outlives its certificate.
-    pub fn still_believes(&self, channel: &Channel) -> bool {
-        let Some((own, between)) = channel.peer_chain().split_first() else {
-            return false;
-        };
-        self.inner.verifier.verify_client_cert(own, between, channel.began()).is_ok()
-    }
-}
-
-/// A session with a peer.
-pub struct Secured {
-    pub channel: Channel,
-    pub session: Session,
-}
-
-/// Why there is no session with a peer.
-#[derive(Debug)]
-pub enum NoTls {
-    /// The other side does not speak TLS; what it said instead.
-    NotSpoken(Bytes),
-    Failed(String),
 }
 
 /// An error of a session, in words for those who run the cluster.
@@ -205,7 +149,7 @@ pub fn explain(error: io::Error) -> io::Error {
 
 fn identify(options: &TlsOptions) -> [u8; 8] {
     let name = options.name.as_deref().unwrap_or_default();
-    let parts = [&options.certificate, &options.key, &options.authority, name].map(|part| digest(part.as_bytes()));
+    let parts = [&options.certificate, &options.key, &options.ca, name].map(|part| digest(part.as_bytes()));
     let hash = digest(parts.as_flattened());
     std::array::from_fn(|index| hash[index])
 }

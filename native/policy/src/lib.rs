@@ -21,10 +21,10 @@ mod canonical;
 mod codec;
 mod condition;
 mod evaluator;
-mod glimpse;
 mod glob;
 mod network;
 mod pattern;
+mod prefix_key;
 mod request;
 mod statement;
 

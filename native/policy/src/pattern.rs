@@ -1,7 +1,7 @@
 //! Texts with wildcards and variables, as IAM has them.
 
-use crate::glimpse::Outline;
 use crate::glob::Glob;
+use crate::prefix_key::PrefixFilter;
 use crate::request::ConditionContext;
 
 /// A piece of a pattern.
@@ -77,8 +77,8 @@ impl Pattern {
     }
 
     /// What all matching texts have in common.
-    pub fn outline(&self) -> Outline {
-        Outline::of_beginning(&self.beginning)
+    pub fn filter(&self) -> PrefixFilter {
+        PrefixFilter::of_prefix(&self.beginning)
     }
     /// Whether the pattern matches the whole text.
     pub fn matches(&self, text: &str, context: &dyn ConditionContext) -> bool {
@@ -161,7 +161,7 @@ pub(crate) fn fold_key(key: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::glimpse::Glimpse;
+    use crate::prefix_key::PrefixKey;
     use proptest::collection::vec;
     use proptest::prelude::*;
 
@@ -244,9 +244,9 @@ mod tests {
             text in "(arn:aws:s3:::)?(abbabbab){0,3}[ab]{0,2}",
         ) {
             let patterns: Vec<Pattern> = patterns.iter().map(|pattern| Pattern::parse(pattern)).collect();
-            let outline = patterns.iter().map(Pattern::outline).reduce(Outline::or).expect("one pattern");
+            let filter = patterns.iter().map(Pattern::filter).reduce(PrefixFilter::or).expect("one pattern");
             let described = patterns.iter().any(|pattern| pattern.matches(&text, &Alice));
-            prop_assert!(!described || outline.may_be(Glimpse::of(&text)));
+            prop_assert!(!described || filter.may_match(PrefixKey::of(&text)));
         }
     }
 }

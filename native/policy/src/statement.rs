@@ -1,8 +1,8 @@
 //! Statements, and the verdict of one policy on a request.
 
 use crate::condition::Condition;
-use crate::glimpse::{Glimpse, Outline};
 use crate::pattern::Pattern;
+use crate::prefix_key::{PrefixFilter, PrefixKey};
 use crate::request::{AccessRequest, LEGACY_NAME, Principal};
 use std::cell::OnceCell;
 
@@ -33,7 +33,7 @@ impl Verdict {
 pub struct Policy {
     statements: Vec<Statement>,
     /// Of the resources of each statement. Most statements of a user with many policies are about other buckets.
-    outlines: Vec<Outline>,
+    outlines: Vec<PrefixFilter>,
 }
 
 #[derive(Clone, Debug)]
@@ -65,7 +65,7 @@ pub(crate) enum Who {
 
 impl Policy {
     pub(crate) fn new(statements: Vec<Statement>) -> Policy {
-        let outlines = statements.iter().map(Statement::outline).collect();
+        let outlines = statements.iter().map(Statement::filter).collect();
         Policy { statements, outlines }
     }
     /// Denies every request.
@@ -82,9 +82,9 @@ impl Policy {
     }
     pub fn evaluate(&self, request: &AccessRequest<'_>) -> Verdict {
         let mut verdict = Verdict::ImplicitDeny;
-        let seen = Glimpse::of(request.resource);
-        for (statement, outline) in self.statements.iter().zip(&self.outlines) {
-            if !outline.may_be(seen) {
+        let seen = PrefixKey::of(request.resource);
+        for (statement, filter) in self.statements.iter().zip(&self.outlines) {
+            if !filter.may_match(seen) {
                 continue;
             }
             if (statement.denies || verdict == Verdict::ImplicitDeny) && statement.applies_to(request) {
@@ -114,9 +114,9 @@ impl Statement {
             conditions: Vec::new(),
         }
     }
-    fn outline(&self) -> Outline {
+    fn filter(&self) -> PrefixFilter {
         let named = self.resources.iter().filter(|terms| !terms.all_but).flat_map(|terms| &terms.named);
-        named.map(Pattern::outline).reduce(Outline::or).unwrap_or(Outline::NONE)
+        named.map(Pattern::filter).reduce(PrefixFilter::or).unwrap_or(PrefixFilter::NONE)
     }
     /// A Deny for the account applies to every principal in it. An Allow for the account applies to the root user, who can delegate it with
     /// identity policies.

@@ -20,16 +20,16 @@ pub fn shared_certificate() -> TlsOptions {
         params.serial_number = Some(SerialNumber::from(0x5eed_u64));
         params
     };
-    let mut authority = params(&[]);
-    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let authority = CertifiedIssuer::self_signed(authority, key()).expect("it signs itself");
+    let mut ca = params(&[]);
+    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let ca = CertifiedIssuer::self_signed(ca, key()).expect("it signs itself");
     let own = key();
-    let certificate = params(&[NAME]).signed_by(&own, &authority).expect("the authority signs");
+    let certificate = params(&[NAME]).signed_by(&own, &ca).expect("the authority signs");
     TlsOptions {
         required: true,
         certificate: certificate.pem(),
         key: own.serialize_pem(),
-        authority: authority.pem(),
+        ca: ca.pem(),
         name: Some(NAME.to_owned()),
     }
 }

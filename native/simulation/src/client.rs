@@ -6,10 +6,10 @@ use crate::linearizability::{Action, Outcome, Value, When};
 use crate::value::{ValueBody, first_wrong_byte};
 use crate::values::{BUCKET, Values};
 use bytes::Bytes;
-use openlake_fabric::{OwnWindows, SimWindows, Windows};
+use openlake_fabric::{LocalRegions, Regions, SimRegions};
 use openlake_io::Runtime;
 use openlake_object::{
-    AskedEncryption, BucketView, ClientWindow, Condition, ObjectBody, ObjectInfo, Piece, PutTarget, Range, Sealing, Store, StoreError,
+    AskedEncryption, BucketView, ClientRegion, Condition, ObjectBody, ObjectInfo, Piece, PutTarget, Range, Sealing, Store, StoreError,
 };
 use std::rc::Rc;
 
@@ -25,7 +25,7 @@ pub struct Client {
     pub history: History,
     pub values: Rc<Values>,
     /// Its own memory, into which nodes write what it reads; none: bodies come as they are.
-    pub memory: Option<Rc<SimWindows>>,
+    pub memory: Option<Rc<SimRegions>>,
 }
 
 /// How a body is sent.
@@ -265,14 +265,14 @@ impl Client {
             .memory
             .as_ref()
             .filter(|_| length > 0 && self.runtime.random_u64().is_multiple_of(2))?;
-        let own = OwnWindows::open(&**memory, length as usize).ok()?;
-        let window = Windows::open(&**memory, own.remote()).await.ok()?;
-        let client = Rc::new(ClientWindow::new(&self.runtime, own.remote().clone()));
+        let own = LocalRegions::open(&**memory, length as usize).ok()?;
+        let region = Regions::open(&**memory, own.remote()).await.ok()?;
+        let client = Rc::new(ClientRegion::new(&self.runtime, own.remote().clone()));
         let (mut at, mut failure) = (0, None);
         while let Some(piece) = body.next_into(&client, at).await {
             let size = piece.as_ref().map_or(0, Piece::length);
             let written = match piece {
-                Ok(Piece::Bytes(bytes)) => window
+                Ok(Piece::Bytes(bytes)) => region
                     .write(at, bytes)
                     .await
                     .map_err(|error| StoreError::Unavailable(error.to_string())),

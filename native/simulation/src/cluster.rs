@@ -123,7 +123,7 @@ impl Cluster {
         self.memory = Some(memory.clone());
     }
     /// From now on transfers by RDMA arrive.
-    pub fn mend_cards(&self) {
+    pub fn repair_nics(&self) {
         if let Some(memory) = &self.memory {
             memory.set_faults(SimTransferFaults::default());
         }

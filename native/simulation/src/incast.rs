@@ -71,7 +71,7 @@ pub struct Outcome {
     pub small: Vec<Duration>,
     pub bytes_per_second: f64,
     pub port: PortCounts,
-    pub turns: PortStatus,
+    pub grants: PortStatus,
 }
 
 /// The time within which this part of them ended.
@@ -125,7 +125,7 @@ impl Incast {
         let (elapsed, counts) = (world.now().since(began).as_secs_f64(), world.port_counts(0));
         // The last answers may still be on their way.
         world.run_for(Duration::from_millis(1));
-        let turns = port.status();
+        let grants = port.status();
         for (node, (_, mesh)) in (0..).zip(&clients.nodes) {
             mesh.shutdown();
             world.stop_node(node);
@@ -139,7 +139,7 @@ impl Incast {
             small,
             bytes_per_second: (counts.bytes - before.bytes) as f64 / elapsed,
             port: counts,
-            turns,
+            grants,
         }
     }
 }
@@ -168,17 +168,17 @@ impl Clients {
         let (runtime, mesh) = &self.nodes[node];
         let write_id = WriteId([1; 16]);
         loop {
-            let (slot, request, turn) = match self.load {
+            let (slot, request, grant) = match self.load {
                 Load::Reads => {
                     let slot = self.any_sender();
-                    let turn = mesh.turn(slot, Urgency::Read, BLOCK_BYTES as u64);
+                    let grant = mesh.request_grant(slot, Urgency::Read, BLOCK_BYTES as u64);
                     let blocks = Request::Blocks {
                         key: key(),
                         write_id,
                         first: 0,
                         count: 1,
                     };
-                    (slot, blocks, turn)
+                    (slot, blocks, grant)
                 }
                 Load::Uploads => {
                     let stage = Request::Stage {
@@ -192,12 +192,12 @@ impl Clients {
                     (SlotId { set: 0, slot: 0 }, stage, None)
                 }
             };
-            let turn = match turn {
-                Some(turn) => Some(turn.await),
+            let grant = match grant {
+                Some(grant) => Some(grant.await),
                 None => None,
             };
             if let Ok(Answer::Blocks(_) | Answer::Staged { .. }) = mesh.call(slot, None, request, LONGEST).await {
-                return turn.into_iter().for_each(|turn| turn.arrived());
+                return grant.into_iter().for_each(|grant| grant.arrived());
             }
             // So much was lost that the link is taken for dead. It comes back.
             runtime.sleep(Duration::from_millis(50)).await;

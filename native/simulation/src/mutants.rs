@@ -31,7 +31,7 @@ pub const MUTANTS: [(Mutation, Theme, Shape, u64); 15] = [
     (Mutation::PartsForgotten, Theme::Uploads, shape(2, 2), 60),
     (Mutation::PartsOfUnfinished, Theme::Uploads, shape(2, 2), 60),
     (Mutation::PartUnderComplete, Theme::Uploads, shape(2, 2), 60),
-    (Mutation::WindowKept, Theme::Mixed, shape(2, 2), 60),
+    (Mutation::RegionKept, Theme::Mixed, shape(2, 2), 60),
     (Mutation::BlankCounts, Theme::Replacing, shape(1, 2), 400),
     (Mutation::HealBeforeAdoption, Theme::Replacing, shape(1, 2), 400),
     (Mutation::HealByForce, Theme::Replacing, shape(1, 2), 400),

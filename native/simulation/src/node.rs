@@ -4,7 +4,7 @@
 
 use crate::history::History;
 use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck};
-use openlake_fabric::{SimMemory, SimWindows, WindowPool};
+use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
 use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, Store, StoreOptions};
 use openlake_peer::{
@@ -61,7 +61,7 @@ pub struct Serving {
     pub drives: Vec<Drive>,
     pub mesh: Mesh,
     /// Memory of clients at this node, if there is RDMA.
-    pub memory: Option<Rc<SimWindows>>,
+    pub memory: Option<Rc<SimRegions>>,
 }
 
 /// Where a slot's drive is mounted.
@@ -113,7 +113,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
             versions: Versions::SPOKEN,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port: openlake_peer::SharedPort::new(None),
-            windows: remote_memory.as_ref().map(|memory| memory.others.clone()),
+            regions: remote_memory.as_ref().map(|memory| memory.others.clone()),
             remote_memory,
             secrets: vec![b"the secret of a simulated cluster".to_vec()],
             tls,
@@ -194,12 +194,12 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
 
 /// A little of it, so that nodes meet its end.
 fn remote_memory(memory: &SimMemory, runtime: &Runtime) -> RemoteMemory {
-    let windows = memory.of_node(runtime);
+    let regions = memory.of_node(runtime);
     RemoteMemory {
-        others: windows.clone(),
-        own: WindowPool::new(windows, 1 << 20),
+        others: regions.clone(),
+        own: RegionPool::new(regions, 1 << 20),
         least_bytes: 4096,
-        beside_tls: true,
+        allow_with_tls: true,
     }
 }
 

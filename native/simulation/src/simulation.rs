@@ -98,7 +98,7 @@ impl Run<'_> {
         faults.run(cluster, until_ms);
         self.shift.end();
         faults.mend_all(cluster);
-        cluster.mend_cards();
+        cluster.repair_nics();
         cluster.set_reset_chance(0.0);
         cluster.set_disk_error_chance(0.0);
         self.all_serve(cluster, "after all faults were mended")?;

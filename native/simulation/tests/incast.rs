@@ -18,7 +18,7 @@ fn run(load: Load, pacing: Pacing) -> Outcome {
         percentile(&outcome.pieces, 0.99),
         percentile(&outcome.small, 0.99),
         outcome.port,
-        outcome.turns
+        outcome.grants
     );
     outcome
 }
@@ -35,7 +35,7 @@ fn problem(load: Load) -> Option<&'static str> {
         ("much is lost", on.port.losses * 20 > off.port.losses),
         ("the port has too little to do", on.bytes_per_second < 0.95 * off.bytes_per_second),
         // Those of uploads may be given ahead of need.
-        ("turns were not given back", load == Load::Reads && on.turns.under_way_bytes > 0),
+        ("turns were not given back", load == Load::Reads && on.grants.in_flight_bytes > 0),
     ];
     checks.into_iter().find(|(_, is_wrong)| *is_wrong).map(|(text, _)| text)
 }
@@ -50,7 +50,7 @@ fn problem_with(mutation: Mutation, load: Load) -> Option<&'static str> {
 
 #[test]
 fn turns_that_are_lost_are_noticed() {
-    assert!(problem_with(Mutation::LostTurn, Load::Reads).is_some());
+    assert!(problem_with(Mutation::LeakedGrant, Load::Reads).is_some());
 }
 
 #[test]

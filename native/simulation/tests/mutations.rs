@@ -86,5 +86,5 @@ fn a_fill_that_takes_newer_versions_away_is_found() {
 
 #[test]
 fn memory_that_serves_again_while_a_peer_may_still_write_there_is_found() {
-    find(Mutation::WindowKept);
+    find(Mutation::RegionKept);
 }

@@ -3,7 +3,7 @@
 use crate::config::address;
 use napi_derive::napi;
 use openlake_folder::{Folder, FolderOptions};
-use openlake_node::{IoEngine, LinkWindows, NodePlan, Rdma, choose_cores};
+use openlake_node::{IoEngine, NodePlan, Rdma, RdmaLinks, choose_cores};
 use openlake_peer::ClusterLayout;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,7 +49,7 @@ pub fn plan_folder(config: FolderConfig) -> Result<NodePlan, String> {
         listen_peer: listen,
         engine: IoEngine::new("auto")?,
         rdma: Rdma::new("off", Vec::new(), 0)?,
-        link_windows: LinkWindows::default(),
+        rdma_links: RdmaLinks::default(),
         cores: choose_cores(openlake_io::available_cores(), 0),
         pin: false,
         deadline: Duration::from_secs(30),

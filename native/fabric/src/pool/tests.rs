@@ -17,17 +17,17 @@ struct Source {
 struct Fake {
     held: Rc<Cell<bool>>,
     open: Rc<Cell<u64>>,
-    remote: RemoteWindow,
+    remote: RemoteRegion,
 }
 
-impl OwnWindows for Source {
-    fn open(&self, length: usize) -> Result<Box<dyn OwnWindow>, FabricError> {
+impl LocalRegions for Source {
+    fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError> {
         self.opened.set(self.opened.get() + 1);
         self.open.set(self.open.get() + 1);
         Ok(Box::new(Fake {
             held: self.held.clone(),
             open: self.open.clone(),
-            remote: RemoteWindow {
+            remote: RemoteRegion {
                 wire: Wire::Shm,
                 endpoint: Vec::new(),
                 address: 0,
@@ -36,14 +36,14 @@ impl OwnWindows for Source {
             },
         }))
     }
-    fn heard(&self, _window: &dyn OwnWindow, _in_time: bool) {}
+    fn heard(&self, _region: &dyn LocalRegion, _in_time: bool) {}
     fn now(&self) -> Instant {
         Instant(0).after(Duration::from_secs(1000 + self.seconds.get()))
     }
 }
 
-impl OwnWindow for Fake {
-    fn remote(&self) -> &RemoteWindow {
+impl LocalRegion for Fake {
+    fn remote(&self) -> &RemoteRegion {
         &self.remote
     }
     fn bytes(&self, length: usize) -> Bytes {
@@ -60,21 +60,21 @@ impl Drop for Fake {
     }
 }
 
-fn pool(limit_bytes: usize) -> (Rc<Source>, Rc<WindowPool>) {
+fn pool(limit_bytes: usize) -> (Rc<Source>, Rc<RegionPool>) {
     let source = Rc::new(Source::default());
-    (source.clone(), WindowPool::new(source, limit_bytes))
+    (source.clone(), RegionPool::new(source, limit_bytes))
 }
 
-fn key(window: &PooledWindow) -> u64 {
-    window.remote().key
+fn key(region: &PooledRegion) -> u64 {
+    region.remote().key
 }
 
 #[test]
-fn a_window_serves_again_when_its_writer_is_done_and_nobody_reads_it() {
+fn a_region_serves_again_when_its_writer_is_done_and_nobody_reads_it() {
     let (source, pool) = pool(1 << 20);
-    let window = pool.take(100_000).expect("a window");
-    assert_eq!((key(&window), window.remote().length), (1, 128 << 10));
-    assert_eq!(window.finish(100_000).map(|bytes| bytes.len()), Some(100_000));
+    let region = pool.take(100_000).expect("a window");
+    assert_eq!((key(&region), region.remote().length), (1, 128 << 10));
+    assert_eq!(region.finish(100_000).map(|bytes| bytes.len()), Some(100_000));
     let again = pool.take(120_000).expect("a window");
     assert_eq!(key(&again), 1);
     again.finish(1);
@@ -83,7 +83,7 @@ fn a_window_serves_again_when_its_writer_is_done_and_nobody_reads_it() {
 }
 
 #[test]
-fn a_window_that_may_still_be_written_to_never_serves_again() {
+fn a_region_that_may_still_be_written_to_never_serves_again() {
     let (source, pool) = pool(1 << 20);
     drop(pool.take(1));
     pool.take(1).expect("a window").lose();
@@ -99,12 +99,12 @@ fn a_window_that_may_still_be_written_to_never_serves_again() {
 }
 
 #[test]
-fn idle_windows_make_room_for_others_up_to_the_limit() {
+fn idle_regions_make_room_for_others_up_to_the_limit() {
     let (source, pool) = pool(256 << 10);
-    let windows: Vec<PooledWindow> = (0..4).filter_map(|_| pool.take(1)).collect();
-    assert_eq!(windows.len(), 4);
+    let regions: Vec<PooledRegion> = (0..4).filter_map(|_| pool.take(1)).collect();
+    assert_eq!(regions.len(), 4);
     assert!(pool.take(1).is_none(), "no room");
-    windows.into_iter().for_each(PooledWindow::give_back);
+    regions.into_iter().for_each(PooledRegion::give_back);
     let large = pool.take(200_000).expect("the idle ones went");
     assert_eq!((source.open.get(), pool.bytes.get()), (1, 256 << 10));
     drop(large);

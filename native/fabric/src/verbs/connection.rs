@@ -45,7 +45,7 @@ impl QueuePair for WaitingPair {
                 parts: DroppedAside::new(connected),
                 watch,
                 next_slot: 0,
-                under_way: 0,
+                in_flight: 0,
             });
             Ok(connection)
         }
@@ -58,7 +58,7 @@ struct ConnectedPair {
     parts: DroppedAside<Parts>,
     watch: Watch,
     next_slot: usize,
-    under_way: usize,
+    in_flight: usize,
 }
 
 impl ConnectedPair {
@@ -80,10 +80,10 @@ impl ConnectedPair {
     }
 
     /// Waits until no more writes than this are under way.
-    async fn until(&mut self, under_way: usize) -> Result<(), FabricError> {
-        while self.under_way > under_way {
+    async fn until(&mut self, in_flight: usize) -> Result<(), FabricError> {
+        while self.in_flight > in_flight {
             self.completion().await?;
-            self.under_way -= 1;
+            self.in_flight -= 1;
         }
         Ok(())
     }
@@ -96,7 +96,7 @@ impl ConnectedPair {
             let mark = mark.filter(|_| index + 1 == pieces);
             self.parts.get_mut().write(self.next_slot, piece, to, mark)?;
             self.next_slot = (self.next_slot + 1) % slots;
-            self.under_way += 1;
+            self.in_flight += 1;
             to.address = to.address.wrapping_add(piece.len() as u64);
         }
         if mark.is_some() { self.until(0).await } else { Ok(()) }

@@ -1,7 +1,7 @@
 //! The objects of one queue pair, and the memory that it writes from or that its peer writes into.
 
 use crate::library::FabricError;
-use crate::queue_pair::{Direction, PairAddress, PairMemory, PairWish};
+use crate::queue_pair::{Direction, PairAddress, PairMemory, PairRequest};
 use crate::verbs::abi::{
     self, Capabilities, Completion, CompletionChannel, CompletionQueue, MemoryRegion, NewQueuePair, PairAttributes, Piece,
     ProtectionDomain, QueuePair, ReceiveRequest, Route, SendRequest,
@@ -27,7 +27,7 @@ const RETRIES_UNTIL_READY: u8 = 7;
 const UNREADY_PAUSE: u8 = 12;
 
 /// How much memory a queue pair needs.
-pub(crate) fn staging_bytes(wish: &PairWish) -> u64 {
+pub(crate) fn staging_bytes(wish: &PairRequest) -> u64 {
     let slot = SLOT_BYTES as u64;
     match wish.direction {
         Direction::ToPeer if wish.bytes > slot => wish.bytes.next_multiple_of(slot).min(SLOTS as u64 * slot),
@@ -87,7 +87,7 @@ unsafe fn end<T>(object: &mut *mut T, close: unsafe extern "C" fn(*mut T) -> c_i
 }
 
 impl Parts {
-    pub(crate) fn open(port: Port, wish: &PairWish, share: Share) -> Result<Parts, FabricError> {
+    pub(crate) fn open(port: Port, wish: &PairRequest, share: Share) -> Result<Parts, FabricError> {
         let bytes = vec![0; usize::try_from(share.bytes).unwrap_or_default()];
         let mut parts = Parts {
             port,
@@ -104,8 +104,8 @@ impl Parts {
     }
 
     fn prepare(&mut self, direction: Direction) -> Result<(), FabricError> {
-        let card = self.port.card.clone();
-        let (library, context) = (&*card.library, card.context);
+        let nic = self.port.nic.clone();
+        let (library, context) = (&*nic.library, nic.context);
         let memory = self.staging.as_mut().map_or(&mut [][..], |staging| &mut staging.bytes);
         let (local, remote) = match direction {
             Direction::ToPeer => (0, 0),
@@ -161,7 +161,7 @@ impl Parts {
 
     fn change(&self, action: &str, mut attributes: PairAttributes, which: c_int) -> Result<(), FabricError> {
         // SAFETY: the queue pair is there, and the attributes outlive the call.
-        let code = unsafe { (self.port.card.library.change_pair)(self.pair, &raw mut attributes, which | abi::SET_STATE) };
+        let code = unsafe { (self.port.nic.library.change_pair)(self.pair, &raw mut attributes, which | abi::SET_STATE) };
         check(action, code)
     }
 
@@ -175,7 +175,7 @@ impl Parts {
         };
         let mut refused = null_mut();
         // SAFETY: the queue pair is there, and the request is copied by the call.
-        let code = unsafe { ((*self.port.card.context).post_receive)(self.pair, &raw mut request, &raw mut refused) };
+        let code = unsafe { ((*self.port.nic.context).post_receive)(self.pair, &raw mut request, &raw mut refused) };
         check("expecting a write", code)
     }
 
@@ -274,7 +274,7 @@ impl Parts {
                 others: [0; 9],
             };
             let mut refused = null_mut();
-            ((*self.port.card.context).post_send)(self.pair, &raw mut request, &raw mut refused)
+            ((*self.port.nic.context).post_send)(self.pair, &raw mut request, &raw mut refused)
         };
         check("writing into the client's memory", code)
     }
@@ -283,13 +283,13 @@ impl Parts {
     pub(crate) fn poll(&self) -> Result<Option<Completion>, FabricError> {
         let mut completion = Completion::default();
         // SAFETY: the queue is there, and there is room for one completion.
-        let count = unsafe { ((*self.port.card.context).poll)(self.queue, 1, &raw mut completion) };
+        let count = unsafe { ((*self.port.nic.context).poll)(self.queue, 1, &raw mut completion) };
         match (count, completion.status) {
             (0, _) => Ok(None),
             (1, 0) => Ok(Some(completion)),
             (1, status) => {
                 // SAFETY: every status has a text, which is never freed.
-                let text = unsafe { CStr::from_ptr((self.port.card.library.status_text)(status)) };
+                let text = unsafe { CStr::from_ptr((self.port.nic.library.status_text)(status)) };
                 Err(FabricError(format!(
                     "{}; packets here have up to {} bytes",
                     text.to_string_lossy(),
@@ -303,7 +303,7 @@ impl Parts {
     /// Asks for an event with the next completion. One that came before has none.
     pub(crate) fn ask_for_event(&self) -> Result<(), FabricError> {
         // SAFETY: the queue is there.
-        check("asking for an event", unsafe { ((*self.port.card.context).notify)(self.queue, 0) })
+        check("asking for an event", unsafe { ((*self.port.nic.context).notify)(self.queue, 0) })
     }
 
     /// Takes all events.
@@ -311,7 +311,7 @@ impl Parts {
         let (mut queue, mut context) = (null_mut(), null_mut());
         // SAFETY: the channel is there, and only has events of this queue.
         unsafe {
-            let library = &self.port.card.library;
+            let library = &self.port.nic.library;
             while (library.next_event)(self.channel, &raw mut queue, &raw mut context) == 0 {
                 (library.acknowledge_events)(queue, 1);
             }
@@ -331,7 +331,7 @@ impl Parts {
     }
 
     fn close(&mut self) -> Result<(), FabricError> {
-        let library = self.port.card.library.clone();
+        let library = self.port.nic.library.clone();
         // SAFETY: each object is closed once, after all that use it: when the queue pair is gone, the card uses no memory any more.
         let is_unreachable = unsafe {
             let has_no_pair = end(&mut self.pair, library.destroy_pair);

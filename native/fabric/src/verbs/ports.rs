@@ -11,18 +11,18 @@ use std::sync::Arc;
 const GIDS: usize = 1024;
 
 /// An open card.
-pub(crate) struct Card {
+pub(crate) struct Nic {
     pub(crate) library: Arc<Library>,
     pub(crate) context: *mut Context,
     name: String,
 }
 
 // SAFETY: the library may be called from any thread, also for the same card.
-unsafe impl Send for Card {}
+unsafe impl Send for Nic {}
 // SAFETY: as above.
-unsafe impl Sync for Card {}
+unsafe impl Sync for Nic {}
 
-impl Drop for Card {
+impl Drop for Nic {
     fn drop(&mut self) {
         // SAFETY: whatever was made with the card keeps it alive, so nothing of that is left.
         unsafe { (self.library.close_device)(self.context) };
@@ -32,7 +32,7 @@ impl Drop for Card {
 /// A port with one of its addresses.
 #[derive(Clone)]
 pub(crate) struct Port {
-    pub(crate) card: Arc<Card>,
+    pub(crate) nic: Arc<Nic>,
     pub(crate) number: u8,
     pub(crate) gid: Gid,
     pub(crate) gid_index: u8,
@@ -42,9 +42,9 @@ pub(crate) struct Port {
 }
 
 /// Opens all cards of this machine.
-pub(crate) fn open_cards(library: &Arc<Library>) -> Result<Vec<Arc<Card>>, FabricError> {
+pub(crate) fn open_nics(library: &Arc<Library>) -> Result<Vec<Arc<Nic>>, FabricError> {
     let mut count: c_int = 0;
-    let mut cards = Vec::new();
+    let mut nics = Vec::new();
     // SAFETY: the library returns as many devices as it says, which live until the list is freed.
     unsafe {
         let list = (library.list_devices)(&raw mut count);
@@ -57,7 +57,7 @@ pub(crate) fn open_cards(library: &Arc<Library>) -> Result<Vec<Arc<Card>>, Fabri
         for device in std::slice::from_raw_parts(list, usize::try_from(count).unwrap_or_default()) {
             let context = (library.open_device)(*device);
             if !context.is_null() {
-                cards.push(Arc::new(Card {
+                nics.push(Arc::new(Nic {
                     library: library.clone(),
                     context,
                     name: text((library.device_name)(*device)),
@@ -66,10 +66,10 @@ pub(crate) fn open_cards(library: &Arc<Library>) -> Result<Vec<Arc<Card>>, Fabri
         }
         (library.free_devices)(list);
     }
-    match (count, cards.is_empty()) {
+    match (count, nics.is_empty()) {
         (0, _) => Err(FabricError("this machine shows no RDMA device".to_owned())),
         (_, true) => Err(FabricError("this process can open none of the RDMA devices".to_owned())),
-        _ => Ok(cards),
+        _ => Ok(nics),
     }
 }
 
@@ -81,8 +81,8 @@ unsafe fn text(name: *const c_char) -> String {
 }
 
 /// The port whose address has the most in common with the peer's, so that both are in the same network if they can be.
-pub(crate) fn choose(cards: &[Arc<Card>], allowed: &[String], peer: Option<Gid>) -> Result<Port, FabricError> {
-    let ports = cards.iter().flat_map(|card| ports(card, allowed));
+pub(crate) fn choose(nics: &[Arc<Nic>], allowed: &[String], peer: Option<Gid>) -> Result<Port, FabricError> {
+    let ports = nics.iter().flat_map(|nic| ports(nic, allowed));
     let best = ports.reduce(|best, port| match peer {
         Some(peer) if common_bits(&port.gid, &peer) > common_bits(&best.gid, &peer) => port,
         _ => best,
@@ -100,10 +100,10 @@ fn common_bits(one: &Gid, other: &Gid) -> u32 {
 }
 
 /// The ports of a card that can be used, with all their addresses.
-fn ports(card: &Arc<Card>, allowed: &[String]) -> Vec<Port> {
+fn ports(nic: &Arc<Nic>, allowed: &[String]) -> Vec<Port> {
     let mut entries = vec![GidEntry::default(); GIDS];
     // SAFETY: the card is open, and there is room for so many entries of this size.
-    let count = unsafe { (card.library.query_gids)(card.context, entries.as_mut_ptr(), GIDS, 0, size_of::<GidEntry>()) };
+    let count = unsafe { (nic.library.query_gids)(nic.context, entries.as_mut_ptr(), GIDS, 0, size_of::<GidEntry>()) };
     entries.truncate(usize::try_from(count).unwrap_or_default());
     let is_named = |entry: &GidEntry| interface(entry.interface).is_some_and(|name| allowed.contains(&name));
     // Whoever names an interface means none of the others over the same card, although the card's own name is added to it.
@@ -112,11 +112,11 @@ fn ports(card: &Arc<Card>, allowed: &[String]) -> Vec<Port> {
         let number = u8::try_from(entry.port).ok()?;
         let is_allowed = match names_interface {
             true => is_named(&entry),
-            false => allowed.is_empty() || allowed.contains(&card.name),
+            false => allowed.is_empty() || allowed.contains(&nic.name),
         };
         let mut port = PortAttributes::default();
         // SAFETY: the card is open, and the attributes have room for those of every release.
-        let code = unsafe { (card.library.query_port)(card.context, number, &raw mut port) };
+        let code = unsafe { (nic.library.query_port)(nic.context, number, &raw mut port) };
         let is_ethernet = port.link == abi::LINK_ETHERNET;
         // Link-local addresses lead nowhere on Ethernet without a zone; on InfiniBand all are of that kind.
         let is_reachable = match entry.kind {
@@ -125,7 +125,7 @@ fn ports(card: &Arc<Card>, allowed: &[String]) -> Vec<Port> {
             _ => false,
         };
         (is_allowed && code == 0 && port.state == abi::PORT_ACTIVE && is_reachable).then(|| Port {
-            card: card.clone(),
+            nic: nic.clone(),
             number,
             gid: entry.gid,
             gid_index: entry.index as u8,

@@ -10,23 +10,25 @@ use crate::body::expected_digests::ExpectedDigests;
 use crate::body::failure::{body_error, other_length};
 use crate::body::form_body::FormFile;
 use crate::body::integrity::{Digests, Integrity};
-use crate::body::window_source::WindowSource;
 use crate::errors::code;
 use crate::transport::input::Input;
 use bytes::Bytes;
-use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
+use futures_util::stream::LocalBoxStream;
+use futures_util::{FutureExt, StreamExt};
 use openlake_checksum::{Algorithm, DigestLanes};
 use openlake_object::{Body, BodyError, CustomerKey, DataKey, Finish, Lease, Metadata, Sealing};
 use std::rc::Weak;
 use std::time::Duration;
+
+type Source = LocalBoxStream<'static, Result<Bytes, BodyError>>;
 
 /// How the body is encoded, apart from HTTP's own chunks.
 enum Coding {
     Plain,
     Chunks(Box<AwsChunks>),
     /// The bytes are not in the request.
-    Window(WindowSource),
+    External(Source),
     Form(Box<FormFile>),
 }
 
@@ -45,15 +47,13 @@ pub(crate) struct Payload<'c> {
 }
 
 impl<'c> Payload<'c> {
-    /// `length`: decoded. `etag`: compute the MD5, in these lanes if the body is large. `metadata`: what is stored with the object, to
-    /// which the checksum is added.
+    /// `length` is the decoded length. With `etag` the MD5 is computed, in those lanes if the body is large.
     pub(crate) fn new(
         input: &'c mut Input,
         length: Option<u64>,
         expected: ExpectedDigests,
         signer: Option<ChunkSigner>,
         etag: Option<&DigestLanes>,
-        metadata: Metadata,
     ) -> Payload<'c> {
         let coding = match expected.payload_hash {
             PayloadHash::Streaming { .. } => Coding::Chunks(Box::new(AwsChunks::new(signer))),
@@ -65,25 +65,18 @@ impl<'c> Payload<'c> {
             received: 0,
             coding,
             integrity: Integrity::new(expected, etag, length),
-            metadata,
+            metadata: Metadata::default(),
             data_key: None,
             customer_key: None,
             digests: None,
         }
     }
 
-    /// A body in the client's memory.
-    pub(crate) fn from_window(
-        input: &'c mut Input,
-        source: WindowSource,
-        length: u64,
-        expected: ExpectedDigests,
-        lanes: &DigestLanes,
-        metadata: Metadata,
-    ) -> Payload<'c> {
+    /// A body whose bytes come from `source` instead of the connection.
+    pub(crate) fn external(input: &'c mut Input, source: Source, length: u64, expected: ExpectedDigests, lanes: &DigestLanes) -> Self {
         Payload {
-            coding: Coding::Window(source),
-            ..Payload::new(input, Some(length), expected, None, Some(lanes), metadata)
+            coding: Coding::External(source),
+            ..Payload::new(input, Some(length), expected, None, Some(lanes))
         }
     }
 
@@ -99,7 +92,8 @@ impl<'c> Payload<'c> {
         Payload {
             length: None,
             coding: Coding::Form(Box::new(file)),
-            ..Payload::new(input, most, expected, None, Some(lanes), metadata)
+            metadata,
+            ..Payload::new(input, most, expected, None, Some(lanes))
         }
     }
 
@@ -138,8 +132,8 @@ impl<'c> Payload<'c> {
         let piece = match &mut self.coding {
             Coding::Plain => self.input.next().await.map_err(body_error)?,
             Coding::Chunks(chunks) => chunks.next(self.input, trailer_name).await?,
-            Coding::Window(source) => {
-                let piece = source.next().await?;
+            Coding::External(source) => {
+                let piece = source.next().await.transpose()?;
                 self.input.body_bytes += piece.as_ref().map_or(0, Bytes::len) as u64;
                 piece
             }
@@ -169,7 +163,7 @@ impl<'c> Payload<'c> {
             )));
         }
         let trailer = match &self.coding {
-            Coding::Plain | Coding::Window(_) | Coding::Form(_) => None,
+            Coding::Plain | Coding::External(_) | Coding::Form(_) => None,
             Coding::Chunks(chunks) => chunks.trailer_value.as_deref(),
         };
         let digests = self.integrity.finish(trailer)?;

@@ -2,8 +2,8 @@
 
 use crate::metrics::kind::RequestKind;
 use crate::metrics::latency::{Latencies, Latency};
+use crate::metrics::rdma::{RdmaCounters, RdmaMetrics};
 use crate::metrics::slow::Times;
-use crate::metrics::windows::{WindowCounters, WindowMetrics};
 use std::cell::{Cell, RefCell};
 
 /// Counters of one core.
@@ -15,7 +15,7 @@ pub struct ServerCounters {
     pub operations: Vec<(String, [u64; 5])>,
     /// By operation. Those of the control plane appear with their first request.
     pub latencies: Vec<(String, Latency)>,
-    pub windows: WindowCounters,
+    pub rdma: RdmaCounters,
 }
 
 /// One finished request.
@@ -48,7 +48,7 @@ pub(crate) struct Counters {
     /// The columns of [`ServerCounters::operations`], in the order of [`RequestKind::ALL`].
     rows: RefCell<[[u64; 5]; RequestKind::ALL.len()]>,
     latencies: Latencies,
-    pub windows: WindowMetrics,
+    pub rdma: RdmaMetrics,
 }
 
 impl Counters {
@@ -80,7 +80,7 @@ impl Counters {
             connections_total: self.connections_total.get(),
             operations,
             latencies: self.latencies.snapshot(),
-            windows: self.windows.snapshot(),
+            rdma: self.rdma.snapshot(),
         }
     }
 }

@@ -6,9 +6,9 @@ use crate::date::http_date;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::ObjectReader;
+use crate::request::RDMA_TOKEN;
 use crate::request::conditions::{self, Verdict};
 use crate::request::route::RESPONSE_OVERRIDES;
-use crate::request::window_token::TOKEN;
 use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
 use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
@@ -29,7 +29,7 @@ pub(crate) async fn with_body<R: ObjectReader>(
         return Ok(reply.with(Content::Bytes(Bytes::new())));
     }
     // What goes into a client's window is not read ahead, as other nodes may write it there themselves.
-    let ready = request.fields.get(TOKEN).and_then(|_| reader.next_ready());
+    let ready = request.fields.get(RDMA_TOKEN).and_then(|_| reader.next_ready());
     // The first bytes are read before the status is sent, so that an error can still become the reply.
     let first = match ready {
         Some(bytes) => Some(Ok(bytes)),
@@ -144,7 +144,7 @@ pub(crate) fn object_head<R>(
 /// Whether the client asks for the checksum. With a window it would compare it with a body that is empty.
 pub(crate) fn wants_checksum(request: &Request<'_>) -> bool {
     let mode = request.fields.get("x-amz-checksum-mode");
-    mode.is_some_and(|mode| mode.eq_ignore_ascii_case("enabled")) && request.fields.get(TOKEN).is_none()
+    mode.is_some_and(|mode| mode.eq_ignore_ascii_case("enabled")) && request.fields.get(RDMA_TOKEN).is_none()
 }
 
 fn push_validators<R>(reply: &mut Reply<R>, (bucket, info): (BucketView, &ObjectInfo)) {

@@ -1,21 +1,19 @@
 //! PutObject.
 
 use crate::access::object::authorized_sealing;
+use crate::body::payload::Payload;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_reply::upload_reply;
 use crate::operations::precondition::{precheck, put_in_call, unmet_condition};
-use crate::operations::windows::{acknowledge, upload};
 use crate::request::Request;
 use crate::request::attributes;
 use crate::request::conditions;
 use crate::request::encryption;
 use crate::request::object_lock;
 use crate::state::ServerState;
-use crate::state::settings::Settings;
-use crate::transport::input::Input;
 use openlake_object::{Body, Condition, PutTarget, StoreError};
 
 /// A PUT with a condition is checked before its body is asked for if it is larger than this. One more quorum read costs less then than a body
@@ -23,17 +21,17 @@ use openlake_object::{Body, Condition, PutTarget, StoreError};
 const PRECHECK_BYTES: u64 = 1024 * 1024;
 
 /// PutObject, also with If-Match or If-None-Match: an ETag, or * for any object. Everything else is checked before the body is asked for.
-pub(crate) async fn put_object<O: Objects>(
+pub(crate) async fn put_object<'c, O: Objects>(
     state: &ServerState<O>,
-    settings: &Settings,
     request: &Request<'_>,
-    input: &mut Input,
+    body: impl Future<Output = Result<Payload<'c>, Failure>>,
 ) -> Result<Reply<O::Reader>, Failure> {
     let metadata = attributes::read(&request.fields)?;
     let lock = object_lock::read(&request.fields)?;
     let encryption = encryption::read(&request.fields)?;
     let condition = conditions::of_write(&request.fields, false)?;
-    let mut payload = upload(state, request, input, settings.tables.limits.object_bytes, metadata).await?;
+    let mut payload = body.await?;
+    payload.carry(metadata);
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
     payload.carry(object_lock::of_new(&state.objects, (name, bucket), lock).await?);
@@ -57,8 +55,7 @@ pub(crate) async fn put_object<O: Objects>(
             let mut reply = upload_reply(&info, payload.checksum());
             reply.header("x-amz-object-size", &info.size.to_string());
             encryption::tell_of_new(&mut reply, &info.metadata, &request.fields);
-            let reply = with_expiration(state, request, &info, reply).await;
-            Ok(acknowledge(request, payload.length(), reply))
+            Ok(with_expiration(state, request, &info, reply).await)
         }
         // S3 answers 404 if the key is absent, 412 if it holds another object.
         Err(StoreError::PreconditionFailed) if needs_object => Err(unmet_condition(&state.objects, bucket, &key).await),

@@ -1,30 +1,25 @@
 //! UploadPart.
 
 use crate::access::object::authorize_unseen_key;
+use crate::body::payload::Payload;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::operations::object_reply::upload_reply;
-use crate::operations::windows::{acknowledge, upload};
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
-use crate::state::settings::Settings;
-use crate::transport::input::Input;
-use openlake_object::{Body, Metadata};
 
 /// UploadPart: stores a part under its number. If a number is sent again, the later part counts.
-pub(crate) async fn upload_part<O: Objects>(
+pub(crate) async fn upload_part<'c, O: Objects>(
     state: &ServerState<O>,
-    settings: &Settings,
     request: &Request<'_>,
-    input: &mut Input,
+    body: impl Future<Output = Result<Payload<'c>, Failure>>,
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
     authorize_unseen_key(state, request).await?;
     // The object's own headers came with CreateMultipartUpload; a part has only a checksum.
-    let limit = settings.tables.limits.object_bytes;
     let customer = encryption::customer_key(&request.fields)?;
-    let mut payload = upload(state, request, input, limit, Metadata::default()).await?;
+    let mut payload = body.await?;
     payload.bring_key(customer);
     let (bucket, key) = request.object(&state.objects).await?;
     let info = state
@@ -33,5 +28,5 @@ pub(crate) async fn upload_part<O: Objects>(
         .await?;
     let mut reply = upload_reply(&info, payload.checksum());
     encryption::tell_of_new(&mut reply, &info.metadata, &request.fields);
-    Ok(acknowledge(request, payload.length(), reply))
+    Ok(reply)
 }

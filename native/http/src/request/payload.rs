@@ -3,15 +3,11 @@
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::expected_digests::ExpectedDigests;
 use crate::body::payload::Payload;
-use crate::body::window_source::{WindowSource, expected_in_window};
 use crate::errors::{Failure, code};
 use crate::message::head::Framing;
 use crate::request::Request;
 use crate::transport::input::Input;
 use openlake_checksum::DigestLanes;
-use openlake_fabric::Window;
-use openlake_object::Metadata;
-use std::rc::Rc;
 
 impl Request<'_> {
     /// Length of the decoded body, if the request gives it.
@@ -42,14 +38,8 @@ impl Request<'_> {
         })
     }
 
-    /// The body of an upload. Its length must be known, and `limit` at most.
-    pub(crate) fn upload<'c>(
-        &self,
-        input: &'c mut Input,
-        limit: u64,
-        metadata: Metadata,
-        lanes: &DigestLanes,
-    ) -> Result<Payload<'c>, Failure> {
+    /// The body of an upload. Its length must be known, and `limit` at most. Async, so that the operation decides when these checks run.
+    pub(crate) async fn upload<'c>(&self, input: &'c mut Input, limit: u64, lanes: &DigestLanes) -> Result<Payload<'c>, Failure> {
         // A client that resumes an upload sends only the rest. It must not replace what is there.
         if self.fields.get("content-range").is_some() {
             return Err(
@@ -60,42 +50,7 @@ impl Request<'_> {
         let length = self.body_length()?.ok_or_else(|| Failure::plain(code::MissingContentLength))?;
         refuse_above(limit, length)?;
         let expected = ExpectedDigests::read(&self.fields, self.payload_hash)?;
-        Ok(Payload::new(
-            input,
-            Some(length),
-            expected,
-            self.chunk_signer.clone(),
-            Some(lanes),
-            metadata,
-        ))
-    }
-
-    /// An upload whose bytes are in the client's window, which has `room` of them.
-    pub(crate) fn upload_from_window<'c>(
-        &self,
-        input: &'c mut Input,
-        (window, room): (Rc<dyn Window>, u64),
-        limit: u64,
-        metadata: Metadata,
-        lanes: &DigestLanes,
-    ) -> Result<Payload<'c>, Failure> {
-        // Some clients send the object's length and no body, others the length of a body that is only the end of nothing.
-        let announced = match (self.payload_hash, self.framing) {
-            (PayloadHash::Streaming { .. }, _) | (_, Framing::None | Framing::Chunked) => 0,
-            (_, Framing::Length(length)) => length,
-        };
-        if announced > 0 {
-            input.expect_no_body();
-        }
-        let length = if announced > 0 { announced } else { room };
-        refuse_above(limit, length)?;
-        if length > room {
-            let detail = format!("The window has {room} bytes, and Content-Length is {length}.");
-            return Err(Failure::plain(code::InvalidRDMAToken).with_element("Detail", detail));
-        }
-        let expected = expected_in_window(ExpectedDigests::read(&self.fields, self.payload_hash)?);
-        let source = WindowSource::new(window, length);
-        Ok(Payload::from_window(input, source, length, expected, lanes, metadata))
+        Ok(Payload::new(input, Some(length), expected, self.chunk_signer.clone(), Some(lanes)))
     }
 
     /// CompleteMultipartUpload. Its checksum headers are about the object, not about its own body.
@@ -114,19 +69,12 @@ impl Request<'_> {
             Framing::None => None,
             Framing::Length(_) | Framing::Chunked => self.body_length()?,
         };
-        Ok(Payload::new(
-            input,
-            length,
-            expected,
-            self.chunk_signer.clone(),
-            None,
-            Metadata::default(),
-        ))
+        Ok(Payload::new(input, length, expected, self.chunk_signer.clone(), None))
     }
 }
 
 /// Refuses an upload that is too long.
-fn refuse_above(limit: u64, length: u64) -> Result<(), Failure> {
+pub(crate) fn refuse_above(limit: u64, length: u64) -> Result<(), Failure> {
     if length <= limit {
         return Ok(());
     }

@@ -9,10 +9,10 @@ use crate::metrics::kind::RequestKind;
 use crate::metrics::slow::Times;
 use crate::objects::Objects;
 use crate::operations::error_page::error_page;
-use crate::operations::operate;
 use crate::operations::query_refusal::query_refusal;
-use crate::operations::queue_pairs::Step;
-use crate::request::window_token::TOKEN;
+use crate::rdma::queue_pairs::Step;
+use crate::request::RDMA_TOKEN;
+use crate::server::dispatch::operate;
 use crate::server::plain::ask_for_tls;
 use crate::server::probe;
 use crate::server::request_log::RequestLog;
@@ -147,13 +147,13 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
     input.begin_body(head.framing, head.expects_continue);
     let (kind, outcome) = answer(state, &settings, &head, &id, input, excess).await;
     // A transfer over queue pairs is counted where it ends.
-    if head.header(TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
-        state.counters.windows.count(&outcome);
+    if head.header(RDMA_TOKEN).is_some() && Step::of(&settings, &head) != Some(Step::Ready) {
+        state.counters.rdma.count(&outcome);
     }
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
     let mut reply = outcome.unwrap_or_else(|failure| {
         // Some clients announce the bytes in their window as a body, which never comes.
-        close |= failure.close || head.header(TOKEN).is_some() && !input.is_done();
+        close |= failure.close || head.header(RDMA_TOKEN).is_some() && !input.is_done();
         log.note_failure(&failure);
         let to_head = head.method == "HEAD";
         if settings.website(&head).is_some() {

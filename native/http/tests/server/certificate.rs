@@ -9,13 +9,13 @@ use std::sync::Arc;
 pub const NAME: &str = "s3.example.org";
 
 /// An authority of a test.
-pub struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct Ca(CertifiedIssuer<'static, KeyPair>);
 
-impl Authority {
-    pub fn new() -> Authority {
+impl Ca {
+    pub fn new() -> Ca {
         let mut params = CertificateParams::new(Vec::new()).expect("no names");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        Authority(CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate"))
+        Ca(CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate"))
     }
     /// What a server is given, for [`NAME`].
     pub fn certify(&self, required: bool) -> TlsOptions {

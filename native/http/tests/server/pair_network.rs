@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, pending};
 use openlake_fabric::{
-    Arrival, Connecting, Connection, FabricError, MakingPair, NoQueuePair, PairAddress, PairMemory, PairWish, QueuePair, QueuePairs,
+    Arrival, Connecting, Connection, FabricError, MakingPair, NoQueuePair, PairAddress, PairMemory, PairRequest, QueuePair, QueuePairs,
 };
 use openlake_io::Runtime;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -35,7 +35,7 @@ pub struct State {
     pub fault: Fault,
     /// Instead of a queue pair.
     pub refusal: Option<NoQueuePair>,
-    pub wishes: Vec<PairWish>,
+    pub wishes: Vec<PairRequest>,
     pub peers: Vec<PairAddress>,
     /// Queue pairs that are there.
     pub pairs: u64,
@@ -46,7 +46,7 @@ pub struct Network(Arc<Mutex<State>>);
 
 struct Pair {
     network: Network,
-    wish: PairWish,
+    wish: PairRequest,
 }
 
 struct Connected {
@@ -61,7 +61,7 @@ impl Network {
 }
 
 impl QueuePairs for Network {
-    fn make(&self, wish: PairWish) -> MakingPair<'_> {
+    fn make(&self, wish: PairRequest) -> MakingPair<'_> {
         let mut state = self.state();
         state.wishes.push(wish.clone());
         if let Some(refusal) = state.refusal.clone() {

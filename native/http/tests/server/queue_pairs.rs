@@ -121,7 +121,7 @@ fn an_upload_that_is_not_what_was_announced_stores_nothing() {
         }
         assert_eq!(world.ask(Ask::new("GET", "/bucket/object")).await.status, 404);
         node.is_idle().await;
-        let reasons = node.other.counters().windows.reasons;
+        let reasons = node.other.counters().rdma.reasons;
         assert_eq!(reasons.into_values().collect::<Vec<_>>(), [2], "one reason, whatever was written");
     });
 }

@@ -1,6 +1,6 @@
 //! TLS with clients: versions, one port for both, renewal, and what a request may know of it. All other tests here run over TLS too.
 
-use crate::certificate::{Authority, ready};
+use crate::certificate::{Ca, ready};
 use crate::client::{Ask, Client};
 use crate::world::{World, tables, with_limits, with_server};
 use openlake_http::{ClientTls, Limits, Server, ServerOptions, Tables, TlsOptions};
@@ -36,10 +36,10 @@ async fn connect(world: &World, server: &Server, tls: Option<Arc<ClientConfig>>)
 #[test]
 fn objects_of_every_size_go_over_each_version() {
     with_server(async |world: World| {
-        let authority = Authority::new();
-        let server = start(&world, ready(&authority.certify(true)));
+        let ca = Ca::new();
+        let server = start(&world, ready(&ca.certify(true)));
         for (version, number) in [(&TLS12, ProtocolVersion::TLSv1_2), (&TLS13, ProtocolVersion::TLSv1_3)] {
-            let mut client = connect(&world, &server, Some(authority.client(&[version]))).await.expect("TLS");
+            let mut client = connect(&world, &server, Some(ca.client(&[version]))).await.expect("TLS");
             let session = client.session.as_ref().expect("TLS");
             assert_eq!(session.inspect(|tls| tls.protocol_version()), Some(number));
             assert_eq!(
@@ -58,13 +58,13 @@ fn objects_of_every_size_go_over_each_version() {
 #[test]
 fn one_port_takes_both_until_tls_is_required() {
     with_server(async |world: World| {
-        let authority = Authority::new();
+        let ca = Ca::new();
         let options = |required| TlsOptions {
             required,
-            ..authority.certify(false)
+            ..ca.certify(false)
         };
         let server = start(&world, ready(&options(false)));
-        let config = authority.client(&[&TLS13]);
+        let config = ca.client(&[&TLS13]);
         let mut plain = connect(&world, &server, None).await.expect("it listens");
         let mut secured = connect(&world, &server, Some(config)).await.expect("TLS");
         for client in [&mut plain, &mut secured] {
@@ -95,7 +95,7 @@ fn one_port_takes_both_until_tls_is_required() {
 #[test]
 fn a_renewed_certificate_is_shown_to_new_connections_and_old_ones_go_on() {
     with_server(async |world: World| {
-        let (old, new) = (Authority::new(), Authority::new());
+        let (old, new) = (Ca::new(), Ca::new());
         let server = start(&world, ready(&old.certify(true)));
         let mut kept = connect(&world, &server, Some(old.client(&[&TLS13]))).await.expect("TLS");
         assert_eq!(kept.ask(Ask::new("PUT", "/bucket/k").body(b"abc")).await.status, 200);
@@ -113,9 +113,9 @@ fn a_renewed_certificate_is_shown_to_new_connections_and_old_ones_go_on() {
 fn policies_and_the_control_plane_know_whether_a_request_came_over_tls() {
     const DENY: &str = "deny\nwho *\naction s3:getobject\nresource *\nif Bool aws:SecureTransport\nis false\n";
     with_server(async |world: World| {
-        let authority = Authority::new();
-        let server = start(&world, ready(&authority.certify(false)));
-        let config = authority.client(&[&TLS13]);
+        let ca = Ca::new();
+        let server = start(&world, ready(&ca.certify(false)));
+        let config = ca.client(&[&TLS13]);
         world.ask(Ask::new("PUT", "/bucket/k").body(b"abc")).await;
         {
             let mut state = world.memory.0.borrow_mut();
@@ -145,7 +145,7 @@ fn a_handshake_that_does_not_go_on_is_ended_in_time() {
     };
     with_limits(limits.clone(), async |world: World| {
         let server = start(&world, None);
-        server.set_tables(tables_with(limits.clone(), ready(&Authority::new().certify(true))));
+        server.set_tables(tables_with(limits.clone(), ready(&Ca::new().certify(true))));
         let began = world.runtime.now();
         let mut client = connect(&world, &server, None).await.expect("it listens");
         client.send(vec![22, 3, 1]).await;
@@ -159,7 +159,7 @@ fn whoever_speaks_tls_to_a_server_without_is_answered_at_once() {
     with_server(async |world: World| {
         let server = start(&world, None);
         let began = world.runtime.now();
-        let refused = connect(&world, &server, Some(Authority::new().client(&[&TLS13]))).await.err();
+        let refused = connect(&world, &server, Some(Ca::new().client(&[&TLS13]))).await.err();
         assert!(refused.as_ref().is_some_and(|reason| reason.contains("NotSpoken")), "{refused:?}");
         assert!(world.runtime.now().since(began) < Duration::from_secs(5));
     });
@@ -167,8 +167,8 @@ fn whoever_speaks_tls_to_a_server_without_is_answered_at_once() {
 
 #[test]
 fn what_cannot_be_used_is_named() {
-    let authority = Authority::new();
-    let (one, two) = (authority.certify(true), authority.certify(true));
+    let ca = Ca::new();
+    let (one, two) = (ca.certify(true), ca.certify(true));
     let text = |options: &TlsOptions| ClientTls::new(options).expect_err("it cannot be used");
     let mut options = one.clone();
     options.certificate = "none".to_owned();

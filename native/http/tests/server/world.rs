@@ -1,6 +1,6 @@
 //! Runs a test against a server under each I/O engine that this machine has.
 
-use crate::certificate::{Authority, ready};
+use crate::certificate::{Ca, ready};
 use crate::client::{ACCESS_KEY, Answer, Ask, Client, REGION, SECRET_KEY, TLS};
 use crate::memory::Memory;
 use bytes::Bytes;
@@ -143,9 +143,9 @@ pub fn tables(limits: Limits) -> Arc<Tables> {
 /// Runs `test` under each engine, first without TLS, then with it. There is a bucket called `bucket`.
 pub fn with_limits(limits: Limits, test: impl AsyncFn(World)) {
     under_each_engine(&limits, &test);
-    let authority = Authority::new();
-    SERVER_TLS.set(ready(&authority.certify(true)));
-    TLS.set(Some(authority.client(&[&TLS13])));
+    let ca = Ca::new();
+    SERVER_TLS.set(ready(&ca.certify(true)));
+    TLS.set(Some(ca.client(&[&TLS13])));
     under_each_engine(&limits, &test);
     SERVER_TLS.set(None);
     TLS.set(None);

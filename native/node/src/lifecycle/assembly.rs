@@ -7,7 +7,7 @@ use crate::lifecycle::ending::fail_start;
 use crate::node::Node;
 use crate::node::drive_record::{DriveIdentity, DriveRecord};
 use crate::storage::Storage;
-use openlake_fabric::Windows;
+use openlake_fabric::Regions;
 use openlake_folder::Folder;
 use openlake_http::{Server, ServerOptions};
 use openlake_io::{RemoteHandle, Runtime};
@@ -92,8 +92,8 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     if let Some(folder) = &plan.folder {
         return serve_folder(core, runtime, node, folder);
     }
-    let windows = plan.rdma.windows(runtime);
-    let mesh = start_mesh((core, runtime), node, assembly, &windows)
+    let regions = plan.rdma.regions(runtime);
+    let mesh = start_mesh((core, runtime), node, assembly, &regions)
         .map_err(|error| format!("cannot serve peers on {}: {error}", plan.listen_peer))?;
     let options = StoreOptions {
         node: plan.node,
@@ -114,7 +114,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     };
     let server = Server::start(runtime, &store, control.clone(), options)
         .map_err(|error| format!("cannot serve S3 on {}: {error}", plan.listen_s3))?;
-    server.set_windows(windows);
+    server.set_regions(regions);
     let (pairs, sessions) = plan.rdma.queue_pairs();
     server.set_queue_pairs(pairs, sessions);
     if let Some(address) = plan.listen_s3_also {
@@ -156,7 +156,7 @@ fn serve_folder(core: usize, runtime: &Runtime, node: &Node, folder: &Folder) ->
     })
 }
 
-fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assembly, windows: &Rc<dyn Windows>) -> std::io::Result<Mesh> {
+fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assembly, regions: &Rc<dyn Regions>) -> std::io::Result<Mesh> {
     let plan = &node.plan;
     let own = data_core::owned_drives();
     let local = |(slot, owner): &(LocalSlot, RemoteHandle)| LocalDrive {
@@ -168,7 +168,7 @@ fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assemb
         owner: owner.clone(),
     };
     let mut budget_bytes = plan.peer_budget_bytes;
-    let remote_memory = plan.link_windows.of_core((core, runtime), &plan.rdma, windows, budget_bytes / 2);
+    let remote_memory = plan.rdma_links.of_core((core, runtime), &plan.rdma, regions, budget_bytes / 2);
     if remote_memory.is_some() {
         budget_bytes /= 2;
     }
@@ -179,7 +179,7 @@ fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assemb
         versions: Versions::SPOKEN,
         budget_bytes,
         port: node.port.clone(),
-        windows: Some(windows.clone()),
+        regions: Some(regions.clone()),
         remote_memory,
         secrets: plan.secrets.clone(),
         tls: plan.peer_tls.clone(),

@@ -1,6 +1,6 @@
 //! Whether this node uses RDMA, and why not.
 
-use openlake_fabric::{Device, Fabric, FabricError, Library, Opening, QueuePairs, RemoteWindow, Unreachable, Verbs, Windows};
+use openlake_fabric::{Device, Fabric, FabricError, Library, Opening, QueuePairs, Regions, RemoteRegion, Unreachable, Verbs};
 use openlake_http::Sessions;
 use openlake_io::{Runtime, spawn_thread};
 use std::cell::OnceCell;
@@ -59,11 +59,11 @@ impl Rdma {
     }
 
     /// What reaches the clients' memory from a core.
-    pub(crate) fn windows(&self, runtime: &Runtime) -> Rc<dyn Windows> {
-        Rc::new(CoreWindows {
+    pub(crate) fn regions(&self, runtime: &Runtime) -> Rc<dyn Regions> {
+        Rc::new(CoreRegions {
             runtime: runtime.clone(),
             rdma: self.clone(),
-            windows: OnceCell::new(),
+            regions: OnceCell::new(),
         })
     }
 
@@ -140,7 +140,7 @@ impl State {
     fn load(&self) -> Result<Arc<Library>, String> {
         let load = || {
             let library = Library::load(self.devices.clone())?;
-            if self.is_required { library.only_cards() } else { Ok(library) }
+            if self.is_required { library.only_nics() } else { Ok(library) }
         };
         let loaded = self
             .loaded
@@ -150,21 +150,21 @@ impl State {
 }
 
 /// The windows of one core.
-struct CoreWindows {
+struct CoreRegions {
     runtime: Runtime,
     rdma: Rdma,
-    windows: OnceCell<Box<dyn Windows>>,
+    regions: OnceCell<Box<dyn Regions>>,
 }
 
-impl Windows for CoreWindows {
-    fn open<'a>(&'a self, window: &'a RemoteWindow) -> Opening<'a> {
+impl Regions for CoreRegions {
+    fn open<'a>(&'a self, region: &'a RemoteRegion) -> Opening<'a> {
         Box::pin(async move {
             let library = self.rdma.library(&self.runtime).await;
-            let windows = self.windows.get_or_init(|| match library {
+            let regions = self.regions.get_or_init(|| match library {
                 Ok(library) => Box::new(Fabric::new(&self.runtime, library)),
                 Err(reason) => Box::new(Unreachable(reason)),
             });
-            windows.open(window).await
+            regions.open(region).await
         })
     }
 }
@@ -173,12 +173,12 @@ impl Windows for CoreWindows {
 mod tests {
     use super::*;
     use futures_util::FutureExt;
-    use openlake_fabric::{Direction, NoQueuePair, PairWish};
+    use openlake_fabric::{Direction, NoQueuePair, PairRequest};
 
     #[test]
     fn what_is_switched_off_is_never_loaded() {
         let rdma = Rdma::new("off", Vec::new(), 1 << 20).expect("it is valid");
-        let wish = PairWish {
+        let wish = PairRequest {
             user: "anna".to_owned(),
             peer: None,
             direction: Direction::ToPeer,

@@ -5,9 +5,9 @@ use crate::body::stripe::BLOCK_SHIFT;
 use crate::error::StoreError;
 use crate::multipart::manifest::{Manifest, ManifestPart};
 use crate::multipart::part::part_key;
-use crate::read::client_window::{ClientWindow, Piece};
 use crate::read::locate::{Need, locate};
 use crate::read::payload_reader::PayloadReader;
+use crate::read::rdma::{ClientRegion, Piece};
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -116,17 +116,17 @@ impl PartReader {
         }
     }
     /// As [`PayloadReader::next_into`].
-    pub async fn next_into(&mut self, window: &Rc<ClientWindow>, at: u64) -> Option<Result<Piece, StoreError>> {
-        self.advance(Some((window, at))).await
+    pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
+        self.advance(Some((region, at))).await
     }
-    async fn advance(&mut self, window: Option<(&Rc<ClientWindow>, u64)>) -> Option<Result<Piece, StoreError>> {
+    async fn advance(&mut self, region: Option<(&Rc<ClientRegion>, u64)>) -> Option<Result<Piece, StoreError>> {
         loop {
             if self.failed {
                 return None;
             }
             if let Some(reader) = &mut self.current {
-                let next = match window {
-                    Some((window, at)) => reader.next_into(window, at).await,
+                let next = match region {
+                    Some((region, at)) => reader.next_into(region, at).await,
                     None => reader.next().await.map(|next| next.map(Piece::Bytes)),
                 };
                 match next {

@@ -35,10 +35,10 @@ impl Fetches {
     /// Asks a slot for about so many bytes.
     pub fn ask(&mut self, operation: &Rc<Operation>, slot: u8, request: Request, bytes: u64) {
         let call = operation.call(slot, request);
-        let Some(turn) = operation
+        let Some(grant) = operation
             .coordinator
             .slots
-            .turn(operation.slot_id(slot), operation.urgency(), bytes)
+            .request_grant(operation.slot_id(slot), operation.urgency(), bytes)
         else {
             self.pending.push(async move { (slot, call.await) }.boxed_local());
             return;
@@ -46,12 +46,12 @@ impl Fetches {
         let (sending, runtime) = (self.sending.clone(), operation.coordinator.runtime.clone());
         sending.waiting.set(sending.waiting.get() + 1);
         let asked = async move {
-            let turn = turn.await;
+            let grant = grant.await;
             sending.waiting.set(sending.waiting.get() - 1);
             sending.last.set(runtime.now());
             let result = call.await;
             if matches!(&result, Ok(Answer::Blocks(_) | Answer::State { shard: Some(_), .. })) {
-                turn.arrived();
+                grant.arrived();
             }
             (slot, result)
         };

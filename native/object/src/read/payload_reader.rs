@@ -4,7 +4,7 @@ use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
-use crate::read::client_window::{ClientWindow, Piece};
+use crate::read::rdma::{ClientRegion, Piece};
 use crate::read::sealed_reader::SealedReader;
 use crate::read::stripe_reader::StripeReader;
 use crate::read::version::{ReadError, Version};
@@ -43,9 +43,9 @@ impl PayloadReader {
         }
     }
     /// As [`StripeReader::next_into`]. What is encrypted comes here first.
-    pub async fn next_into(&mut self, window: &Rc<ClientWindow>, at: u64) -> Option<Result<Piece, StoreError>> {
+    pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
         match self {
-            PayloadReader::Plain(reader) => reader.next_into(window, at).await,
+            PayloadReader::Plain(reader) => reader.next_into(region, at).await,
             PayloadReader::Sealed(reader) => reader.next().await.map(|next| next.map(Piece::Bytes)),
         }
     }

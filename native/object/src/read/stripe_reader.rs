@@ -4,8 +4,8 @@ use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES};
 use crate::error::StoreError;
-use crate::read::client_window::{ClientWindow, Piece};
 use crate::read::moved_version::{self, FoundAgain};
+use crate::read::rdma::{ClientRegion, Piece};
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -131,7 +131,7 @@ impl StripeReader {
     }
 
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
-    pub async fn next_into(&mut self, window: &Rc<ClientWindow>, at: u64) -> Option<Result<Piece, StoreError>> {
+    pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
         loop {
             if self.failed {
                 return None;
@@ -146,7 +146,7 @@ impl StripeReader {
             match self.arrive().await {
                 Some(Ok(())) => continue,
                 Some(Err(error)) => return Some(Err(error)),
-                None => self.deliver_ahead(window, at),
+                None => self.deliver_ahead(region, at),
             }
             let Some((next, hold)) = self.deliveries.pop_front() else {
                 // The rest of a stripe.
@@ -166,7 +166,7 @@ impl StripeReader {
     }
 
     /// Asks the nodes to deliver full stripes, some ahead. `at`: where the next byte belongs that the caller gets.
-    fn deliver_ahead(&mut self, window: &Rc<ClientWindow>, at: u64) {
+    fn deliver_ahead(&mut self, region: &Rc<ClientRegion>, at: u64) {
         let stripe = self.version.geometry.stripe();
         while !self.failed && self.deliveries.len() < DELIVERIES {
             let first = self.position / stripe;
@@ -182,10 +182,10 @@ impl StripeReader {
             let at = at + (self.position - self.taken);
             self.position = last * stripe;
             let (sender, receiver) = oneshot::channel();
-            let (version, window) = (self.version.clone(), window.clone());
+            let (version, region) = (self.version.clone(), region.clone());
             version.operation.restart_clock();
             self.version.operation.coordinator.runtime.spawn(async move {
-                let pieces = version.deliver(first..last, &window, at).await.map_err(lost_on_the_way);
+                let pieces = version.deliver(first..last, &region, at).await.map_err(lost_on_the_way);
                 // If the reader is gone, nobody waits for the bytes.
                 let _ = sender.send(pieces);
             });

@@ -3,7 +3,7 @@
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request};
-use openlake_peer::{CallError, ClusterLayout, Delivered, Destination, Fence, Mesh, NodeAnswer, NodeRequest, SlotId, Turn, Urgency};
+use openlake_peer::{CallError, ClusterLayout, Delivered, Destination, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub trait Slots {
         None
     }
     /// Waits until the slot's node may send so many bytes to this one. `None`: it may at once.
-    fn turn(&self, _slot: SlotId, _urgency: Urgency, _bytes: u64) -> Option<LocalBoxFuture<'static, Turn>> {
+    fn request_grant(&self, _slot: SlotId, _urgency: Urgency, _bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         None
     }
     /// Has a slot's node write blocks to their destination, as [`Mesh::deliver`]. `None`: it does not.
@@ -75,8 +75,8 @@ impl Slots for Mesh {
     fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, request: &Request) -> Option<Answer> {
         Mesh::call_in_memory(self, slot, fence, request)
     }
-    fn turn(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Turn>> {
-        Some(Mesh::turn(self, slot, urgency, bytes)?.boxed_local())
+    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
+        Some(Mesh::request_grant(self, slot, urgency, bytes)?.boxed_local())
     }
     fn deliver(
         &self,

@@ -6,8 +6,8 @@ use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
 use crate::multipart::part_reader::PartReader;
-use crate::read::client_window::{ClientWindow, Piece};
 use crate::read::payload_reader::PayloadReader;
+use crate::read::rdma::{ClientRegion, Piece};
 use crate::read::stripe_reader::LEAST_BYTES;
 use bytes::Bytes;
 use std::rc::{Rc, Weak};
@@ -90,11 +90,11 @@ impl ObjectBody {
         }
     }
     /// The next bytes, if possible in the client's window already, where they belong at `at`.
-    pub async fn next_into(&mut self, window: &Rc<ClientWindow>, at: u64) -> Option<Result<Piece, StoreError>> {
+    pub async fn next_into(&mut self, region: &Rc<ClientRegion>, at: u64) -> Option<Result<Piece, StoreError>> {
         match &mut self.source {
             Source::Empty => None,
-            Source::Payload(reader) => reader.next_into(window, at).await,
-            Source::Parts(reader) => reader.next_into(window, at).await,
+            Source::Payload(reader) => reader.next_into(region, at).await,
+            Source::Parts(reader) => reader.next_into(region, at).await,
         }
     }
     /// More bytes, if they are there already, to send together with those before.

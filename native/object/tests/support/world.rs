@@ -9,7 +9,8 @@ use openlake_drive::{Answer, Ballot, Key, Request, Space};
 use openlake_io::Runtime;
 use openlake_object::{BucketView, LocalSlot, NodeState, Slots, Store, StoreOptions, TouchedListener};
 use openlake_peer::{
-    CallError, Clock, ClusterLayout, Fence, Fences, NodeAddress, NodeAnswer, NodeRequest, Port, SetLayout, SlotId, SlotPlace, Turn, Urgency,
+    CallError, Clock, ClusterLayout, Fence, Fences, Grant, NodeAddress, NodeAnswer, NodeRequest, Port, SetLayout, SlotId, SlotPlace,
+    Urgency,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
@@ -352,9 +353,9 @@ impl Slots for Link {
             }
         });
     }
-    fn turn(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Turn>> {
+    fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         let port = self.world.port.borrow().clone().filter(|_| bytes > 64 << 10)?;
-        Some(async move { port.turn(slot.slot.into(), urgency, bytes).await }.boxed_local())
+        Some(async move { port.request_grant(slot.slot.into(), urgency, bytes).await }.boxed_local())
     }
     fn is_reachable(&self, slot: SlotId) -> bool {
         !(self.world.links_report_down.get() && self.world.is_down(slot))

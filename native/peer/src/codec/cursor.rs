@@ -4,6 +4,9 @@
 use bytes::Bytes;
 use std::fmt;
 
+/// Byte strings from this length on travel as bulk: a page, so that short ones cost no buffer of their own.
+pub const BULK_MIN_BYTES: usize = 4096;
+
 /// Why bytes are not a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeError {
@@ -109,10 +112,10 @@ impl<'a> Cursor<'a> {
         Ok(Bytes::copy_from_slice(self.take(length)?))
     }
 
-    /// As `bytes`, but from [`super::BULK_MIN_BYTES`] on the bytes are the next ones of the bulk, and shared with it.
+    /// As `bytes`, but from [`BULK_MIN_BYTES`] on the bytes are the next ones of the bulk, and shared with it.
     pub fn bulk(&mut self) -> Result<Bytes, DecodeError> {
         let length = self.u32()? as usize;
-        if length < super::BULK_MIN_BYTES {
+        if length < BULK_MIN_BYTES {
             return Ok(Bytes::copy_from_slice(self.take(length)?));
         }
         if length > self.bulk.len() {

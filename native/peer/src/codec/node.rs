@@ -3,11 +3,11 @@
 //! ```text
 //! request  1 touched  bucket u64, revision 16, name text
 //!          2 ping
-//!          3 window   bytes u32                                                     (version 2)
+//!          3 region   bytes u32                                                     (version 2)
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
-//!          4 window   option window                                                 (version 2)
+//!          4 window   option region                                                 (version 2)
 //! ```
 
 use super::{Cursor, DecodeError, Wire, Writer};
@@ -24,7 +24,7 @@ impl Wire for NodeRequest {
                 writer.bytes(name.as_bytes());
             }
             NodeRequest::Ping => writer.u8(2),
-            NodeRequest::Window { bytes } => {
+            NodeRequest::Region { bytes } => {
                 writer.u8(3);
                 writer.u32(*bytes);
             }
@@ -38,7 +38,7 @@ impl Wire for NodeRequest {
                 name: cursor.text()?,
             },
             2 => NodeRequest::Ping,
-            3 => NodeRequest::Window { bytes: cursor.u32()? },
+            3 => NodeRequest::Region { bytes: cursor.u32()? },
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node request",
@@ -60,9 +60,9 @@ impl Wire for NodeAnswer {
                 writer.u64(*wall_ms);
                 writer.u8(u8::from(*loaded));
             }
-            NodeAnswer::Window(window) => {
+            NodeAnswer::Region(region) => {
                 writer.u8(4);
-                window.encode(writer);
+                region.encode(writer);
             }
         }
     }
@@ -74,7 +74,7 @@ impl Wire for NodeAnswer {
                 wall_ms: cursor.u64()?,
                 loaded: cursor.flag("loaded")?,
             },
-            4 => NodeAnswer::Window(Wire::decode(cursor)?),
+            4 => NodeAnswer::Region(Wire::decode(cursor)?),
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node answer",

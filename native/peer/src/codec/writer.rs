@@ -1,5 +1,6 @@
 //! Writing a message: small fields are appended to the head, long byte strings are shared, not copied, and follow as bulk.
 
+use super::cursor::BULK_MIN_BYTES;
 use bytes::Bytes;
 
 /// Collects a message's head and bulk.
@@ -63,10 +64,10 @@ impl<'a> Writer<'a> {
         self.raw(bytes);
     }
 
-    /// A length and the bytes; from [`super::BULK_MIN_BYTES`] on they travel in the bulk.
+    /// A length and the bytes; from [`BULK_MIN_BYTES`] on they travel in the bulk.
     pub fn bulk(&mut self, bytes: &Bytes) {
         self.u32(bytes.len() as u32);
-        if bytes.len() < super::BULK_MIN_BYTES {
+        if bytes.len() < BULK_MIN_BYTES {
             self.raw(bytes);
         } else {
             self.bulk.push(bytes.clone());

@@ -1,8 +1,8 @@
 //! Proofs of knowing a secret.
 
 use super::{Hello, Welcome};
+use crate::codec::frame::HANDSHAKE_VERSION;
 use crate::codec::{Wire, Writer};
-use crate::frame::HANDSHAKE_VERSION;
 use openlake_checksum::sha256::hmac;
 
 /// Whose proof it is.

@@ -2,17 +2,18 @@
 
 use super::{Line, Link};
 use crate::PeerEvent;
-use crate::backoff::Backoff;
+use crate::codec::frame::{FrameKind, MAX_STRANGER_BYTES};
 use crate::codec::{AnswerEnvelope, NodeEnvelope, decode_all};
-use crate::credit::Allowance;
-use crate::frame::{FrameKind, MAX_STRANGER_BYTES};
-use crate::handshake::{Credentials, Peer, Refusal, initiate};
-use crate::incoming::{Incoming, Received};
-use crate::outgoing::Outgoing;
-use crate::pending::{AnyAnswer, Pending};
-use crate::schedule::Schedule;
-use crate::stream::{NoStream, Stream};
+use crate::flow::credit::Allowance;
+use crate::flow::schedule::Schedule;
+use crate::handshake::opening::{self, NoStream};
+use crate::handshake::{Credentials, HANDSHAKE_TIMEOUT, Peer, Refusal, initiate};
+use crate::link::backoff::Backoff;
+use crate::link::pending::{AnyAnswer, Pending};
 use crate::tls::{Channel, PeerTls};
+use crate::transport::incoming::{Incoming, Received};
+use crate::transport::outgoing::Outgoing;
+use crate::transport::stream::Stream;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
 use openlake_io::Runtime;
@@ -20,9 +21,6 @@ use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
-
-/// Connecting and the handshake together: many round trips even across continents.
-pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Time for the last answers of a connection that was replaced: longer than any request waits.
 const RETIREMENT: Duration = Duration::from_secs(60);
@@ -53,11 +51,11 @@ impl Link {
             self.change.notify();
             // Only a connection by the secret and the certificates of now is left alone.
             loop {
-                let turn = self.turn.wait();
+                let reconnect = self.reconnect.wait();
                 if self.closed.get() || self.line.borrow().is_none() || self.is_outdated() {
                     break;
                 }
-                turn.await;
+                reconnect.await;
             }
             if !self.closed.get() {
                 // A peer that connects to us is there again: no reason to wait any longer for it.
@@ -128,7 +126,7 @@ impl Link {
         let Some(tls) = tls else {
             return Ok(Stream::plain(socket, Bytes::new()));
         };
-        match Stream::connect(runtime, socket, tls, self.node, self.address.ip()).await {
+        match opening::connect(runtime, socket, tls, self.node, self.address.ip()).await {
             Ok(stream) => Ok(stream),
             Err(NoStream::NoTls(_)) if !tls.is_required() && self.line.borrow().is_none() => {
                 Ok(Stream::plain(connect().await?, Bytes::new()))
@@ -156,12 +154,12 @@ impl Link {
                 self.change.clone(),
             ),
             pending: Rc::new(Pending::new(self.change.clone())),
-            lent: incoming.lent(),
+            exposed: incoming.exposed(),
             stream,
             heard: incoming.heard(),
             pinged: Cell::new(None),
             ended_by_peer: Cell::new(false),
-            verdict: RefCell::default(),
+            close_reason: RefCell::default(),
         });
         self.home.linked_boots.borrow_mut().insert(self.node, peer.boot);
         self.version.set(peer.version);
@@ -169,7 +167,7 @@ impl Link {
         self.reason.replace(String::new());
         match self.line.replace(Some(line.clone())) {
             Some(old) => self.home.runtime.spawn(retire(self.home.runtime.clone(), old)),
-            None => self.home.tell(&PeerEvent::Connected { node: self.node }),
+            None => self.home.emit(&PeerEvent::Connected { node: self.node }),
         }
         let (runtime, sending) = (self.home.runtime.clone(), line.clone());
         self.home.runtime.spawn(async move {
@@ -188,19 +186,19 @@ impl Link {
                 Ok(Some(received)) => received,
                 Ok(None) => {
                     line.ended_by_peer
-                        .set(line.verdict.borrow().is_none() && !line.outgoing.is_closed());
+                        .set(line.close_reason.borrow().is_none() && !line.outgoing.is_closed());
                     break "the peer closed the connection".to_owned();
                 }
                 Err(error) => {
                     line.ended_by_peer
-                        .set(error.is_end() && line.verdict.borrow().is_none() && !line.outgoing.is_closed());
+                        .set(error.is_end() && line.close_reason.borrow().is_none() && !line.outgoing.is_closed());
                     break error.to_string();
                 }
             };
             if self.is_current(&line) && self.silent.replace(false) {
                 self.reason.replace(String::new());
                 self.home.linked_boots.borrow_mut().insert(self.node, line.boot);
-                self.home.tell(&PeerEvent::Connected { node: self.node });
+                self.home.emit(&PeerEvent::Connected { node: self.node });
             }
             if let Err(error) = self.received(&line, &received, incoming.head(&received)) {
                 break error;
@@ -212,9 +210,9 @@ impl Link {
         line.stream.shutdown();
         line.pending.end_all();
         if self.is_current(&line) {
-            self.disconnected(line.verdict.take().unwrap_or(reason));
+            self.disconnected(line.close_reason.take().unwrap_or(reason));
             self.change.notify();
-            self.turn.notify();
+            self.reconnect.notify();
         }
     }
 
@@ -276,7 +274,7 @@ impl Link {
         self.silent.set(false);
         if !self.closed.get() {
             self.reason.replace(reason.clone());
-            self.home.tell(&PeerEvent::Disconnected { node: self.node, reason });
+            self.home.emit(&PeerEvent::Disconnected { node: self.node, reason });
         }
     }
 
@@ -288,7 +286,7 @@ impl Link {
             false => reason,
         };
         if !self.closed.get() && self.reason.replace(reason.clone()) != reason {
-            self.home.tell(&PeerEvent::Unreachable { node: self.node, reason });
+            self.home.emit(&PeerEvent::Unreachable { node: self.node, reason });
         }
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{Line, Link};
 use crate::codec::NodeEnvelope;
-use crate::frame::FrameKind;
+use crate::codec::frame::FrameKind;
 use crate::{NodeRequest, PeerEvent};
 use openlake_io::Instant;
 use std::time::Duration;
@@ -29,7 +29,8 @@ impl Link {
         line.outgoing.give_back();
         let silence = Duration::from_nanos(now.0.saturating_sub(line.heard.get()));
         if silence >= CLOSE_AFTER {
-            line.verdict.replace(Some(format!("silent for {} ms, closed", silence.as_millis())));
+            line.close_reason
+                .replace(Some(format!("silent for {} ms, closed", silence.as_millis())));
             line.stream.shutdown();
             return;
         }
@@ -41,7 +42,7 @@ impl Link {
                     self.reason.replace(reason.clone());
                     self.change.notify();
                     self.home.linked_boots.borrow_mut().remove(&self.node);
-                    self.home.tell(&PeerEvent::Disconnected { node: self.node, reason });
+                    self.home.emit(&PeerEvent::Disconnected { node: self.node, reason });
                 }
             }
             None => {

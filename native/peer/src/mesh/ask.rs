@@ -1,11 +1,11 @@
 //! Asking: a slot of this node is called directly, any other over the link to its node. The rules are the same for both.
 
 use super::{Mesh, Newest};
+use crate::codec::frame::FrameKind;
 use crate::codec::{NodeEnvelope, RequestEnvelope};
-use crate::frame::FrameKind;
+use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, Link};
 use crate::local::{self, Reply};
-use crate::pending::AnyAnswer;
 use crate::{CallError, Fence, MAX_SKEW_MS, NodeAnswer, NodeRequest, SlotId};
 use futures_channel::oneshot;
 use openlake_drive::{Answer, Ballot, Request};

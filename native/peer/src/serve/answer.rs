@@ -1,21 +1,21 @@
 //! Answers of a session, over its connection or by a window of the peer.
 
-use super::{Asker, Session};
+use super::session::{Asker, Session};
 use crate::codec::AnswerEnvelope;
-use crate::frame::{BulkPlace, FrameError, FrameKind};
+use crate::codec::frame::{BulkPlace, FrameError, FrameKind};
 use crate::home::Home;
 use crate::local::Reply;
-use crate::outgoing::Prepared;
-use crate::page;
-use crate::remote_memory::{Delivery, RemoteMemory};
+use crate::rdma::remote_memory::{Delivery, RemoteMemory};
+use crate::serve::page;
+use crate::transport::outgoing::Prepared;
 use openlake_drive::Answer;
-use openlake_fabric::RemoteWindow;
+use openlake_fabric::RemoteRegion;
 use std::rc::Rc;
 
 impl Session {
     /// Answers a request, if somebody waits for that.
     pub(super) fn answer(self: &Rc<Self>, home: &Rc<Home>, asker: Option<Asker>, reply: Reply) {
-        let Some(Asker { id, window, awaited }) = asker else { return };
+        let Some(Asker { id, region, awaited }) = asker else { return };
         if let Some(awaited) = awaited {
             return self.deliver_blocks(home, id, reply, &awaited);
         }
@@ -24,8 +24,8 @@ impl Session {
             clock: home.clock_for_peers(),
         };
         let mut message = (envelope, reply.answer);
-        if let Some(window) = window
-            && self.answer_by_window(home, id, &message, window)
+        if let Some(region) = region
+            && self.answer_by_region(home, id, &message, region)
         {
             return;
         }
@@ -38,14 +38,14 @@ impl Session {
     }
 
     /// Answers with blocks in the peer's window. False: nothing was sent, as there are too few of them, or no way.
-    fn answer_by_window(self: &Rc<Self>, home: &Rc<Home>, id: u64, message: &(AnswerEnvelope, Answer), window: RemoteWindow) -> bool {
+    fn answer_by_region(self: &Rc<Self>, home: &Rc<Home>, id: u64, message: &(AnswerEnvelope, Answer), region: RemoteRegion) -> bool {
         if !matches!(message.1, Answer::Blocks(_) | Answer::State { shard: Some(_), .. }) {
             return false;
         }
         let Some(memory) = self.remote_memory(home) else { return false };
         match self.outgoing.prepare(FrameKind::Answer, message) {
             Ok(frame) if frame.bulk_bytes >= memory.least_bytes => {
-                let delivery = self.clone().deliver(home.clone(), memory, window, (id, frame));
+                let delivery = self.clone().deliver(home.clone(), memory, region, (id, frame));
                 home.runtime.spawn(delivery);
                 true
             }
@@ -53,10 +53,10 @@ impl Session {
         }
     }
 
-    async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, window: RemoteWindow, (id, frame): (u64, Prepared)) {
+    async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, region: RemoteRegion, (id, frame): (u64, Prepared)) {
         let _held = self.outgoing.hold(frame.bytes());
-        let place = match memory.deliver(&home.runtime, &window, &frame.bulk).await {
-            Delivery::Done => BulkPlace::Window,
+        let place = match memory.deliver(&home.runtime, &region, &frame.bulk).await {
+            Delivery::Done => BulkPlace::Region,
             Delivery::Unused => BulkPlace::Here,
             Delivery::Lost => BulkPlace::HereAfterAll,
         };

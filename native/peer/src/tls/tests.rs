@@ -2,11 +2,14 @@
 
 use super::*;
 use crate::NodeAddress;
-use crate::frame::MAX_STRANGER_BYTES;
+use crate::codec::frame::MAX_STRANGER_BYTES;
+use crate::handshake::opening;
 use crate::handshake::{Credentials, KnownBoots, Peer, Refusal, Versions, initiate, respond};
-use crate::incoming::Incoming;
-use crate::stream::Stream;
+use crate::transport::incoming::Incoming;
+use crate::transport::stream::Stream;
+use bytes::Bytes;
 use openlake_io::{AlignedBuffer, EngineKind, Listener};
+use openlake_io::{Runtime, Socket};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
 fn issue() -> (TlsOptions, TlsOptions) {
@@ -20,7 +23,7 @@ fn issue() -> (TlsOptions, TlsOptions) {
             required: true,
             certificate: params.signed_by(&key, &issuer).expect("a certificate").pem(),
             key: key.serialize_pem(),
-            authority: issuer.pem(),
+            ca: issuer.pem(),
             name: None,
         }
     };
@@ -43,8 +46,8 @@ fn what_cannot_be_used_is_named() {
     assert!(text(TlsOptions { key, ..one.clone() }).contains("the key cannot be read"));
     let key = two.key.clone();
     assert!(text(TlsOptions { key, ..one.clone() }).contains("the certificate cannot be used with this key"));
-    let authority = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".to_owned();
-    assert!(text(TlsOptions { authority, ..one.clone() }).contains("the authority's certificate cannot be used"));
+    let ca = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".to_owned();
+    assert!(text(TlsOptions { ca, ..one.clone() }).contains("the authority's certificate cannot be used"));
     let name = Some("not a name".to_owned());
     assert!(text(TlsOptions { name, ..one.clone() }).contains("no name for a certificate"));
     let ids = [&one, &one, &two].map(|options| PeerTls::new(options).expect("it can be used").id());
@@ -61,8 +64,8 @@ fn a_trial_tells_what_other_nodes_would_refuse() {
     let elsewhere = tried(&one, IpAddr::from([127, 0, 0, 2])).expect_err("it is for another address");
     assert!(elsewhere.contains("certificate not valid for name"), "{elsewhere}");
     // The authority of another cluster.
-    let authority = issue().0.authority;
-    let stranger = tried(&TlsOptions { authority, ..two }, here).expect_err("nobody knows its authority");
+    let ca = issue().0.ca;
+    let stranger = tried(&TlsOptions { ca, ..two }, here).expect_err("nobody knows its authority");
     assert!(stranger.contains("not issued by an authority"), "{stranger}");
 }
 
@@ -96,23 +99,23 @@ async fn link(runtime: &Runtime, options: (TlsOptions, TlsOptions), man_in_the_m
     let (spawner, tls, beyond) = (runtime.clone(), two.clone(), address(&listener));
     runtime.spawn(async move {
         let Ok((socket, _)) = middle.accept().await else { return };
-        let near = Stream::accept(&spawner, socket, &credentials(2, &tls)).await;
+        let near = opening::accept(&spawner, socket, &credentials(2, &tls)).await;
         let near = near.expect("TLS").expect("a stream");
         let socket = spawner.connect(beyond).await.expect("node 2 listens");
-        let far = Stream::connect(&spawner, socket, &tls, 2, here).await.expect("TLS");
+        let far = opening::connect(&spawner, socket, &tls, 2, here).await.expect("TLS");
         spawner.spawn(pass_on(near.clone(), far.clone()));
         pass_on(far, near).await;
     });
     let initiator = async {
         let socket = runtime.connect(target).await.expect("someone listens");
-        let stream = Stream::connect(runtime, socket, &one, 2, here).await.expect("TLS");
+        let stream = opening::connect(runtime, socket, &one, 2, here).await.expect("TLS");
         let mut incoming = Incoming::new(runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
         initiate(runtime, &stream, &mut incoming, &credentials(1, &one), b"secret", 2).await
     };
     let responder = async {
         let (socket, _) = listener.accept().await.expect("someone comes");
         let me = credentials(2, &two);
-        let stream = Stream::accept(runtime, socket, &me).await.expect("TLS").expect("a stream");
+        let stream = opening::accept(runtime, socket, &me).await.expect("TLS").expect("a stream");
         let mut incoming = Incoming::new(runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
         respond(runtime, &stream, &mut incoming, &me, 1, |_| KnownBoots::default()).await
     };

@@ -239,7 +239,7 @@ impl Node {
             versions: identity.versions,
             budget_bytes: identity.budget_bytes,
             port: openlake_peer::SharedPort::new(None),
-            windows: identity.remote_memory.as_ref().map(|memory| memory.others.clone()),
+            regions: identity.remote_memory.as_ref().map(|memory| memory.others.clone()),
             remote_memory: identity.remote_memory.clone(),
             secrets: identity.secrets.clone(),
             tls: identity.tls.clone(),

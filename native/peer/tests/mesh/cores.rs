@@ -32,7 +32,7 @@ fn owner_core() -> (RemoteHandle, mpsc::Sender<()>, std::thread::JoinHandle<()>)
                 versions: openlake_peer::Versions::SPOKEN,
                 budget_bytes: openlake_peer::DEFAULT_BUDGET_BYTES,
                 port: openlake_peer::SharedPort::new(None),
-                windows: None,
+                regions: None,
                 remote_memory: None,
                 secrets: vec![b"secret".to_vec()],
                 tls: None,

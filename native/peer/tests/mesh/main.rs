@@ -1,13 +1,13 @@
 //! Several nodes in one process, over real sockets on loopback and over the simulated world.
 
 mod authentication;
-mod authority;
+mod ca;
 mod cluster;
 mod cores;
 mod failure;
 mod paced;
+mod rdma;
 mod simulated;
 mod simulated_tls;
 mod tls;
 mod traffic;
-mod windows;

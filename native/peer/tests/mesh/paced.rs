@@ -21,17 +21,17 @@ fn blocks(count: u32) -> Request {
 /// Large answers and large requests from `node` to the slot of another one.
 async fn exchange(runtime: &Runtime, node: &Node, index: u8) {
     for _ in 0..20 {
-        let turn = node
+        let grant = node
             .mesh
-            .turn(slot(index), Urgency::Read, LARGE as u64)
+            .request_grant(slot(index), Urgency::Read, LARGE as u64)
             .expect("it is another node's");
-        let turn = turn.await;
+        let grant = grant.await;
         let answer = node.ask(index, blocks(4)).await;
         assert!(
             matches!(&answer, Ok(Answer::Blocks(shard)) if shard.blocks.len() == 4),
             "{answer:?}"
         );
-        turn.arrived();
+        grant.arrived();
         let staged = (0..8).map(|_| node.ask(index, stage(Bytes::from(vec![7; LARGE]))));
         for answer in join_all(staged).await {
             assert!(matches!(answer, Ok(Answer::Staged { .. })), "{answer:?}");
@@ -65,7 +65,7 @@ fn nodes_of_the_first_version_and_later_ones_exchange_large_messages() {
 #[test]
 fn cores_share_a_port() {
     const CORES: u64 = 3;
-    const TURNS: u64 = 2000;
+    const GRANTS: u64 = 2000;
     let shared = SharedPort::new(Some(10));
     let cores: Vec<_> = (0..CORES)
         .map(|core| {
@@ -74,11 +74,11 @@ fn cores_share_a_port() {
                 let runtime = Runtime::new(EngineKind::Poll).expect("the poll engine runs everywhere");
                 let port = Port::new(&runtime, shared.clone());
                 runtime.run(async {
-                    for number in 0..TURNS {
-                        let turn = port.turn(core as u32, Urgency::Read, 4 + number % 5).await;
+                    for number in 0..GRANTS {
+                        let grant = port.request_grant(core as u32, Urgency::Read, 4 + number % 5).await;
                         runtime.yield_now().await;
-                        assert!(shared.status().under_way_bytes <= 10);
-                        turn.arrived();
+                        assert!(shared.status().in_flight_bytes <= 10);
+                        grant.arrived();
                     }
                 });
             })
@@ -86,6 +86,9 @@ fn cores_share_a_port() {
         .collect();
     cores.into_iter().for_each(|core| core.join().expect("no core fails"));
     let status = shared.status();
-    assert_eq!(status.under_way_bytes, 0);
-    assert_eq!(status.turns[0].bytes, CORES * (0..TURNS).map(|number| 4 + number % 5).sum::<u64>());
+    assert_eq!(status.in_flight_bytes, 0);
+    assert_eq!(
+        status.grants[0].bytes,
+        CORES * (0..GRANTS).map(|number| 4 + number % 5).sum::<u64>()
+    );
 }

@@ -1,8 +1,8 @@
 //! The same nodes in a simulated world, where a seed decides about every delay: partitions, stops, deaths and wrong clocks.
 
-use crate::authority::ready;
+use crate::ca::ready;
 use crate::cluster::{Identity, Node, SECOND, key, layout, publish, publish_inline, read, slot, stage};
-use crate::windows::remote_memory;
+use crate::rdma::remote_memory;
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Request, Space};
 use openlake_fabric::SimMemory;

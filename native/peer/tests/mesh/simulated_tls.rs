@@ -1,6 +1,6 @@
 //! Links over TLS in a simulated world: they replay, survive what breaks connections, and lose nothing when certificates change.
 
-use crate::authority::{Authority, ready};
+use crate::ca::{Ca, ready};
 use crate::cluster::{SECOND, publish, publish_inline, read, slot, stage};
 use crate::simulated::{World, on_seeds};
 use bytes::Bytes;
@@ -19,7 +19,7 @@ fn world(seed: u64, tls: &TlsOptions) -> World {
 
 #[test]
 fn a_seed_replays_with_tls() {
-    let tls = Authority::new().certify(&NODES);
+    let tls = Ca::new().certify(&NODES);
     let story = |seed| {
         let world = world(seed, &tls);
         for id in [2, 3, 2] {
@@ -35,7 +35,7 @@ fn a_seed_replays_with_tls() {
 
 #[test]
 fn sessions_break_and_come_back() {
-    let tls = Authority::new().certify(&NODES);
+    let tls = Ca::new().certify(&NODES);
     on_seeds(|seed| {
         let world = world(seed, &tls);
         world.world.change_options(|options| options.reset_probability = 0.02);
@@ -67,11 +67,11 @@ fn sessions_break_and_come_back() {
 
 #[test]
 fn certificates_and_authorities_change_under_load_without_losing_a_request() {
-    let (old, new) = (Authority::new(), Authority::new());
+    let (old, new) = (Ca::new(), Ca::new());
     let both = old.pem() + &new.pem();
-    let certify = |authority: &Authority, trusted: &String| TlsOptions {
-        authority: trusted.clone(),
-        ..authority.certify(&NODES)
+    let certify = |ca: &Ca, trusted: &String| TlsOptions {
+        ca: trusted.clone(),
+        ..ca.certify(&NODES)
     };
     // Renewed, then a new authority in three steps: trust it, use it, trust the old one no longer.
     let steps = [
@@ -131,7 +131,7 @@ fn certificates_and_authorities_change_under_load_without_losing_a_request() {
 
 #[test]
 fn certificates_are_judged_by_the_simulated_clock() {
-    let tls = Authority::new().certify_for(&NODES, (1975, 2100));
+    let tls = Ca::new().certify_for(&NODES, (1975, 2100));
     on_seeds(|seed| {
         let mut world = world(seed, &tls);
         // Node 1's clock stands at 2200: to it the others' certificates have expired; a link that it has goes on.

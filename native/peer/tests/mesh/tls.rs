@@ -1,6 +1,6 @@
 //! Links over TLS: who is linked and who is refused, what can be read on the way, and how TLS and its certificates change.
 
-use crate::authority::{Authority, EXPIRED, ready};
+use crate::ca::{Ca, EXPIRED, ready};
 use crate::cluster::{BLOCK_BYTES, Identity, Node, block, join, key, layout, loopback, on_every_engine, read, stage, stop, until};
 use bytes::Bytes;
 use openlake_drive::{Answer, Request, WriteId};
@@ -49,8 +49,8 @@ async fn refused(runtime: &Runtime, nodes: [Node; 2], texts: [&str; 2]) {
 #[test]
 fn nodes_of_one_authority_link_and_bodies_of_every_size_come_whole() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
-        let nodes = pair(&runtime, ready(&authority.certify(&[HERE])), ready(&authority.certify(&[HERE])));
+        let ca = Ca::new();
+        let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), ready(&ca.certify(&[HERE])));
         linked(&runtime, &nodes, true).await;
         for length in [0, 1, 4095, 4096, 16_384, 16_385, 100_000, 1 << 20, (8 << 20) - 4096] {
             let body: Vec<u8> = (0..length).map(|index: usize| (index * 7 % 251) as u8).collect();
@@ -76,8 +76,8 @@ fn nodes_of_one_authority_link_and_bodies_of_every_size_come_whole() {
 #[test]
 fn many_requests_at_once_share_a_session() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
-        let nodes = pair(&runtime, ready(&authority.certify(&[HERE])), ready(&authority.certify(&[HERE])));
+        let ca = Ca::new();
+        let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), ready(&ca.certify(&[HERE])));
         linked(&runtime, &nodes, true).await;
         for _ in 0..20 {
             let bodies = (0..20).map(|size| nodes[0].ask(1, stage(Bytes::from(vec![size; usize::from(size) * 5000]))));
@@ -93,13 +93,13 @@ fn many_requests_at_once_share_a_session() {
 #[test]
 fn a_certificate_of_another_authority_is_refused() {
     on_every_engine(|runtime| async move {
-        let (ours, other) = (Authority::new(), Authority::new());
+        let (ours, other) = (Ca::new(), Ca::new());
         let nodes = pair(&runtime, ready(&ours.certify(&[HERE])), ready(&other.certify(&[HERE])));
         let text = "ca_file";
         refused(&runtime, nodes, [text, text]).await;
         // It trusts ours, but shows its own.
         let options = TlsOptions {
-            authority: ours.pem(),
+            ca: ours.pem(),
             ..other.certify(&[HERE])
         };
         let nodes = pair(&runtime, ready(&ours.certify(&[HERE])), ready(&options));
@@ -114,12 +114,8 @@ fn a_certificate_of_another_authority_is_refused() {
 #[test]
 fn an_expired_certificate_is_refused() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
-        let nodes = pair(
-            &runtime,
-            ready(&authority.certify(&[HERE])),
-            ready(&authority.certify_for(&[HERE], EXPIRED)),
-        );
+        let ca = Ca::new();
+        let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), ready(&ca.certify_for(&[HERE], EXPIRED)));
         let texts = [
             "days ago by the clock of this node; renew it",
             "the other side refuses the certificate of this node: it has expired",
@@ -131,11 +127,11 @@ fn an_expired_certificate_is_refused() {
 #[test]
 fn a_certificate_for_another_address_is_refused() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
+        let ca = Ca::new();
         let nodes = pair(
             &runtime,
-            ready(&authority.certify(&[HERE])),
-            ready(&authority.certify(&["127.0.0.9", "store.example"])),
+            ready(&ca.certify(&[HERE])),
+            ready(&ca.certify(&["127.0.0.9", "store.example"])),
         );
         let texts = ["is only valid for", "certificate"];
         refused(&runtime, nodes, texts).await;
@@ -145,11 +141,11 @@ fn a_certificate_for_another_address_is_refused() {
 #[test]
 fn a_name_binds_a_certificate_to_its_node() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
+        let ca = Ca::new();
         let named = |names: &[&str]| {
             ready(&TlsOptions {
                 name: Some("node-{id}.store.example".to_owned()),
-                ..authority.certify(names)
+                ..ca.certify(names)
             })
         };
         let nodes = pair(&runtime, named(&["node-1.store.example"]), named(&["*.store.example"]));
@@ -164,8 +160,8 @@ fn a_name_binds_a_certificate_to_its_node() {
 #[test]
 fn tls_on_one_side_only_is_refused_and_both_sides_say_what_to_do() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
-        let nodes = pair(&runtime, ready(&authority.certify(&[HERE])), None);
+        let ca = Ca::new();
+        let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), None);
         refused(
             &runtime,
             nodes,
@@ -181,10 +177,10 @@ fn tls_on_one_side_only_is_refused_and_both_sides_say_what_to_do() {
 #[test]
 fn tls_comes_and_goes_node_by_node() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
+        let ca = Ca::new();
         let accept = |_| TlsOptions {
             required: false,
-            ..authority.certify(&[HERE])
+            ..ca.certify(&[HERE])
         };
         let options = [0, 1].map(accept);
         let nodes = pair(&runtime, None, None);
@@ -231,11 +227,11 @@ fn tls_comes_and_goes_node_by_node() {
 #[test]
 fn a_certificate_that_others_refuse_leaves_working_links_alone() {
     on_every_engine(|runtime| async move {
-        let (ours, other) = (Authority::new(), Authority::new());
+        let (ours, other) = (Ca::new(), Ca::new());
         let nodes = pair(&runtime, ready(&ours.certify(&[HERE])), ready(&ours.certify(&[HERE])));
         linked(&runtime, &nodes, true).await;
         let wrong = TlsOptions {
-            authority: ours.pem(),
+            ca: ours.pem(),
             ..other.certify(&[HERE])
         };
         nodes[1].mesh.set_tls(ready(&wrong));
@@ -252,7 +248,7 @@ fn a_certificate_that_others_refuse_leaves_working_links_alone() {
 #[test]
 fn an_authority_that_is_taken_away_ends_the_sessions_of_its_certificates() {
     on_every_engine(|runtime| async move {
-        let (old, new) = (Authority::new(), Authority::new());
+        let (old, new) = (Ca::new(), Ca::new());
         let nodes = pair(&runtime, ready(&old.certify(&[HERE])), ready(&old.certify(&[HERE])));
         linked(&runtime, &nodes, true).await;
         nodes[0].mesh.set_tls(ready(&new.certify(&[HERE])));
@@ -291,9 +287,9 @@ async fn pump(from: Socket, to: Socket, kept: Rc<RefCell<Vec<u8>>>) {
 #[test]
 fn what_passes_between_nodes_cannot_be_read() {
     on_every_engine(|runtime| async move {
-        let authority = Authority::new();
+        let ca = Ca::new();
         for encrypted in [false, true] {
-            let tls = || encrypted.then(|| ready(&authority.certify(&[HERE]))).flatten();
+            let tls = || encrypted.then(|| ready(&ca.certify(&[HERE]))).flatten();
             let nodes = [node(&runtime, 1, tls()), node(&runtime, 2, tls())];
             let (address, seen) = tap(&runtime, nodes[1].address());
             nodes[0].join(&layout(&[nodes[0].address(), address]));

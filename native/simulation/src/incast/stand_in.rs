@@ -106,7 +106,7 @@ pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>)
             versions,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port,
-            windows: None,
+            regions: None,
             remote_memory: None,
             secrets: vec![b"the secret of a simulated cluster".to_vec()],
             tls: None,

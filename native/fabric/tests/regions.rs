@@ -1,0 +1,71 @@
+//! Windows of this process, read and written over the providers of libfabric that need no hardware.
+
+use bytes::Bytes;
+use openlake_fabric::{Access, Fabric, Library, LocalRegion, Offers, Regions, Wire};
+use openlake_io::{AlignedBuffer, EngineKind, Runtime};
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+const LOCAL: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+fn library() -> Arc<Library> {
+    Arc::new(Library::load(Vec::new()).expect("the tests install libfabric"))
+}
+
+fn pattern(length: usize) -> Bytes {
+    (0..length).map(|index| (index * 31 + index / 251) as u8).collect()
+}
+
+/// Fills a window by pieces in any order, reads it back, and finds every byte in its place.
+fn write_and_read(engine: EngineKind, wire: Wire) {
+    let runtime = Runtime::new(engine).expect("the engine works here");
+    let library = library();
+    runtime.run(async {
+        let address = (wire != Wire::Shm).then_some(LOCAL);
+        let offers = Offers::new(&runtime, &library, (wire, address), Access::ReadAndWrite).expect("a provider");
+        let offered = offers
+            .offer(AlignedBuffer::with_capacity(8 << 20), 8 << 20)
+            .expect("memory can be registered");
+        let fabric = Fabric::new(&runtime, library.clone());
+        let region = fabric.open(offered.remote()).await.expect("its endpoint is reached");
+        let content = pattern(8 << 20);
+        let step = 700_001;
+        let writes = (0..content.len()).step_by(step).map(|start| {
+            let end = (start + step).min(content.len());
+            region.write(start as u64, content.slice(start..end))
+        });
+        for written in futures_util::future::join_all(writes).await {
+            written.expect("it arrives");
+        }
+        assert_eq!(
+            region.read(12_345, 1_000_000).await.expect("it is read"),
+            content.slice(12_345..1_012_345)
+        );
+        let memory = offered.bytes(8 << 20);
+        drop(offered);
+        assert!(memory == content, "every byte is in its place");
+        if wire != Wire::Shm {
+            // Shared memory tells nobody, so that one would wait until the other side counts as silent.
+            assert!(region.write(0, Bytes::from_static(b"late")).await.is_err(), "it was taken back");
+        }
+        assert!(memory[..4] == content[..4]);
+    });
+    runtime.shutdown();
+}
+
+#[test]
+fn over_tcp() {
+    write_and_read(EngineKind::Poll, Wire::Rxm);
+}
+
+#[test]
+fn over_shared_memory() {
+    write_and_read(EngineKind::Poll, Wire::Shm);
+}
+
+#[test]
+fn with_io_uring() {
+    if Runtime::new(EngineKind::Uring).is_ok() {
+        write_and_read(EngineKind::Uring, Wire::Rxm);
+    }
+}

@@ -1,0 +1,88 @@
+//! Accepts or declines the RDMA transfer that a client proposes.
+
+use crate::access::authorize::authorize;
+use crate::errors::{Failure, code};
+use crate::objects::Objects;
+use crate::rdma::queue_pairs::headers::UNSUPPORTED;
+use crate::rdma::token::{Token, names_queue_pair};
+use crate::request::{RDMA_TOKEN, Request};
+use crate::state::ServerState;
+use crate::transport::input::Input;
+use crate::transport::stream::Client;
+use openlake_fabric::{Region, RemoteRegion, Wire};
+use std::net::IpAddr;
+use std::rc::Rc;
+
+/// Says what became of the token.
+pub(crate) const REPLY: &str = "x-amz-rdma-reply";
+pub(crate) const MOVED: &str = "x-amz-rdma-bytes-transferred";
+
+/// A window that can be used, or why the client has to go on without.
+pub(crate) enum Proposal {
+    Accepted { region: Rc<dyn Region>, remote: RemoteRegion },
+    Declined(String),
+}
+
+/// Why a transfer is declined that only TLS would allow.
+pub(crate) const NEEDS_TLS: &str = "a policy requires TLS for this request, and RDMA transfers are not encrypted";
+/// Why a transfer to another network is declined.
+pub(crate) const OTHER_NETWORK: &str = "the client's RDMA address is not in network.rdma_client_networks";
+
+/// Whether a request that was authorized is allowed only because its connection has TLS.
+pub(crate) async fn needs_tls<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<bool, Failure> {
+    if !client.is_secured {
+        return Ok(false);
+    }
+    match Box::pin(authorize(state, request, client.without_tls())).await {
+        Err(failure) if failure.code == code::AccessDenied => Ok(true),
+        outcome => outcome.map(|()| false),
+    }
+}
+
+/// Accepts or declines the token of a request.
+pub(crate) async fn negotiate<O: Objects>(
+    state: &ServerState<O>,
+    request: &Request<'_>,
+    input: &Input,
+    text: &str,
+) -> Result<Proposal, Failure> {
+    let remote = match Token::parse(text)? {
+        Token::Region(region) => region,
+        Token::Foreign(reason) => return Ok(Proposal::Declined(reason.to_owned())),
+    };
+    let regions = state.regions.borrow().clone();
+    // Whoever is somewhere else can't have memory of this machine, and must not get at that of others.
+    let is_local = remote.wire == Wire::Shm || remote.host().is_some_and(is_own);
+    if is_local && !input.is_from_here() {
+        let reason = "the window is on this server's machine, and the request comes from another one";
+        return Ok(Proposal::Declined(reason.to_owned()));
+    }
+    if remote.wire != Wire::Shm && !state.settings().allows_rdma_to(remote.host()) {
+        return Ok(Proposal::Declined(OTHER_NETWORK.to_owned()));
+    }
+    if needs_tls(state, request, input.client()).await? {
+        return Ok(Proposal::Declined(NEEDS_TLS.to_owned()));
+    }
+    Ok(match regions.open(&remote).await {
+        Ok(region) => Proposal::Accepted { region, remote },
+        Err(error) => Proposal::Declined(error.to_string()),
+    })
+}
+
+fn is_own(host: IpAddr) -> bool {
+    host.is_loopback() || host.is_unspecified()
+}
+
+/// The token of a request. Anonymous requests may not have one, because it makes the node connect to an address of the client's choice.
+pub(crate) fn token_of<'q>(request: &'q Request<'_>) -> Result<&'q str, Failure> {
+    if request.caller.is_anonymous() {
+        let detail = format!("Anonymous requests cannot use {RDMA_TOKEN}. Sign the request, or remove the header.");
+        return Err(Failure::plain(code::AccessDenied).with_element("Detail", detail));
+    }
+    Ok(request.fields.get(RDMA_TOKEN).unwrap_or_default())
+}
+
+/// The headers that tell a client to go on without.
+pub(crate) fn refusal(token: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    [(REPLY, "501")].into_iter().chain(names_queue_pair(token).then_some(UNSUPPORTED))
+}

@@ -1,0 +1,143 @@
+//! Prepares a transfer: checks everything that can be checked before bytes move, and makes a queue pair for the client's.
+
+use crate::access::authorize::{authorize, hide_missing_key};
+use crate::errors::{Failure, code, no_effect};
+use crate::message::encoding::hex;
+use crate::message::reply::{Content, Reply};
+use crate::metrics::kind::RequestKind;
+use crate::objects::Objects;
+use crate::rdma::negotiate::{NEEDS_TLS, OTHER_NETWORK, needs_tls};
+use crate::rdma::queue_pairs::headers::{Preparation, token_of, unsupported};
+use crate::request::Request;
+use crate::request::route::{Operation, route};
+use crate::state::ServerState;
+use crate::state::rdma_sessions::Session;
+use crate::state::settings::Settings;
+use crate::transport::stream::Client;
+use bytes::Bytes;
+use openlake_fabric::{Direction, NoQueuePair, PairAddress, PairRequest};
+use openlake_object::StoreError;
+use std::time::Duration;
+
+/// The protocol's own limit: cards write at most twice as much at once.
+const LARGEST_BYTES: u64 = (1 << 31) - 1;
+
+/// Answers with a queue pair for the client's.
+pub(crate) async fn prepare<O: Objects>(
+    state: &ServerState<O>,
+    settings: &Settings,
+    request: &Request<'_>,
+    client: Client,
+) -> Result<Reply<O::Reader>, Failure> {
+    let wanted = Preparation::read(&request.fields)?;
+    let object = request.standing_for(wanted.method, &wanted.target, request.fields.clone())?;
+    let allowed = match authorize(state, &object, client).await {
+        Ok(()) => check(state, settings, &object, &wanted).await,
+        Err(failure) => Err(failure),
+    };
+    let kind = match allowed {
+        Ok(kind) => kind,
+        Err(failure) => return Err(object.describe(hide_missing_key(state, &object, failure).await)),
+    };
+    // With RoCE v2 a GID is an IP address.
+    if wanted.peer.is_some_and(|peer| !settings.allows_rdma_to(Some(peer.gid.into()))) {
+        return Err(unsupported(OTHER_NETWORK));
+    }
+    if needs_tls(state, &object, client).await? {
+        return Err(unsupported(NEEDS_TLS));
+    }
+    let direction = match kind {
+        RequestKind::GetObject => Direction::ToPeer,
+        _ => Direction::FromPeer,
+    };
+    let wish = PairRequest {
+        user: request.access_key.clone(),
+        peer: wanted.peer.map(|peer| peer.gid),
+        direction,
+        bytes: wanted.size,
+        first_packet: (state.runtime.random_u64() % 0xff_ffff) as u32 + 1,
+    };
+    let (pairs, sessions) = state.queue_pairs.borrow().clone();
+    let pair = pairs.make(wish).await.map_err(no_pair)?;
+
+    let (own, memory) = (pair.address(), (direction == Direction::FromPeer).then(|| pair.memory()));
+    let mut id = [0; 16];
+    state.runtime.fill_random(&mut id);
+    let mut reply = Reply::new(200).with(Content::Bytes(Bytes::new()));
+    reply.operation = "PrepareTransfer".to_owned();
+    reply.header("x-amz-rdma-reply", &format!("200:{}", token_of(&own, memory, wanted.size)));
+    reply.header("x-amz-rdma-session", &hex(&id));
+    reply.header("x-amz-rdma-psn", &format!("{:06x}", own.first_packet));
+    reply.header("x-amz-rdma-qpn", &format!("{:x}", own.number));
+    if let Some(memory) = memory {
+        reply.header("x-amz-rdma-mr-addr", &format!("{:x}", memory.address));
+        reply.header("x-amz-rdma-mr-rkey", &format!("{:x}", memory.key));
+    }
+
+    let on_the_same_nic = PairAddress {
+        first_packet: wanted.first_packet,
+        ..own
+    };
+    let session = Session {
+        user: request.access_key.clone(),
+        cookie: wanted.cookie,
+        kind,
+        target: wanted.target,
+        offset: wanted.offset,
+        size: wanted.size,
+        peer: wanted.peer.unwrap_or(on_the_same_nic),
+        pair,
+    };
+    sessions.add(id, session);
+    // The client sends its next request at once. It has as long as for a request's head.
+    let patience = Duration::from_millis(settings.tables.limits.head_timeout_ms.into());
+    let runtime = state.runtime.clone();
+    state.runtime.spawn(async move {
+        runtime.sleep(patience).await;
+        sessions.expire(id);
+    });
+    Ok(reply)
+}
+
+/// Checks the operation that a transfer stands for.
+async fn check<O: Objects>(
+    state: &ServerState<O>,
+    settings: &Settings,
+    object: &Request<'_>,
+    wanted: &Preparation,
+) -> Result<RequestKind, Failure> {
+    let (kind, limit) = match route(object.method, &object.address, &object.query, &object.fields)? {
+        Operation::GetObject { part: None } => (RequestKind::GetObject, LARGEST_BYTES),
+        Operation::PutObject if wanted.offset == 0 => (RequestKind::PutObject, settings.tables.limits.object_bytes),
+        Operation::UploadPart { .. } if wanted.offset == 0 => (RequestKind::UploadPart, settings.tables.limits.object_bytes),
+        _ => return Err(unsupported("only GetObject, PutObject and UploadPart go over queue pairs")),
+    };
+    let limit = limit.min(LARGEST_BYTES);
+    if wanted.size > limit {
+        return Err(too_large(limit));
+    }
+    let (bucket, key) = object.object(&state.objects).await?;
+    if kind != RequestKind::GetObject {
+        return Ok(kind);
+    }
+    let size = state.objects.head(bucket, &key, object.version()?).await?.size;
+    match wanted.offset.checked_add(wanted.size) {
+        Some(end) if end <= size => Ok(kind),
+        _ => Err(StoreError::InvalidRange { size }.into()),
+    }
+}
+
+fn too_large(limit: u64) -> Failure {
+    Failure::new(
+        code::RDMATransferTooLarge,
+        format!("At most {limit} bytes go over a queue pair here."),
+    )
+}
+
+fn no_pair(reason: NoQueuePair) -> Failure {
+    match reason {
+        NoQueuePair::Unsupported(reason) => unsupported(reason),
+        NoQueuePair::TooLarge(limit) => too_large(limit),
+        NoQueuePair::Busy => Failure::new(code::SlowDown, no_effect("This server has as many queue pairs as it may have")),
+    }
+}

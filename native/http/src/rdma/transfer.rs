@@ -1,0 +1,43 @@
+//! Runs a GetObject, PutObject or UploadPart that has an RDMA token.
+
+use crate::errors::{Failure, code};
+use crate::message::reply::Reply;
+use crate::objects::Objects;
+use crate::rdma::download::download;
+use crate::rdma::negotiate::{MOVED, Proposal, REPLY, negotiate, refusal, token_of};
+use crate::rdma::upload::{payload, store};
+use crate::request::Request;
+use crate::request::route::Operation;
+use crate::state::ServerState;
+use crate::transport::input::Input;
+use openlake_object::Body;
+use std::cell::Cell;
+
+/// `limit` is the maximum size of an upload.
+pub(crate) async fn transfer<O: Objects>(
+    state: &ServerState<O>,
+    request: &Request<'_>,
+    input: &mut Input,
+    limit: u64,
+) -> Result<Reply<O::Reader>, Failure> {
+    if let Operation::GetObject { part } = request.operation {
+        return download(state, request, input, part).await;
+    }
+    let length = &Cell::new(0);
+    let body = async move {
+        let token = token_of(request)?;
+        match negotiate(state, request, input, token).await? {
+            Proposal::Accepted { region, remote } => {
+                payload(request, input, region, remote.length, limit, &state.digest_lanes).inspect(|body| length.set(body.length()))
+            }
+            Proposal::Declined(reason) => {
+                let declined = Failure::plain(code::RDMANotSupported).with_element("Detail", reason);
+                Err(refusal(token).fold(declined, |failure, (name, value)| failure.with_header(name, value.to_owned())))
+            }
+        }
+    };
+    let mut reply = store(state, request, body).await?;
+    reply.header(REPLY, "200");
+    reply.header(MOVED, &length.get().to_string());
+    Ok(reply)
+}

@@ -1,0 +1,142 @@
+//! Authenticates, routes and authorizes a request, and runs its operation.
+
+use crate::access::authorize::{authorize, authorize_for_control, hide_missing_key};
+use crate::access::identify::{identify, note_use};
+use crate::auth::credential::is_query;
+use crate::errors::Failure;
+use crate::message::head::Head;
+use crate::message::reply::Reply;
+use crate::metrics::kind::RequestKind;
+use crate::objects::Objects;
+use crate::operations::copy_object::copy_object;
+use crate::operations::cross_origin::{preflight, tell_browser};
+use crate::operations::delete::delete_object;
+use crate::operations::forward_object::forward_object;
+use crate::operations::get::{get_object, head_object};
+use crate::operations::object_acl::refuse_object_acl;
+use crate::operations::post_object::{form_target, post_object};
+use crate::operations::put::put_object;
+use crate::operations::query_api::ask_by_query;
+use crate::operations::upload_part::upload_part;
+use crate::operations::upload_part_copy::upload_part_copy;
+use crate::operations::website::{Visitor, visit};
+use crate::rdma::queue_pairs::{self, Step};
+use crate::rdma::transfer::transfer;
+use crate::request::attributes;
+use crate::request::route::{Operation, route};
+use crate::request::{RDMA_TOKEN, Request};
+use crate::state::ServerState;
+use crate::state::settings::Settings;
+use crate::transport::input::Input;
+use openlake_policy::Principal;
+
+/// Answers a request.
+pub(crate) async fn operate<O: Objects>(
+    state: &ServerState<O>,
+    settings: &Settings,
+    head: &Head<'_>,
+    id: &str,
+    input: &mut Input,
+) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
+    if head.method == "OPTIONS" {
+        return (RequestKind::Preflight, preflight(state, settings, head).await);
+    }
+    let (kind, outcome) = match settings.website(head) {
+        Some(bucket) => {
+            input.sender.who = Principal::Anonymous.to_string();
+            let client = input.client();
+            visit(state, settings, &Visitor { head, id, client, bucket }).await
+        }
+        None => operate_signed(state, settings, head, id, input).await,
+    };
+    if head.header("origin").is_none() {
+        return (kind, outcome);
+    }
+    (kind, tell_browser(state, settings, head, outcome).await)
+}
+
+/// Checks the signature and what the client may do, and runs the operation.
+async fn operate_signed<O: Objects>(
+    state: &ServerState<O>,
+    settings: &Settings,
+    head: &Head<'_>,
+    id: &str,
+    input: &mut Input,
+) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
+    if let Some(bucket) = form_target(settings, head) {
+        return (
+            RequestKind::PostObject,
+            post_object(state, settings, (head, id), bucket, input).await,
+        );
+    }
+    if let Some(step) = Step::of(settings, head) {
+        return queue_pairs::serve(state, settings, (head, id), step, input).await;
+    }
+    let now_seconds = state.runtime.wall_ms() / 1000;
+    if is_query(head) {
+        return (RequestKind::Control, ask_by_query(state, settings, (head, id), input).await);
+    }
+    let request = match identify(state, settings, head).await {
+        Ok(signer) => Request::authenticate(head, id, &settings.tables.domains, (&settings.keys, signer), now_seconds),
+        Err(failure) => Err(failure),
+    };
+    let mut request = match request {
+        Ok(request) => request,
+        Err(failure) => return (RequestKind::Refused, Err(failure)),
+    };
+    note_use(state, settings, head, &request.caller, now_seconds);
+    request.note_sender(input, &settings.tables.account);
+    let operation = match route(request.method, &request.address, &request.query, &request.fields) {
+        Ok(operation) => operation,
+        Err(failure) => return (RequestKind::Refused, Err(failure)),
+    };
+    request.operation = operation;
+    let allowed = match operation {
+        Operation::Control => authorize_for_control(state, &request, input.client()).await,
+        _ => authorize(state, &request, input.client()).await,
+    };
+    if let Err(failure) = allowed {
+        return (RequestKind::Refused, Err(request.describe(failure)));
+    }
+    if let Err(failure) = refuse_object_acl(state, &request).await {
+        return (RequestKind::Refused, Err(request.describe(failure)));
+    }
+    // The control plane checks its own requests, by the same rules.
+    if operation != Operation::Control
+        && let Err(failure) = attributes::check(&request.fields, &settings.tables.header_rules, operation.own_headers())
+    {
+        return (RequestKind::Refused, Err(request.describe(failure.in_s3_words())));
+    }
+    let limit = settings.tables.limits.object_bytes;
+    let outcome = match operation {
+        Operation::GetObject { .. } | Operation::PutObject | Operation::UploadPart { .. } if request.fields.get(RDMA_TOKEN).is_some() => {
+            Box::pin(transfer(state, &request, input, limit)).await
+        }
+        Operation::GetObject { part } => get_object(state, &request, part).await,
+        Operation::HeadObject { part } => head_object(state, &request, part).await,
+        Operation::PutObject => put_object(state, &request, request.upload(input, limit, &state.digest_lanes)).await,
+        Operation::UploadPart { number } => upload_part(state, &request, request.upload(input, limit, &state.digest_lanes), number).await,
+        Operation::DeleteObject => delete_object(state, &request).await,
+        Operation::CopyObject => copy_object(state, settings, &request).await,
+        Operation::UploadPartCopy { number } => upload_part_copy(state, settings, &request, number).await,
+        Operation::Control => Box::pin(forward_object(state, settings, &request, input)).await,
+    };
+    let outcome = match outcome {
+        Err(failure) => Err(hide_missing_key(state, &request, failure).await),
+        outcome => outcome,
+    };
+    (kind_of(operation), outcome.map_err(|failure| request.describe(failure)))
+}
+
+fn kind_of(operation: Operation) -> RequestKind {
+    match operation {
+        Operation::GetObject { .. } => RequestKind::GetObject,
+        Operation::HeadObject { .. } => RequestKind::HeadObject,
+        Operation::PutObject => RequestKind::PutObject,
+        Operation::DeleteObject => RequestKind::DeleteObject,
+        Operation::UploadPart { .. } => RequestKind::UploadPart,
+        Operation::CopyObject => RequestKind::CopyObject,
+        Operation::UploadPartCopy { .. } => RequestKind::UploadPartCopy,
+        Operation::Control => RequestKind::Control,
+    }
+}

@@ -1,0 +1,6 @@
+//! A node's view of the cluster: layout, revision fences and clocks.
+
+pub mod clock;
+pub mod fence;
+pub mod layout;
+pub mod skew;

@@ -1,0 +1,30 @@
+//! The local inputs of a handshake.
+
+use super::Versions;
+use crate::{NodeAddress, PeerTls};
+
+/// What a side says of itself, and what it knows.
+#[derive(Clone)]
+pub struct Credentials {
+    pub cluster: [u8; 16],
+    pub node: u32,
+    pub boot: u32,
+    pub epoch: u32,
+    pub layout_hash: [u8; 16],
+    pub versions: Versions,
+    /// The first signs as initiator, each is accepted as responder.
+    pub secrets: Vec<Vec<u8>>,
+    /// Links are made and taken by it; none: without TLS.
+    pub tls: Option<PeerTls>,
+    /// All nodes of the layout.
+    pub nodes: Vec<NodeAddress>,
+}
+
+/// What is known of the boot numbers of a node when it comes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct KnownBoots {
+    /// The newest of those with a session here.
+    pub newest_session: Option<u32>,
+    /// The one that answers right now at the address that the layout gives the node.
+    pub at_address: Option<u32>,
+}

@@ -1,0 +1,169 @@
+//! Bulk of a link by windows: memory of ours for answers, memory of the peer for requests.
+
+use super::{Asking, Line, Link};
+use crate::codec::frame::{BulkPlace, FrameKind, REGIONS_SINCE};
+use crate::codec::{NodeEnvelope, RequestEnvelope, Wire};
+use crate::link::pending::AnyAnswer;
+use crate::rdma::delivery::{Delivered, Destination};
+use crate::rdma::exposed_regions::{Ending, Exposure};
+use crate::rdma::remote_memory::{Delivery, EXPOSE_TIMEOUT, RemoteMemory};
+use crate::{CallError, NodeAnswer, NodeRequest, RdmaCounts};
+use openlake_drive::{Answer, Request, ShardBytes};
+use openlake_fabric::RemoteRegion;
+use openlake_io::Instant;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// When a peer that had no window is asked again. It may have no RDMA, or no room just then.
+const NO_REGION: Duration = Duration::from_millis(50);
+
+/// A peer that takes longer to find that it can't deliver does not reach the client.
+const HOPELESS: Duration = Duration::from_secs(1);
+
+impl Link {
+    /// How bulk may go by windows beside a connection, if at all.
+    fn remote_memory(&self, line: &Line) -> Option<RemoteMemory> {
+        let memory = self.home.remote_memory.as_ref();
+        let memory = memory.filter(|memory| line.outgoing.version() >= REGIONS_SINCE && memory.is_allowed(line.tls_id.is_some()));
+        memory.cloned()
+    }
+
+    pub(super) fn rdma_counts(&self) -> RdmaCounts {
+        let (received_bytes, answers) = self.answers_by_region.counts();
+        let (sent_bytes, requests) = self.requests_by_region.counts();
+        let (delivered_bytes, _) = self.deliveries.counts();
+        RdmaCounts {
+            received_bytes,
+            sent_bytes,
+            delivered_bytes,
+            failures: answers + requests,
+        }
+    }
+
+    /// Lends the peer a window for its answer to request `id`, which has at most so many bytes of bulk.
+    pub(super) fn expose(&self, line: &Line, id: u64, bytes: usize) -> Option<Exposure> {
+        let now = self.home.runtime.now();
+        let memory = self.remote_memory(line)?;
+        if bytes < memory.least_bytes || !self.answers_by_region.allows(now) {
+            return None;
+        }
+        let region = memory.own.take(bytes)?;
+        line.outgoing.push(FrameKind::Region, id, region.remote()).ok()?;
+        Some(line.exposed.expose(id, region, now))
+    }
+
+    /// Has the peer write the blocks that a request asks for into a client's window. `None`: it does not, and writes nothing there.
+    pub async fn deliver(
+        &self,
+        message: &(RequestEnvelope, Request),
+        destination: &Destination,
+        deadline: Duration,
+    ) -> Result<(Delivered, u32), CallError> {
+        let now = self.home.runtime.now();
+        if !self.deliveries.allows(now) {
+            return Ok((None, 0));
+        }
+        let end = now.after(deadline);
+        let line = self.line_with_room(end, false).await?;
+        if line.outgoing.version() < REGIONS_SINCE {
+            return Ok((None, 0));
+        }
+        let (id, began) = (line.pending.next_id(), self.home.runtime.now());
+        let pushed = line.outgoing.push(FrameKind::Destination, id, destination);
+        let pushed = pushed.and_then(|_| line.outgoing.push(FrameKind::Request, id, message));
+        let bytes = pushed.map_err(|error| CallError::Unreachable(error.to_string()))?;
+        let outcome = self.outcome(&line, id, bytes, false, end).await;
+        let now = self.home.runtime.now();
+        let Ok(AnyAnswer::Delivered(delivered, generation)) = outcome else {
+            self.deliveries.failed(now);
+            // Only a process that has ended surely writes no more.
+            return Err(if line.ended_by_peer.get() {
+                CallError::Lost
+            } else {
+                CallError::Timeout
+            });
+        };
+        match &delivered {
+            Some(blocks) => self.deliveries.succeeded(blocks.iter().map(|block| block.length as usize).sum()),
+            None if now.since(began) > HOPELESS => self.deliveries.failed(now),
+            None => self.deliveries.rest(now.after(NO_REGION)),
+        }
+        Ok((delivered, generation))
+    }
+
+    /// Learns from an answer whether lending the window was worth it.
+    pub(super) fn learn_from(&self, exposure: &Exposure, answer: &AnyAnswer) {
+        let now = self.home.runtime.now();
+        let least = self.home.remote_memory.as_ref().map_or(usize::MAX, |memory| memory.least_bytes);
+        match exposure.ending() {
+            Ending::Filled(bytes) => self.answers_by_region.succeeded(bytes),
+            Ending::Lost => self.answers_by_region.failed(now),
+            // The peer has no RDMA, or does not get here by it.
+            Ending::Open if blocks_bytes(answer) >= least => self.answers_by_region.failed(now),
+            Ending::Open => {}
+        }
+    }
+
+    /// Asks with bulk that goes into a window of the peer. `None`: it has to go over the connection; nothing was sent.
+    pub(super) async fn ask_by_region(
+        &self,
+        line: &Rc<Line>,
+        (kind, message): (FrameKind, &impl Wire),
+        asking: Asking,
+        end: Instant,
+    ) -> Option<Result<AnyAnswer, CallError>> {
+        let runtime = &self.home.runtime;
+        let memory = self.remote_memory(line)?;
+        if asking.bulk_bytes < memory.least_bytes || !self.requests_by_region.allows(runtime.now()) {
+            return None;
+        }
+        let frame = line.outgoing.prepare(kind, message).ok()?;
+        let bytes = frame.bytes();
+        let held = line.outgoing.hold(bytes);
+        let (id, region) = self.request_region(line, frame.bulk_bytes, end).await?;
+        let place = match memory.deliver(runtime, &region, &frame.bulk).await {
+            Delivery::Done => BulkPlace::Region,
+            Delivery::Unused => BulkPlace::Here,
+            Delivery::Lost => BulkPlace::HereAfterAll,
+        };
+        match place {
+            BulkPlace::Region => self.requests_by_region.succeeded(frame.bulk_bytes),
+            _ => self.requests_by_region.failed(runtime.now()),
+        }
+        if line.outgoing.is_closed() {
+            return Some(Err(CallError::Unreachable(self.reason.borrow().clone())));
+        }
+        line.outgoing.send(frame, id, place);
+        drop(held);
+        Some(self.outcome(line, id, bytes, asking.timed, end).await)
+    }
+
+    /// Asks the peer for a window. The request whose bulk goes there has the same number as this question.
+    async fn request_region(&self, line: &Rc<Line>, bytes: usize, end: Instant) -> Option<(u64, RemoteRegion)> {
+        let runtime = &self.home.runtime;
+        let id = line.pending.next_id();
+        let envelope = NodeEnvelope {
+            clock: self.home.clock_for_peers(),
+        };
+        let request = NodeRequest::Region {
+            bytes: u32::try_from(bytes).ok()?,
+        };
+        line.outgoing.push(FrameKind::NodeRequest, id, &(envelope, request)).ok()?;
+        let limit = end.min(runtime.now().after(EXPOSE_TIMEOUT));
+        match self.outcome(line, id, 0, false, limit).await {
+            Ok(AnyAnswer::Node(NodeAnswer::Region(Some(region)))) => return Some((id, region)),
+            Ok(_) => self.requests_by_region.rest(runtime.now().after(NO_REGION)),
+            Err(_) => self.requests_by_region.failed(runtime.now()),
+        }
+        None
+    }
+}
+
+/// Bytes of blocks in an answer.
+fn blocks_bytes(answer: &AnyAnswer) -> usize {
+    let bytes = |shard: &ShardBytes| shard.blocks.iter().flatten().map(|block| block.bytes.len()).sum();
+    match answer {
+        AnyAnswer::Slot(Answer::Blocks(shard) | Answer::State { shard: Some(shard), .. }, _) => bytes(shard),
+        _ => 0,
+    }
+}

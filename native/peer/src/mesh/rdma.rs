@@ -1,0 +1,43 @@
+//! Has other nodes put blocks into the memory of a client.
+
+use super::Mesh;
+use crate::rdma::delivery::{Delivered, Destination};
+use crate::{CallError, Fence, SlotId};
+use openlake_drive::{Answer, Request};
+use openlake_fabric::Wire;
+use std::time::Duration;
+
+impl Mesh {
+    /// Asks a slot for blocks that its node writes to their destination. `None`: nothing was written there, or will be. After an error something
+    /// may still arrive for a while.
+    pub async fn deliver(
+        &self,
+        slot: SlotId,
+        fence: Option<Fence>,
+        request: Request,
+        destination: Destination,
+        deadline: Duration,
+    ) -> Result<Delivered, CallError> {
+        let Ok(node) = self.node_of(slot) else { return Ok(None) };
+        if node == self.home.node {
+            return Ok(None);
+        }
+        let Ok(link) = self.link(node) else { return Ok(None) };
+        if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {
+            return Ok(None);
+        }
+        let host = destination.region.host();
+        let is_here = destination.region.wire == Wire::Shm || host.is_some_and(|host| host.is_loopback() || host.is_unspecified());
+        // Memory of this machine is somebody else's on another one.
+        if is_here && !link.address.ip().is_loopback() {
+            return Ok(None);
+        }
+        let envelope = self.envelope(slot, fence, deadline);
+        match link.deliver(&(envelope, request), &destination, deadline).await {
+            Ok((delivered, generation)) => Ok(delivered.filter(|_| self.of_newest(slot, generation, Answer::Ack).is_ok())),
+            // Nothing was sent.
+            Err(CallError::Unreachable(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+}

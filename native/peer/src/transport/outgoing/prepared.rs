@@ -1,0 +1,97 @@
+//! Frames whose bulk may go another way than the connection.
+
+use super::{Large, Outgoing};
+use crate::codec::frame::{BulkPlace, FrameError, FrameKind, HEADER_BYTES, Header, MAX_BULK_BYTES, MAX_HEAD_BYTES};
+use crate::codec::{Wire, Writer};
+use bytes::Bytes;
+
+/// A message as bytes, before it is decided how its bulk travels.
+pub struct Prepared {
+    kind: FrameKind,
+    /// With room for the header.
+    head: Vec<u8>,
+    pub bulk: Vec<Bytes>,
+    pub bulk_bytes: usize,
+}
+
+impl Prepared {
+    /// Bytes of the whole frame.
+    pub fn bytes(&self) -> usize {
+        self.head.len() + self.bulk_bytes
+    }
+}
+
+impl Outgoing {
+    /// Of the protocol.
+    pub fn version(&self) -> u8 {
+        self.version
+    }
+
+    /// Makes a frame that is queued later, by [`Outgoing::send`].
+    pub fn prepare(&self, kind: FrameKind, message: &impl Wire) -> Result<Prepared, FrameError> {
+        let (mut head, mut bulk) = (vec![0; HEADER_BYTES], Vec::new());
+        message.encode(&mut Writer::new(&mut head, &mut bulk).speaking(self.version));
+        let bulk_bytes = bulk.iter().map(Bytes::len).sum();
+        if head.len() > HEADER_BYTES + MAX_HEAD_BYTES || bulk_bytes > MAX_BULK_BYTES {
+            return Err(FrameError::Size {
+                head: head.len() - HEADER_BYTES,
+                bulk: bulk_bytes,
+            });
+        }
+        Ok(Prepared {
+            kind,
+            head,
+            bulk,
+            bulk_bytes,
+        })
+    }
+
+    /// Queues a frame whose bulk is at this place.
+    pub fn send(&self, prepared: Prepared, request: u64, place: BulkPlace) {
+        let Prepared {
+            kind,
+            mut head,
+            mut bulk,
+            bulk_bytes,
+        } = prepared;
+        let (header, rest) = head.split_at_mut(HEADER_BYTES);
+        let parts = bulk.iter().map(|part| &part[..]);
+        header.copy_from_slice(&Header::encode_placed(self.version, (kind, request), rest, parts, place));
+        let mut queue = self.queue.borrow_mut();
+        let (mut bytes, mut queued) = (head.len(), None);
+        if place == BulkPlace::Region || bulk.is_empty() {
+            queue.small.append(&mut head);
+        } else {
+            bytes += bulk_bytes;
+            bulk.insert(0, Bytes::from(head));
+            let frame = Large {
+                parts: bulk,
+                bytes,
+                bulk_bytes,
+            };
+            queued = self.put(&mut queue, frame);
+        }
+        drop(queue);
+        self.note(bytes, queued);
+    }
+
+    /// Counts bytes that are on their way by a window as not sent yet, until the result is dropped.
+    pub fn hold(&self, bytes: usize) -> Held<'_> {
+        self.unsent_bytes.set(self.unsent_bytes.get() + bytes);
+        Held { outgoing: self, bytes }
+    }
+}
+
+/// Bytes that count as not sent.
+pub struct Held<'o> {
+    outgoing: &'o Outgoing,
+    bytes: usize,
+}
+
+impl Drop for Held<'_> {
+    fn drop(&mut self) {
+        let unsent = &self.outgoing.unsent_bytes;
+        unsent.set(unsent.get() - self.bytes);
+        self.outgoing.room.notify();
+    }
+}

@@ -1,0 +1,69 @@
+//! A connection as a stream of plaintext bytes, with or without TLS.
+
+use crate::tls::{Channel, Secured, explain};
+use bytes::{Buf, Bytes};
+use openlake_io::{AlignedBuffer, Socket};
+use std::cell::RefCell;
+use std::io;
+use std::rc::Rc;
+
+/// A connected stream. A cheap handle; closed with the last one. One receive and one send may be under way at a time.
+#[derive(Clone)]
+pub struct Stream {
+    socket: Socket,
+    way: Rc<Way>,
+}
+
+enum Way {
+    /// Bytes that were received while it was found out that there is no TLS.
+    Plain(RefCell<Bytes>),
+    Secured(Box<Secured>),
+}
+
+impl Stream {
+    /// Without TLS; `early` was received already.
+    pub fn plain(socket: Socket, early: Bytes) -> Stream {
+        let way = Rc::new(Way::Plain(RefCell::new(early)));
+        Stream { socket, way }
+    }
+
+    pub fn secured(socket: Socket, secured: Secured) -> Stream {
+        let way = Rc::new(Way::Secured(Box::new(secured)));
+        Stream { socket, way }
+    }
+
+    /// The TLS session that it runs in, if it does.
+    pub fn channel(&self) -> Option<&Channel> {
+        match &*self.way {
+            Way::Plain(_) => None,
+            Way::Secured(secured) => Some(&secured.channel),
+        }
+    }
+
+    /// Receives at least one byte behind the bytes `buffer` holds; 0 means the peer closed. Dropping the future may lose bytes.
+    pub async fn receive(&self, mut buffer: AlignedBuffer) -> io::Result<(AlignedBuffer, usize)> {
+        let early = match &*self.way {
+            Way::Secured(secured) => return secured.session.receive(&self.socket, buffer).await.map_err(explain),
+            Way::Plain(early) => early,
+        };
+        let count = buffer.append(&early.borrow());
+        early.borrow_mut().advance(count);
+        if count > 0 {
+            return Ok((buffer, count));
+        }
+        self.socket.receive(buffer).await
+    }
+
+    /// Sends all bytes of `parts` in order. When the future is dropped, an unknown part of them has been sent.
+    pub async fn send(&self, parts: Vec<Bytes>) -> io::Result<()> {
+        match &*self.way {
+            Way::Secured(secured) => secured.session.send(&self.socket, parts).await,
+            Way::Plain(_) => self.socket.send(parts).await,
+        }
+    }
+
+    /// Ends both directions at once.
+    pub fn shutdown(&self) {
+        self.socket.shutdown();
+    }
+}
