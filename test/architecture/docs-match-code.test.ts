@@ -71,7 +71,7 @@ test('docs/internals/wire-protocol.md shows the drawings above the codecs', () =
 
 test('every message of the wire protocol stands in the drawing of its codec, with its number', () => {
   for (const [file, least] of [
-    ['frame.rs', 11],
+    ['codec/frame.rs', 11],
     ['codec/request.rs', 9],
     ['codec/answer.rs', 16],
     ['codec/node.rs', 5],

@@ -5,6 +5,7 @@ mod golden;
 mod slot_ownership;
 mod usage;
 
+use super::cursor::BULK_MIN_BYTES;
 use super::*;
 use crate::{Fence, NodeAnswer, NodeRequest, Signer, SlotId};
 use bytes::Bytes;

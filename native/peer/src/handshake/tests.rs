@@ -1,6 +1,7 @@
 //! What each side believes, and what nobody can forge.
 
 use super::*;
+use crate::NodeAddress;
 use proptest::prelude::*;
 
 fn place(id: u32) -> NodeAddress {
@@ -62,17 +63,17 @@ fn equals_link_by_either_secret_of_the_responder() {
             ..one.clone()
         };
         let hello = hello_of(&one, 2);
-        let (secret, version) = judge::hello(&two, &hello, None).expect("a known secret");
+        let (secret, version) = validate::hello(&two, &hello, None).expect("a known secret");
         assert_eq!((secret, version), (&one.secrets[0][..], 2));
         let welcome = welcome_of(&two, &hello, secret);
-        assert_eq!(judge::welcome(&one, &hello, &welcome, &one.secrets[0], None), Ok(()));
+        assert_eq!(validate::welcome(&one, &hello, &welcome, &one.secrets[0], None), Ok(()));
         let proof = prove(&one.secrets[0], Side::Initiator, &hello, &welcome, None);
         let judged = |newest_session, at_address| {
             let known = KnownBoots {
                 newest_session,
                 at_address,
             };
-            judge::confirm(&two, &hello, &welcome, &Confirm { proof }, secret, None, known)
+            validate::confirm(&two, &hello, &welcome, &Confirm { proof }, secret, None, known)
         };
         assert_eq!(judged(Some(5), Some(5)), Ok(()));
         for (newest_session, at_address) in [(Some(6), None), (None, Some(4)), (None, Some(6)), (Some(5), Some(4))] {
@@ -88,7 +89,7 @@ fn a_proof_cannot_be_sent_back_or_used_again() {
     let hello = hello_of(&one, 2);
     let welcome = welcome_of(&two, &hello, &two.secrets[0]);
     let refused = |hello: &Hello, welcome: &Welcome, proof| {
-        let reason = judge::confirm(
+        let reason = validate::confirm(
             &two,
             hello,
             welcome,
@@ -157,7 +158,7 @@ fn what_differs_is_named() {
         ),
     ];
     for (changed, text) in cases {
-        let reason = judge::hello(&two, &changed, None).expect_err("it differs");
+        let reason = validate::hello(&two, &changed, None).expect_err("it differs");
         assert!(reason.contains(text) && reason.starts_with("node 2 of cluster 0101"), "{reason}");
     }
     let welcome = welcome_of(&two, &hello, &two.secrets[0]);
@@ -214,7 +215,7 @@ fn what_differs_is_named() {
         ),
     ];
     for (changed, text) in cases {
-        let reason = judge::welcome(&one, &hello, &changed, &one.secrets[0], None).expect_err("it differs");
+        let reason = validate::welcome(&one, &hello, &changed, &one.secrets[0], None).expect_err("it differs");
         assert!(reason.contains(text) && reason.starts_with("node 1 of cluster 0101"), "{reason}");
     }
     let later = welcome_of(
@@ -227,7 +228,7 @@ fn what_differs_is_named() {
         &two.secrets[0],
     );
     assert_eq!(
-        judge::welcome(&one, &hello, &later, &one.secrets[0], None),
+        validate::welcome(&one, &hello, &later, &one.secrets[0], None),
         Ok(()),
         "another epoch is no reason"
     );
@@ -244,13 +245,13 @@ fn what_later_versions_add_to_a_hello_is_passed_over_and_proven() {
     hello.encode(&mut Writer::new(&mut head, &mut bulk));
     let read: Hello = decode_all(&head, Bytes::new()).expect("a hello of a later version");
     assert_eq!(read, hello);
-    assert!(judge::hello(&two, &read, None).is_ok());
+    assert!(validate::hello(&two, &read, None).is_ok());
     let welcome = welcome_of(&two, &read, &two.secrets[0]);
     let cut = Hello {
         later: Vec::new(),
         ..hello
     };
-    assert!(judge::welcome(&one, &cut, &welcome, &one.secrets[0], None).is_err());
+    assert!(validate::welcome(&one, &cut, &welcome, &one.secrets[0], None).is_err());
 }
 
 #[test]
