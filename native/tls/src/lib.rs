@@ -9,11 +9,8 @@ mod session;
 mod wall;
 
 pub use certificates::{certificates, private_key};
-pub use session::{NoSession, Progress, Room, Session};
+pub use session::{HANDSHAKE, NoSession, Progress, Room, Session};
 pub use wall::Wall;
-
-/// The first byte of a connection that begins with a TLS handshake. No text and no frame of ours begins with it.
-pub const HANDSHAKE: u8 = 22;
 
 /// For `max_fragment_size` of a configuration: a bit less than the 16 KiB that a record may have.
 ///

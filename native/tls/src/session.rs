@@ -4,7 +4,6 @@
 //! receive's worth of ciphertext, a session holds a record or two. What is sent is encrypted a segment at a time, so that a long send
 //! never has more than one segment in memory twice.
 
-use crate::HANDSHAKE;
 use bytes::{Buf, Bytes};
 use openlake_io::{AlignedBuffer, Socket};
 use rustls::Connection;
@@ -15,6 +14,8 @@ use std::io::{self, IoSlice, Read, Write};
 /// What a segment's records take beyond its plain bytes, with a margin: 22 bytes for each of at most 16 KiB, and a change of keys.
 const SEGMENT_OVERHEAD_BYTES: usize = 4096;
 const ALERT: u8 = 21;
+/// The first byte of a TLS handshake. No HTTP request or peer frame begins with it.
+pub const HANDSHAKE: u8 = 22;
 
 /// How many bytes a session works with at once.
 #[derive(Clone, Copy, Debug)]

@@ -7,8 +7,8 @@ use crate::handshake::opening;
 use crate::handshake::{Credentials, KnownBoots, Peer, Refusal, Versions, initiate, respond};
 use crate::transport::incoming::Incoming;
 use crate::transport::stream::Stream;
-use openlake_io::{AlignedBuffer, EngineKind, Listener};
 use openlake_io::Runtime;
+use openlake_io::{AlignedBuffer, EngineKind, Listener};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
 fn issue() -> (TlsOptions, TlsOptions) {
