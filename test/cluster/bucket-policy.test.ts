@@ -51,35 +51,35 @@ test('each policy of the page about access has the effect that the page tells', 
   ] as const;
   assert.deepEqual(await statuses(...all), [403, 403, 403, 403, 403], 'a new bucket is private');
 
-  await put(exampleBelow('## A bucket that everyone can read'));
+  await put(exampleBelow('## Allow public reads'));
   assert.deepEqual(await statuses(...all), [200, 403, 403, 403, 403]);
-  const fromNetwork = exampleBelow('Read and list, but only');
+  const fromNetwork = exampleBelow('Allow reads and listings');
   await put(fromNetwork);
   assert.deepEqual(await statuses(...all), [403, 403, 403, 403, 403]);
   await put(fromNetwork.replace('10.0.0.0/8', '127.0.0.0/8'));
   assert.deepEqual(await statuses(...all), [200, 200, 200, 200, 403]);
-  await put(exampleBelow('List a single folder'));
+  await put(exampleBelow('Allow listing one prefix'));
   assert.deepEqual(await statuses(...all), [403, 403, 200, 403, 403]);
-  await put(exampleBelow('Upload, but neither'));
+  await put(exampleBelow('Allow uploads only'));
   assert.deepEqual(await statuses(...all, ['GET', '/incoming/a'], ['DELETE', '/incoming/a']), [403, 403, 403, 403, 200, 403, 403]);
 
   const get = (): Promise<unknown> => client.send(new GetObjectCommand({ Bucket, Key: 'public/a' }));
   const remove = (): Promise<unknown> => client.send(new DeleteObjectCommand({ Bucket, Key: 'public/a' }));
-  await put(exampleBelow('Refuse requests that come without'));
+  await put(exampleBelow('Require [TLS]'));
   await assert.rejects(get, { name: 'AccessDenied' });
-  await put(exampleBelow('Let nobody delete'));
+  await put(exampleBelow('Deny deletes'));
   await get();
   await assert.rejects(remove, { name: 'AccessDenied' });
   await client.send(new DeleteBucketPolicyCommand({ Bucket }));
   await remove();
 
-  await put(exampleBelow('## A bucket that everyone can read'));
+  await put(exampleBelow('## Allow public reads'));
   await client.send(new PutObjectCommand({ Bucket, Key: 'public/a', Body: 'text' }));
   const block = (PublicAccessBlockConfiguration: object): Promise<unknown> =>
     client.send(new PutPublicAccessBlockCommand({ Bucket, PublicAccessBlockConfiguration }));
   await block({ BlockPublicPolicy: true });
   assert.equal(await ask('GET', '/public/a'), 200, 'the policy that is there stays');
-  await assert.rejects(put(exampleBelow('Upload, but neither')), { name: 'AccessDenied', message: /BlockPublicPolicy/ });
+  await assert.rejects(put(exampleBelow('Allow uploads only')), { name: 'AccessDenied', message: /BlockPublicPolicy/ });
   await block({ RestrictPublicBuckets: true });
   assert.equal(await ask('GET', '/public/a'), 403);
   await get();

@@ -89,7 +89,7 @@ test('who logs in to Dex gets keys of a role', { skip: dex === undefined && 'Dex
 
   writeFileSync(join(folder.path, 'authority.pem'), authority.pem);
   const shell = awsShell(folder.path, config);
-  const [make = '', take = ''] = commandsOf('People who log in').split(/^(?=aws sts assume-role-with)/m);
+  const [make = '', take = ''] = commandsOf('Single sign-on with OIDC').split(/^(?=aws sts assume-role-with)/m);
   await shell(make.replace('https://dex.example.com', provider.url));
   const account = (await shell('echo "$account"')).trim();
   const logIn = async (email: string): Promise<string> => {

@@ -32,9 +32,9 @@ test('a role is taken by those whom it trusts, and gives them its rights on ever
     assert.equal(await answersOf([config], root, (client) => client.send(new CreateBucketCommand({ Bucket }))), 'done');
     assert.equal(await answersOf([config], root, (client) => client.send(new PutObjectCommand({ Bucket, Key: 'k', Body: 'x' }))), 'done');
   }
-  const alice = keysIn(await shell(commandsOf('A user for one bucket')));
+  const alice = keysIn(await shell(commandsOf('Create a user')));
 
-  const [make = '', take = ''] = commandsOf('Roles and temporary keys').split(/^(?=aws sts assume-role)/m);
+  const [make = '', take = ''] = commandsOf('Roles and temporary credentials').split(/^(?=aws sts assume-role)/m);
   await shell(make);
   const session = keysIn(await shell(take, alice));
   assert.match(session.access_key, /^ASIA/);
@@ -44,7 +44,7 @@ test('a role is taken by those whom it trusts, and gives them its rights on ever
   assert.match(ownArn, /^arn:aws:sts::\d+:assumed-role\/trainer\/today$/m);
   await assert.rejects(shell(take, root), /Roles may not be assumed by root accounts/);
 
-  await shell(commandsOf('Pipelines without a key').replaceAll('https://gitlab.example.com', issuer.url));
+  await shell(commandsOf('OIDC federation for CI pipelines').replaceAll('https://gitlab.example.com', issuer.url));
   const account = (await shell('echo "$account"')).trim();
   const file = join(folder.path, 'token');
   const bearer = { AWS_ROLE_ARN: `arn:aws:iam::${account}:role/pipeline`, AWS_WEB_IDENTITY_TOKEN_FILE: file };

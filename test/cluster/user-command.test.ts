@@ -129,7 +129,7 @@ test('files and options are read as people write them, and none is skipped silen
 test('the commands of the page on users work', async () => {
   policyFile('models.json', LIST);
   const program = `openlake() { "${process.execPath}" "${join(import.meta.dirname, '../../operator/cli/main.ts')}" "$@"; }`;
-  const output = await awsShell(cluster.folder, cluster.config)(`${program}\n${commandsOf('Without the AWS CLI')}`);
+  const output = await awsShell(cluster.folder, cluster.config)(`${program}\n${commandsOf('The openlake CLI')}`);
   assert.match(output, /\nmodels +v1 +group\/vision\n/);
 });
 

@@ -25,11 +25,11 @@ test('the page on users says what happens, on every node', async () => {
     assert.equal(await answer(root, put(Bucket)), 'done');
   }
 
-  const first = keysIn(await shell(commandsOf('A user for one bucket')));
+  const first = keysIn(await shell(commandsOf('Create a user')));
   assert.equal(await answer(first, put('models')), 'done');
   assert.equal(await answer(first, get('other')), 'AccessDenied');
 
-  const alice = keysIn(await shell(commandsOf('Replace a key')));
+  const alice = keysIn(await shell(commandsOf('Rotate an access key')));
   assert.equal(await answer(first, get('models')), 'InvalidAccessKeyId');
   assert.equal(await answer(alice, get('models')), 'done');
 
@@ -37,7 +37,7 @@ test('the page on users says what happens, on every node', async () => {
   assert.equal(await answer(alice, get('other')), 'done');
   assert.equal(await answer(alice, put('other')), 'AccessDenied');
 
-  await shell(commandsOf("One's own policies with an ARN"));
+  await shell(commandsOf('Customer managed policies'));
   await shell(commandsOf('Delegate key management'));
   const own = 'aws iam list-access-keys --query "AccessKeyMetadata[].AccessKeyId" --output text';
   assert.equal((await shell(own, alice)).trim(), alice.access_key);

@@ -36,8 +36,8 @@ test('a pod reads by the token of its ServiceAccount', async () => {
   const shell = awsShell(folder.path, node);
   Object.assign(process.env, { KUBECONFIG: plane.adminKubeconfig, PATH: `${join(toolPath('kubectl'), '..')}:${process.env['PATH']}` });
   await shell('aws s3 mb s3://models; echo x | aws s3 cp - s3://models/k');
-  await shell(commandsOf('A user for one bucket'));
-  await shell(commandsOf('Pods without a Secret').replaceAll('serviceaccount:ml:', `serviceaccount:${namespace}:`));
+  await shell(commandsOf('Create a user'));
+  await shell(commandsOf('Workload identity with ServiceAccount tokens').replaceAll('serviceaccount:ml:', `serviceaccount:${namespace}:`));
 
   const AWS_WEB_IDENTITY_TOKEN_FILE = join(folder.path, 'token');
   const account = (await shell('echo "$account"')).trim();

@@ -39,7 +39,7 @@ test('the commands of the page lead from nothing to an object, and back', async 
   await using cluster = await startKubeCluster(plane, { nodes: [{}, {}, {}, {}] });
   // The control plane has the definitions already. They become part of the release as docs/operating/install.md describes.
   const install = readFileSync(join(root, 'docs/operating/install.md'), 'utf8');
-  const handOver = commandsOf(install, 'By Helm').filter((line) => /\bcrds\b/.test(line));
+  const handOver = commandsOf(install, 'Helm chart').filter((line) => /\bcrds\b/.test(line));
   assert.equal(handOver.length, 3);
   const page = readFileSync(join(root, 'docs/start.md'), 'utf8');
   const there = commandsOf(page, 'On a Kubernetes cluster').filter((line) => !LEFT_OUT.test(line));
