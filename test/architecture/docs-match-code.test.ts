@@ -110,7 +110,7 @@ test('every relative link in a document leads to a file', () => {
 });
 
 test('every alert leads to a section of the troubleshooting page', () => {
-  const sections = [...readSource('docs/operating/troubleshooting.md').matchAll(/^## (.+)$/gm)].map(([, title = '']) => anchorOf(title));
+  const sections = anchorsOf('docs/operating/troubleshooting.md');
   const alerts = readSource('helm/operator/files/alerts.yaml');
   const links = [...alerts.matchAll(/runbook_url: RUNBOOK_URL#(\S+)$/gm)].map(([, link = '']) => link);
   assert.equal(links.length, [...alerts.matchAll(/- alert:/g)].length);
@@ -158,9 +158,7 @@ function endOfPath(path: string): RegExp {
 
 test('every link to a section of a document leads to its heading', () => {
   const documents = sourceFiles(/\.md$/);
-  const anchors = new Map(
-    documents.map((path) => [path, [...readSource(path).matchAll(/^#+ (.+)$/gm)].map(([, title = '']) => anchorOf(title))]),
-  );
+  const anchors = new Map(documents.map((path) => [path, anchorsOf(path)]));
   const broken = documents.flatMap((path) =>
     [...readSource(path).matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)].flatMap(([, file = '', anchor = '']) => {
       const target = file === '' ? path : new URL(file, `file:///${path}`).pathname.slice(1);
@@ -169,6 +167,11 @@ test('every link to a section of a document leads to its heading', () => {
   );
   assert.deepEqual(broken, []);
 });
+
+/** The anchors of a page: those of its headings, and explicit ones that keep released links working. */
+function anchorsOf(path: string): string[] {
+  return [...readSource(path).matchAll(/^#+ (.+)$|^<a id="(.+)"><\/a>$/gm)].map(([, title = '', id]) => id ?? anchorOf(title));
+}
 
 /** The name that Markdown's readers give a heading. */
 function anchorOf(title: string): string {
