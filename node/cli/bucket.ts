@@ -1,11 +1,13 @@
 /** `openlake bucket`: shows what buckets use, and sets their quotas, with nothing but an S3 endpoint and its keys. */
 
 import { parseArgs } from 'node:util';
+import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
+import type { HttpResponse } from '../client/http-request.ts';
 import { readInteger } from '../text/number.ts';
 import { formatBytes } from './bench-report.ts';
 import { askAll, ENDPOINT_OPTIONS, oneName, runCommand } from './endpoint-command.ts';
 import { numberOption, sizeOption } from './option-values.ts';
-import { type S3Access, type S3Answer, s3Access, sendS3 } from './s3-request.ts';
+import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
 const HELP = `openlake bucket [NAME]: shows what buckets use, and their quotas
@@ -28,42 +30,38 @@ type BucketFacts = {
   readonly maxBytes: number | null;
 };
 
-type Send = (method: string, path: string, parts?: { readonly query?: string; readonly body?: string }) => Promise<S3Answer>;
-
-function sender(access: S3Access): Send {
-  return async (method, path, parts = {}) => await sendS3(access, { method, path, ...parts, nowMs: Date.now() });
+/** Undefined for status 404. */
+async function send(access: S3Access, request: AwsRequest): Promise<HttpResponse | undefined> {
+  return await sendS3(access, request).catch((error: unknown) => {
+    if (errorResponseOf(error)?.status !== 404) throw error;
+    return undefined;
+  });
 }
 
-function numberIn(text: string | null | undefined): number | null {
-  return readInteger(text ?? '') ?? null;
+const numberIn = (text: string | readonly string[] | undefined): number | null => readInteger(String(text ?? '')) ?? null;
+
+async function readQuota(access: S3Access, name: string): Promise<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>> {
+  const quota = parseResponse((await send(access, { method: 'GET', path: `/${name}`, query: 'quota' }))?.body ?? '');
+  return { maxObjects: numberIn(quota.text('MaxObjects')), maxBytes: numberIn(quota.text('MaxBytes')) };
 }
 
-async function readQuota(send: Send, name: string): Promise<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>> {
-  const quota = await send('GET', `/${name}`, { query: 'quota' });
-  const limit = (element: string): number | null => numberIn(new RegExp(`<${element}>(\\d+)</${element}>`).exec(quota.body)?.[1]);
-  return { maxObjects: limit('MaxObjects'), maxBytes: limit('MaxBytes') };
+async function readBucket(access: S3Access, name: string): Promise<BucketFacts> {
+  const head = await send(access, { method: 'HEAD', path: `/${name}` });
+  if (head === undefined) throw new Error(`there is no bucket ${name}`);
+  const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
+  return { name, ...usage, ...(await readQuota(access, name)) };
 }
 
-async function readBucket(send: Send, name: string): Promise<BucketFacts> {
-  const head = await send('HEAD', `/${name}`);
-  if (head.status === 404) throw new Error(`there is no bucket ${name}`);
-  return {
-    name,
-    objects: numberIn(head.headers.get('x-rgw-object-count')),
-    bytes: numberIn(head.headers.get('x-rgw-bytes-used')),
-    ...(await readQuota(send, name)),
-  };
-}
-
-async function readAll(send: Send): Promise<readonly BucketFacts[]> {
+async function readAll(access: S3Access): Promise<readonly BucketFacts[]> {
   const names: string[] = [];
-  let token: string | undefined = '';
-  while (token !== undefined) {
-    const page = await send('GET', '/', token === '' ? {} : { query: `continuation-token=${encodeURIComponent(token)}` });
-    names.push(...[...page.body.matchAll(/<Name>([^<]+)<\/Name>/g)].map(([, name]) => name as string));
-    token = /<ContinuationToken>([^<]+)<\/ContinuationToken>/.exec(page.body)?.[1];
-  }
-  return await askAll(names, (name) => readBucket(send, name));
+  let token: string | undefined;
+  do {
+    const query = token === undefined ? '' : `continuation-token=${encodeURIComponent(token)}`;
+    const page = parseResponse((await sendS3(access, { method: 'GET', path: '/', query })).body);
+    names.push(...page.texts('Name'));
+    token = page.text('ContinuationToken');
+  } while (token !== undefined && token !== '');
+  return await askAll(names, (name) => readBucket(access, name));
 }
 
 const size = (bytes: number | null): string => (bytes === null ? '-' : formatBytes(bytes));
@@ -124,29 +122,28 @@ function parseOrder(words: readonly string[]): Order {
 }
 
 /** Replaces a setting of a bucket, or removes it where the document is empty. */
-async function write(send: Send, name: string, setting: { readonly query: string; readonly body: string }): Promise<void> {
-  const { query, body } = setting;
-  const answer = body === '' ? await send('DELETE', `/${name}`, { query }) : await send('PUT', `/${name}`, { query, body });
-  if (answer.status === 404) throw new Error(`there is no bucket ${name}`);
+async function write(access: S3Access, name: string, setting: { readonly query: string; readonly body: string }): Promise<void> {
+  const response = await send(access, { method: setting.body === '' ? 'DELETE' : 'PUT', path: `/${name}`, ...setting });
+  if (response === undefined) throw new Error(`there is no bucket ${name}`);
 }
 
 /** PutBucketQuota replaces both limits, so the one that is not named is read first. */
-async function changeQuota(send: Send, name: string, change: Order['quota']): Promise<void> {
-  const { maxBytes = null, maxObjects = null } = Object.keys(change).length > 1 ? change : { ...(await readQuota(send, name)), ...change };
+async function changeQuota(access: S3Access, name: string, change: Order['quota']): Promise<void> {
+  const { maxBytes = null, maxObjects = null } =
+    Object.keys(change).length > 1 ? change : { ...(await readQuota(access, name)), ...change };
   const limits = Object.entries({ MaxBytes: maxBytes, MaxObjects: maxObjects })
     .map(([element, limit]) => (limit === null ? '' : `<${element}>${limit}</${element}>`))
     .join('');
-  await write(send, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
+  await write(access, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
 }
 
 async function carryOut({ access, name, quota, namespace, json }: Order): Promise<string> {
-  const send = sender(access);
-  if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(send, name, quota);
+  if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);
   if (name !== undefined && namespace !== undefined) {
     const body = namespace === '' ? '' : `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`;
-    await write(send, name, { query: 'namespace', body });
+    await write(access, name, { query: 'namespace', body });
   }
-  const buckets = name === undefined ? await readAll(send) : [await readBucket(send, name)];
+  const buckets = name === undefined ? await readAll(access) : [await readBucket(access, name)];
   return json ? JSON.stringify({ buckets }) : describe(buckets);
 }
 

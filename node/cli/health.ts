@@ -6,7 +6,9 @@
  * FILE defaults to the one that a pod has, /etc/openlake/$NODE_NAME.toml. Exit codes: 0 ready, 1 not ready or no answer, 2 wrong
  * usage or configuration.
  */
+
 import { parseArgs } from 'node:util';
+import { httpRequest } from '../client/http-request.ts';
 import { loadNodeConfig } from '../config/load.ts';
 import { messageOf } from '../text/message-of.ts';
 
@@ -29,9 +31,9 @@ try {
   process.exit(2);
 }
 try {
-  const answer = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-  process.stdout.write(await answer.text());
-  process.exitCode = answer.ok ? 0 : 1;
+  const { status, body } = await httpRequest(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  process.stdout.write(body);
+  process.exitCode = status === 200 ? 0 : 1;
 } catch (error) {
   process.stderr.write(`${url}: ${messageOf(error)}\n`);
   process.exitCode = 1;

@@ -1,43 +1,33 @@
 /** Operations of IAM at an S3 endpoint, for commands. */
 import path from 'node:path';
-import { parseXml, XmlElement } from '../s3/request/xml-reader.ts';
-import { messageOf } from '../text/message-of.ts';
-import { type S3Access, sendS3 } from './s3-request.ts';
+import { type IamCall, type IamParameters, iamRequest, listMembers, parseResponse } from '../client/aws-client.ts';
+import type { XmlElement } from '../xml/reader.ts';
+import { errorResponseOf, type S3Access, sendS3 } from './s3-request.ts';
 
-export type Words = Readonly<Record<string, string>>;
 export type NewKey = { readonly id: string; readonly secret: string; readonly expires: string | null };
 
 export class IamClient {
-  readonly #access: S3Access;
+  readonly #send: IamCall;
 
   constructor(access: S3Access) {
-    this.#access = access;
+    this.#send = async (action, parameters) => (await sendS3(access, iamRequest(action, parameters))).body;
   }
 
-  /** The result of an operation; empty if it has none. */
-  async call(action: string, words: Words = {}): Promise<XmlElement> {
-    const body = new URLSearchParams({ Action: action, Version: '2010-05-08', ...words }).toString();
-    const answer = await sendS3(this.#access, { method: 'POST', path: '/', body, service: 'iam', nowMs: Date.now() });
-    const [result = new XmlElement('Result')] = parseXml(Buffer.from(answer.body), `${action}Response`).all(`${action}Result`);
-    return result;
+  /** The result element of an action, or the whole response if the action has no result. */
+  async call(action: string, parameters: IamParameters = {}): Promise<XmlElement> {
+    const response = parseResponse(await this.#send(action, parameters));
+    if (response.name !== `${action}Response`) throw new Error(`${action}: the endpoint did not return an IAM response`);
+    return response.all(`${action}Result`)[0] ?? response;
   }
 
-  /** The members of all lists in the result, from all its pages. */
-  async list(action: string, words: Words = {}): Promise<readonly XmlElement[]> {
-    const members: XmlElement[] = [];
-    let marker: Words | undefined = {};
-    while (marker !== undefined) {
-      const page: XmlElement = await this.call(action, { ...words, ...marker, MaxItems: '1000' });
-      members.push(...page.children.flatMap((list) => list.all('member')));
-      const next = page.text('Marker');
-      marker = next === undefined ? undefined : { Marker: next };
-    }
-    return members;
+  /** The members of a list, from all its pages. */
+  list(action: string, parameters: IamParameters = {}): Promise<readonly XmlElement[]> {
+    return listMembers(this.#send, action, parameters);
   }
 
   /** One field of each member, or without a name the members themselves. */
-  async names(action: string, field: string, words: Words = {}): Promise<readonly string[]> {
-    return (await this.list(action, words)).map((member) => (field === '' ? member.ownText() : (member.text(field) ?? '')));
+  async names(action: string, field: string, parameters: IamParameters = {}): Promise<readonly string[]> {
+    return (await this.list(action, parameters)).map((member) => (field === '' ? member.ownText() : (member.text(field) ?? '')));
   }
 
   /** All users with their keys, groups and policies. Undefined if the caller lacks the permission for that call, or the node is too old for it. */
@@ -45,13 +35,13 @@ export class IamClient {
     try {
       return await this.list('GetAccountAuthorizationDetails', { 'Filter.member.1': 'User' });
     } catch (error) {
-      if (/^\w+: (403 AccessDenied|400 InvalidAction):/.test(messageOf(error))) return undefined;
+      if (['AccessDenied', 'InvalidAction'].includes(errorResponseOf(error)?.code ?? '')) return undefined;
       throw error;
     }
   }
 
-  async createKey(words: Words): Promise<NewKey> {
-    const key = (await this.call('CreateAccessKey', words)).only('AccessKey');
+  async createKey(parameters: IamParameters): Promise<NewKey> {
+    const key = (await this.call('CreateAccessKey', parameters)).only('AccessKey');
     return { id: key.text('AccessKeyId') ?? '', secret: key.text('SecretAccessKey') ?? '', expires: key.text('Expiration') ?? null };
   }
 

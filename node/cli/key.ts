@@ -1,11 +1,12 @@
 /** `openlake key`: shows, makes, replaces and ends the access keys of users, with nothing but an S3 endpoint and its keys. */
 
 import { parseArgs } from 'node:util';
-import type { XmlElement } from '../s3/request/xml-reader.ts';
+import type { IamParameters } from '../client/aws-client.ts';
 import { readDuration } from '../text/duration.ts';
 import { readDateTime } from '../text/time.ts';
+import type { XmlElement } from '../xml/reader.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
-import { IamClient, newKeyText, type Words } from './iam-client.ts';
+import { IamClient, newKeyText } from './iam-client.ts';
 import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
@@ -30,7 +31,7 @@ type Order = {
   readonly kind: 'show' | 'create' | 'rotate' | 'disable' | 'enable' | 'delete';
   readonly key: string;
   /** The parameter for it, if the key is to expire. */
-  readonly expiration: Words;
+  readonly expiration: IamParameters;
   readonly graceMs: number;
   readonly json: boolean;
 };

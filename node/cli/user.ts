@@ -1,7 +1,7 @@
 /** `openlake user`: shows, makes and removes users, with nothing but an S3 endpoint and its keys. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import type { XmlElement } from '../s3/request/xml-reader.ts';
+import type { XmlElement } from '../xml/reader.ts';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';

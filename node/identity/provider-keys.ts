@@ -1,14 +1,13 @@
 /** Fetches the public keys of OpenID providers over HTTPS, from where they say that they lie (OpenID Connect Discovery 1.0). */
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
-import { get, type RequestOptions } from 'node:https';
+
 import { decodeJwt } from 'jose';
+import { type HttpRequest, httpRequest } from '../client/http-request.ts';
 import type { ApiServer } from '../runtime/service-account.ts';
 import { findPinned, isUnknownAuthority } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
 
 /** Some hundred keys. */
-const MOST_BYTES = 256 * 1024;
+const MAXIMUM_BYTES = 256 * 1024;
 
 /**
  * `apiServer`: that of the cluster in which this node is a pod. It has the keys for its ServiceAccounts at a fixed place. Where its issuer says
@@ -62,23 +61,10 @@ function readObject(text: string, place: string): Readonly<Record<string, unknow
   throw new Error(`${place} has no JSON object`);
 }
 
-/** The document of a reply with 200. */
-async function fetchText(url: string, options: RequestOptions): Promise<string> {
-  const request = get(url, { ...options, headers: { accept: 'application/json, application/jwk-set+json', ...options.headers } });
-  // Once the reply has begun, it tells of errors, too.
-  request.on('error', () => undefined);
-  const [reply] = (await once(request, 'response')) as [IncomingMessage];
-  try {
-    if (reply.statusCode !== 200) throw new Error(`${url} answers ${reply.statusCode}`);
-    const pieces: Buffer[] = [];
-    let length = 0;
-    for await (const piece of reply as AsyncIterable<Buffer>) {
-      pieces.push(piece);
-      length += piece.length;
-      if (length > MOST_BYTES) throw new Error(`${url} has more than ${MOST_BYTES} bytes`);
-    }
-    return Buffer.concat(pieces).toString();
-  } finally {
-    request.destroy();
-  }
+/** The body of a response with status 200. */
+async function fetchText(url: string, request: HttpRequest): Promise<string> {
+  const headers = { accept: 'application/json, application/jwk-set+json', ...request.headers };
+  const { status, body } = await httpRequest(url, { ...request, headers, maximumBytes: MAXIMUM_BYTES, connection: 'pooled' });
+  if (status !== 200) throw new Error(`${url} returned status ${status}`);
+  return body;
 }

@@ -1,7 +1,5 @@
 /** One POST to a Vault server, or to the active server that a standby redirects it to. */
-import { once } from 'node:events';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
+import { httpRequest } from '../client/http-request.ts';
 import type { KmsConfig } from '../config/schema.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
@@ -28,24 +26,19 @@ export async function postToVault(
   { path, body, token }: { readonly path: string; readonly body: object; readonly token: string },
 ): Promise<VaultReply> {
   const headers = { 'content-type': 'application/json', 'x-vault-request': 'true', ...(token === '' ? {} : { 'x-vault-token': token }) };
-  const options = { method: 'POST', headers, signal: AbortSignal.timeout(TIMEOUT_MS), agent: false } as const;
+  const request = { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) };
   let url = `${address.replace(/\/+$/, '')}/v1/${path}`;
   try {
     // A URL resolves these segments, which would send the token to another endpoint.
     if (path.split('/').some((segment) => segment === '.' || segment === '..')) throw new Error('the path has a segment "." or ".."');
     const certificates = caFile === undefined ? ca : readTextLossily(caFile);
     for (let redirects = 0; redirects <= MAXIMUM_REDIRECTS; redirects += 1) {
-      const request = url.startsWith('https:')
-        ? https.request(url, { ...options, ...(certificates === undefined ? {} : { ca: certificates }) })
-        : http.request(url, options);
-      // Once the reply has begun, it reports errors too.
-      request.on('error', () => undefined);
-      request.end(JSON.stringify(body));
-      const [reply] = (await once(request, 'response')) as [IncomingMessage];
-      const [status, text, { location }] = [reply.statusCode ?? 0, await readText(reply), reply.headers];
+      const response = await httpRequest(url, { ...request, ca: certificates, maximumBytes: MAXIMUM_BYTES });
+      const { status } = response;
+      const { location } = response.headers;
       if ((status !== 307 && status !== 308) || location === undefined) {
-        const { data, errors } = readReply(text);
-        return { status, data, errors, summary: `${url} answers ${status}${errors === '' ? '' : `: ${errors}`}` };
+        const { data, errors } = readReply(response.body);
+        return { status, data, errors, summary: `${url} returned status ${status}${errors === '' ? '' : `: ${errors}`}` };
       }
       url = redirectTarget(url, location);
     }
@@ -60,17 +53,6 @@ function redirectTarget(url: string, location: string): string {
   const target = new URL(location, url);
   if (target.protocol === 'https:' || target.protocol === new URL(url).protocol) return target.href;
   throw new Error(`redirected to ${target.href}, expected https: check api_addr of the active Vault server`);
-}
-
-async function readText(reply: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  let length = 0;
-  for await (const piece of reply as AsyncIterable<Buffer>) {
-    pieces.push(piece);
-    length += piece.length;
-    if (length > MAXIMUM_BYTES) throw new Error(`the answer has more than ${MAXIMUM_BYTES} bytes`);
-  }
-  return Buffer.concat(pieces).toString();
 }
 
 /** A login or renewal answers under `auth`, everything else under `data`. */

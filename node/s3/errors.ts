@@ -5,7 +5,9 @@
  * statuses are those of the S3 API reference, "Error responses", and the messages are what S3 says, word for word, because programs compare
  * them.
  */
+
 import { EngineError } from '../engine/errors.ts';
+import { XmlError } from '../xml/reader.ts';
 
 type ErrorEntry = {
   readonly status: number;
@@ -184,6 +186,7 @@ export function errorText({ code, message, elements }: S3Error): { readonly mess
 /** The S3 error for anything that an operation threw; undefined for a fault of ours. */
 export function toS3Error(error: unknown): S3Error | undefined {
   if (error instanceof S3Error) return error;
+  if (error instanceof XmlError) return new S3Error(error.code, error.message);
   if (!(error instanceof EngineError)) return undefined;
   const { code, text, marker } = error;
   const message = text === '' ? undefined : text;

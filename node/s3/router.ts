@@ -3,8 +3,10 @@
  *
  * Everything that is not in the list of operations is NotImplemented and changes nothing.
  */
+
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
+import { XmlError } from '../xml/reader.ts';
 import { buildErrorXml } from '../xml/writer.ts';
 import { completeAuthorization } from './access/authorization.ts';
 import { RESERVED_PREFIX, withoutReservedBuckets } from './access/reserved-buckets.ts';
@@ -70,7 +72,7 @@ async function run(
     const authorized = await completeAuthorization(operation, routed, service);
     return await operation.handler(routed, { ...authorized, primitives: protectSettings(request, authorized.primitives) });
   } catch (error) {
-    if (error instanceof S3Error && name !== 'CreateBucket') await requireBucket(request, service);
+    if ((error instanceof S3Error || error instanceof XmlError) && name !== 'CreateBucket') await requireBucket(request, service);
     throw error;
   }
 }

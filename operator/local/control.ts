@@ -3,8 +3,10 @@
  *
  *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start        Authorization: Bearer ADMIN_TOKEN
  */
+
 import { timingSafeEqual } from 'node:crypto';
-import http from 'node:http';
+import type http from 'node:http';
+import { httpRequest } from '../../node/client/http-request.ts';
 
 export type ControlOrder =
   | { readonly kind: 'stop'; readonly name: string; readonly signal: NodeJS.Signals }
@@ -33,22 +35,14 @@ export function serveControl(
 }
 
 /** Sends an order to the supervisor. Throws if it does not answer. */
-export function sendOrder(order: ControlOrder, supervisor: { readonly control: string; readonly token: string }): Promise<ControlReply> {
+export async function sendOrder(
+  order: ControlOrder,
+  supervisor: { readonly control: string; readonly token: string },
+): Promise<ControlReply> {
   const query = order.kind === 'stop' ? `?signal=${order.signal}` : '';
-  return new Promise((resolve, reject) => {
-    const request = http.request(
-      `http://${supervisor.control}/v1/pods/${encodeURIComponent(order.name)}/${order.kind}${query}`,
-      { method: 'POST', agent: false, headers: { authorization: `Bearer ${supervisor.token}` } },
-      (response) => {
-        let body = '';
-        response.setEncoding('utf8');
-        response.on('data', (chunk: string) => (body += chunk));
-        response.on('end', () => resolve({ status: response.statusCode ?? 0, message: messageIn(body) }));
-      },
-    );
-    request.on('error', reject);
-    request.end();
-  });
+  const url = `http://${supervisor.control}/v1/pods/${encodeURIComponent(order.name)}/${order.kind}${query}`;
+  const { status, body } = await httpRequest(url, { method: 'POST', headers: { authorization: `Bearer ${supervisor.token}` } });
+  return { status, message: messageIn(body) };
 }
 
 /** The order in a request, or what is wrong with it. */

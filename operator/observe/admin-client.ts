@@ -1,6 +1,7 @@
 /** Asks nodes over their admin API for their state, and derives the health of the sets from all answers. */
-import http from 'node:http';
+
 import type { ConfigView, HealView, InfoView, SetsView } from '../../node/admin/schemas.ts';
+import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
@@ -85,37 +86,14 @@ const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
 
 async function getJson(member: MemberStatus, path: string, access: AdminAccess): Promise<unknown> {
   const { adminPort: port, timeoutMs, token } = access;
-  const secured = access.tls === undefined ? undefined : await connectPinned({ address: member.address, port, timeoutMs }, access.tls);
+  const connection = access.tls === undefined ? undefined : await connectPinned({ address: member.address, port, timeoutMs }, access.tls);
   const url = `http://${joinEndpoint(member.address, port)}${path}`;
-  return await new Promise((resolve, reject) => {
-    const request = http.get(
-      url,
-      {
-        timeout: timeoutMs,
-        headers: { authorization: `Bearer ${token}` },
-        // An agent would make another connection.
-        ...(secured === undefined ? { agent: false } : { createConnection: () => secured }),
-      },
-      (response) => {
-        const chunks: Buffer[] = [];
-        let length = 0;
-        response.on('data', (chunk: Buffer) => {
-          length += chunk.length;
-          chunks.push(chunk);
-          if (length > MAXIMUM_BODY_BYTES) request.destroy(new Error(`${url} answers more than ${MAXIMUM_BODY_BYTES} bytes`));
-        });
-        response.on('end', () => {
-          if (response.statusCode !== 200) return reject(new Error(`${url} answers ${response.statusCode}`));
-          try {
-            resolve(JSON.parse(Buffer.concat(chunks).toString('utf8')));
-          } catch {
-            reject(new Error(`${url} answers no JSON`));
-          }
-        });
-        response.on('error', reject);
-      },
-    );
-    request.on('timeout', () => request.destroy(new Error(`${url} does not answer within ${timeoutMs} ms`)));
-    request.on('error', reject);
-  });
+  const headers = { authorization: `Bearer ${token}` };
+  const { status, body } = await httpRequest(url, { headers, connection, idleTimeoutMs: timeoutMs, maximumBytes: MAXIMUM_BODY_BYTES });
+  if (status !== 200) throw new Error(`${url} returned status ${status}`);
+  try {
+    return JSON.parse(body);
+  } catch {
+    throw new Error(`${url} returned invalid JSON`);
+  }
 }

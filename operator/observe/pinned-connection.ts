@@ -40,7 +40,7 @@ export async function connectPinned(
   };
   const socket = tls.connect(options);
   const outcome = await new Promise<'secured' | 'plain' | Error>((resolve) => {
-    socket.once('timeout', () => resolve(new Error(`${where} does not answer within ${place.timeoutMs} ms`)));
+    socket.once('timeout', () => resolve(new Error(`${where} did not respond within ${place.timeoutMs} ms`)));
     socket.once('secureConnect', () => resolve('secured'));
     socket.once('error', (error: NodeJS.ErrnoException) =>
       resolve(error.code?.startsWith('ERR_SSL') === true && !isRequired ? 'plain' : error),

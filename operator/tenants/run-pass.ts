@@ -1,5 +1,6 @@
 /** A pass over one bucket or user: reads the resource, finds its cluster, and lets its kind do the work. */
 import type { KubernetesObject } from '@kubernetes/client-node';
+import { AwsError } from '../../node/client/aws-client.ts';
 import { check, describeProblem } from '../../node/config/check.ts';
 import { isNotFound } from '../kube/errors.ts';
 import { getObject, mergeObject } from '../kube/patch.ts';
@@ -9,7 +10,7 @@ import type { Caches } from '../observe/caches.ts';
 import { type Finding, no } from '../plan/conditions.ts';
 import { type ClusterLookup, findCluster } from './find-cluster.ts';
 import { type ReportContext, type Reported, reportOutcome, type TenantStatus } from './report-outcome.ts';
-import { NoAnswer, StorageRefusal } from './storage-client.ts';
+import { NoAnswer } from './storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from './tenant.ts';
 
 type TenantSpec = { readonly clusterRef: { readonly name: string; readonly namespace?: string | undefined } };
@@ -129,7 +130,7 @@ function unchanged<Status extends TenantStatus>(status: Status, ready: Finding, 
 /** What an error of the cluster means, and whether a person is needed. Throws all others. */
 function explain(error: unknown): [Finding, boolean] {
   if (error instanceof NoAnswer) return [no('StorageUnavailable', error.message), false];
-  if (!(error instanceof StorageRefusal)) throw error;
+  if (!(error instanceof AwsError)) throw error;
   if (error.status === 501) return [no('NodesTooOld', `the nodes of the cluster do not know this: ${error.message}`), true];
   return error.status >= 500 ? [no('StorageUnavailable', error.message), false] : [no('RequestRefused', error.message), true];
 }

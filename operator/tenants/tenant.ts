@@ -26,7 +26,7 @@ export type Outcome<Status> = {
   readonly requeueAfterMs?: number | undefined;
 };
 
-/** What one of the two kinds does. All calls may throw StorageRefusal and NoAnswer. */
+/** What one of the two kinds does. All calls may throw AwsError and NoAnswer. */
 export type TenantKind<Spec, Status> = {
   readonly finalizer: string;
   /** Whether something has to be removed from the cluster when the resource is deleted. */

@@ -44,6 +44,12 @@ test('only node/runtime/installation.ts finds files by its own place', () => {
   assert.deepEqual(violations(others, /\bimport\.meta\.(url|dirname|filename|resolve)\b/), []);
 });
 
+test('only node/client/http-request.ts sends HTTP requests, apart from the transport to the Kubernetes API', () => {
+  const sends = /\bhttps?\)?\.(request|get)\(|(?<![.#\w])fetch\(|\b(request|get)\b.* from 'node:http|'node:http[s2]'|'undici'/;
+  const senders = code.filter((path) => /^(node|operator)\//.test(path) && violations([path], sends).length > 0);
+  assert.deepEqual(senders, ['node/client/http-request.ts', 'operator/kube/client.ts']);
+});
+
 test('only native/io reaches files, sockets, threads and clocks', () => {
   const above = code.filter(
     (path) => /^native\/(?!io\/)[a-z]+\/src\/.*\.rs$/.test(path) && !/^native\/(addon|bench)\/|\/tests\//.test(path),

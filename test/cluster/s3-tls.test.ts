@@ -181,7 +181,7 @@ test('`openlake up` takes the certificate from a folder, and its own tools go on
   const buckets = await openlake(['bucket'], cluster.env);
   assert.match(buckets.stdout, /\nlocal /, buckets.stderr);
   const distrustful = await openlake(['user'], { ...cluster.env, AWS_CA_BUNDLE: '' });
-  assert.match(distrustful.stderr, /a certificate of an unknown authority: expected AWS_CA_BUNDLE/);
+  assert.match(distrustful.stderr, /a certificate from an unknown CA: set AWS_CA_BUNDLE/);
 });
 
 test('a node does not start with a certificate that it cannot use, and names it', async () => {

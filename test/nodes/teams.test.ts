@@ -19,7 +19,7 @@ const IMAGE = 'registry.example.com/openlake/node:0.2.0';
 const JOB = `
 import { s3Access, sendS3 } from '/app/node/cli/s3-request.ts';
 const access = s3Access(process.env, { endpoint: undefined, region: undefined });
-const send = (method, path, body = '') => sendS3(access, { method, path, body, nowMs: Date.now() }).then(
+const send = (method, path, body = '') => sendS3(access, { method, path, body }).then(
   (answer) => answer.status + ' ' + answer.body, (error) => error.message);
 for (const bucket of process.argv.slice(1)) {
   console.log(await send('PUT', '/' + bucket + '/file', 'from ' + bucket));

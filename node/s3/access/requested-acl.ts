@@ -5,10 +5,10 @@
  * groups hear here.
  */
 import type { ControlRequest } from '../../engine/requests.ts';
-import { S3Error } from '../errors.ts';
+import type { XmlElement } from '../../xml/reader.ts';
+import { S3Error, toS3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import { parseDocument } from '../request/xml-documents.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 import { type AccessList, CANNED_LISTS, GROUP_PREFIX, GROUPS, type Grant, PERMISSIONS, type Permission } from './acl.ts';
 import { firstDenial, s3Arn } from './authorization.ts';
 
@@ -105,8 +105,8 @@ function readDocument(body: Buffer, ownerId: string): AccessList {
       throw new S3Error('MalformedXML', `The list has ${grants.length} grants, expected at most ${GRANT_LIMIT}.`);
     return distinct(grants.map((grant) => readGrant(grant, ownerId)));
   } catch (error) {
-    if (!(error instanceof S3Error) || error.code !== 'MalformedXML') throw error;
-    throw new S3Error('MalformedACLError', error.message);
+    const known = toS3Error(error);
+    throw known?.code === 'MalformedXML' ? new S3Error('MalformedACLError', known.message) : error;
   }
 }
 

@@ -3,9 +3,9 @@
  * those in headers by the same rules (native/http, tags).
  */
 import type { Tag } from '../../engine/primitives.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** How many tags there can be, and what S3 says to more. */
 const LIMITS = {

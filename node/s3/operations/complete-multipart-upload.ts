@@ -2,6 +2,7 @@
 import { EngineError } from '../../engine/errors.ts';
 import type { ChecksumKind, ChecksumType } from '../../engine/list-page.ts';
 import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { replaceUnprintable } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { locationOf } from '../objects/location.ts';
@@ -12,7 +13,6 @@ import { lacksCustomerKey } from '../request/notes.ts';
 import { uploadOf } from '../request/upload-id.ts';
 import { versionHeader } from '../request/version-id.ts';
 import { parseDocument } from '../request/xml-documents.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { encryptionHeaders } from '../settings/encryption.ts';
 

@@ -3,6 +3,7 @@
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { bucketNameProblem } from '../../names/bucket-name.ts';
+import { XmlElement } from '../../xml/reader.ts';
 import { CREATOR_SETTING } from '../access/access-log-bucket.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access/acl.ts';
 import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../access/requested-acl.ts';
@@ -11,7 +12,6 @@ import { invalidArgument } from '../invalid-argument.ts';
 import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
 import type { Operation } from '../operation.ts';
 import { parseDocument } from '../request/xml-documents.ts';
-import { XmlElement } from '../request/xml-reader.ts';
 import { emptyReply } from '../service.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../settings/ownership.ts';

@@ -1,5 +1,6 @@
 /** DeleteObjects: up to 1,000 keys, or versions of them, each on its own, with one reply for all. */
 import type { Condition, Deletion } from '../../engine/primitives.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { replaceUnprintable, type XmlValue } from '../../xml/writer.ts';
 import { deniedDeletes, deniedListings, type NamedObject } from '../access/batch-authorization.ts';
 import { S3Error, s3ErrorTable, toS3Error } from '../errors.ts';
@@ -8,7 +9,6 @@ import { type ObjectOutcome, objectOutcomes } from '../objects/outcomes.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { checkVersion } from '../request/version-id.ts';
 import { parseDocument } from '../request/xml-documents.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { bypassesGovernance } from '../settings/object-lock.ts';
 

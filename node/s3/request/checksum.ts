@@ -4,8 +4,8 @@
  */
 import { CHECKSUM_ALGORITHMS as ALGORITHMS, type ChecksumAlgorithm, type ChecksumKind, type ChecksumType } from '../../engine/list-page.ts';
 import type { Checksum } from '../../engine/primitives.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { S3Error } from '../errors.ts';
-import type { XmlElement } from './xml-reader.ts';
 
 /** Length of a value, and the types that S3 allows an object in parts; the first is the default. */
 const ALGORITHM_RULES: Readonly<Record<ChecksumAlgorithm, { readonly bytes: number; readonly types: readonly ChecksumType[] }>> = {

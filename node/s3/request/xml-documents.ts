@@ -5,8 +5,8 @@
  * schema does not list is refused. Operations check the values, and which elements are required.
  */
 import { CHECKSUM_ALGORITHMS } from '../../engine/list-page.ts';
+import { parseXml, type XmlElement } from '../../xml/reader.ts';
 import { S3Error } from '../errors.ts';
-import { parseXml, type XmlElement } from './xml-reader.ts';
 
 const TEXT = 'text';
 

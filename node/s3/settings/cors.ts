@@ -5,9 +5,9 @@
  * (`id`) stand there too.
  */
 
+import type { XmlElement } from '../../xml/reader.ts';
 import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 const RULE_LIMIT = 100;
 const ID_CHARACTERS = 255;

@@ -3,10 +3,10 @@
  * goes by it (`native/object/src/store/encryption.rs`). Also what replies about one object tell of its encryption.
  */
 
+import type { XmlElement } from '../../xml/reader.ts';
 import type { XmlValue } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** The name under which it is stored. */
 export const ENCRYPTION_SETTING = 'encryption';

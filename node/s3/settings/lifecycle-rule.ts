@@ -2,10 +2,10 @@
 
 import { readInteger } from '../../text/number.ts';
 import { readDateTime } from '../../text/time.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
 import { readTag } from '../objects/tag-set.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** Words of the stored text, each with its values. */
 export type RuleLines = readonly (readonly [word: string, ...values: string[]])[];

@@ -5,10 +5,10 @@
  * needs (`id`, `and`) stand there too, so that a client reads what it put.
  */
 import { createHash } from 'node:crypto';
+import type { XmlElement } from '../../xml/reader.ts';
 import { buildXml, type XmlValue } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 import { actionLines, filterLines, type RuleLines } from './lifecycle-rule.ts';
 
 const RULE_LIMIT = 1000;

@@ -3,9 +3,9 @@
  * (`native/http/src/logs/bucket_log.rs`).
  */
 import { lineOf, textOf } from '../../policy/statement.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import type { XmlValue } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** The name under which it is stored. */
 export const LOGGING_SETTING = 'logging';

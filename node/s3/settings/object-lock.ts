@@ -3,10 +3,10 @@
  * default retention by that text; `native/object/src/bucket/object_lock.rs` describes it.
  */
 import { readInteger } from '../../text/number.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** The name under which it is stored. */
 export const LOCK_SETTING = 'object-lock';

@@ -3,7 +3,7 @@
  * option that is on. `native/policy` obeys those about requests, PutBucketPolicy and the operations on lists the others.
  */
 import type { Primitives } from '../../engine/primitives.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 
 /** The name under which it is stored. */
 export const PUBLIC_ACCESS_SETTING = 'public-access';

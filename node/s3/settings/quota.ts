@@ -3,10 +3,10 @@
  * a line `bytes N`, a line `objects N`, or both (native/object, quota).
  */
 import { readInteger } from '../../text/number.ts';
+import type { XmlElement } from '../../xml/reader.ts';
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { parseDocument } from '../request/xml-documents.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 import { settingRemoval } from '../setting-removal.ts';
 

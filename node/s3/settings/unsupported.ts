@@ -4,10 +4,10 @@
  * for a file of its own.
  */
 import type { ControlReply } from '../../engine/requests.ts';
+import { parseXml } from '../../xml/reader.ts';
 import { buildXml, type XmlValue } from '../../xml/writer.ts';
 import { S3Error, type S3ErrorCode } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
-import { parseXml } from '../request/xml-reader.ts';
 import { emptyReply, xmlReply } from '../service.ts';
 
 type Answer = (request: BucketRequest) => ControlReply;

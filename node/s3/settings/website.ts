@@ -5,10 +5,10 @@
  * it was sent, with `%`, line feeds and carriage returns escaped.
  */
 
+import type { XmlElement } from '../../xml/reader.ts';
 import { buildXml, type XmlValue } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
 import { invalidArgument } from '../invalid-argument.ts';
-import type { XmlElement } from '../request/xml-reader.ts';
 
 /** Elements in the order in which S3 writes them, and the word of each in the text. */
 type Words = readonly (readonly [element: string, word: string])[];

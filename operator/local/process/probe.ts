@@ -1,6 +1,9 @@
 /** Runs the HTTP probes of pods by the rules of the kubelet: a status from 200 to 399 within the timeout is a success. */
-import http from 'node:http';
+
 import type { V1Probe } from '@kubernetes/client-node';
+import { httpRequest } from '../../../node/client/http-request.ts';
+import { joinEndpoint } from '../../../node/config/check.ts';
+import { messageOf } from '../../../node/text/message-of.ts';
 
 export type ProbeResult = { readonly ok: boolean; readonly detail: string };
 
@@ -32,17 +35,11 @@ export function httpProbe(probe: V1Probe, address: string): HttpProbe {
 }
 
 /** Runs the probe once. Never throws. */
-export function runProbe(probe: HttpProbe): Promise<ProbeResult> {
-  return new Promise((resolve) => {
-    const request = http.get(
-      { host: probe.address, port: probe.port, path: probe.path, headers: probe.headers ?? {}, agent: false, timeout: probe.timeoutMs },
-      (response) => {
-        const status = response.statusCode ?? 0;
-        response.resume();
-        resolve({ ok: status >= 200 && status < 400, detail: `${probe.path} answers ${status}` });
-      },
-    );
-    request.on('timeout', () => request.destroy(new Error(`no answer within ${probe.timeoutMs} ms`)));
-    request.on('error', (error) => resolve({ ok: false, detail: `${probe.path}: ${error.message}` }));
-  });
+export async function runProbe({ address, port, path, headers, timeoutMs }: HttpProbe): Promise<ProbeResult> {
+  try {
+    const { status } = await httpRequest(`http://${joinEndpoint(address, port)}${path}`, { headers, idleTimeoutMs: timeoutMs });
+    return { ok: status >= 200 && status < 400, detail: `${path} returned status ${status}` };
+  } catch (error) {
+    return { ok: false, detail: `${path}: ${messageOf(error)}` };
+  }
 }

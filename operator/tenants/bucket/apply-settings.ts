@@ -4,8 +4,10 @@
  * A cluster answers a setting in its own words, so what was asked for and what is there can't be compared. Instead, the status keeps a hash of
  * both as they were after the last write: if neither changed, nothing is to be done.
  */
+
+import { AwsError } from '../../../node/client/aws-client.ts';
 import { hashOf } from '../../desired/hash.ts';
-import { type StorageClient, StorageRefusal } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import type { WantedSetting } from './wanted-settings.ts';
 
 type Marks = Readonly<Record<string, string>>;
@@ -41,7 +43,7 @@ export async function applySettings(
       marks[field] = markOf(document, await readSetting(storage, bucket.name, parameter));
       if (known === marks[field]) restored.push(field);
     } catch (error) {
-      if (!(error instanceof StorageRefusal) || error.status === 503 || error.code === 'NoSuchBucket') throw error;
+      if (!(error instanceof AwsError) || error.status === 503 || error.code === 'NoSuchBucket') throw error;
       refused.push({ field, message: error.message });
     }
   }
@@ -57,7 +59,7 @@ export async function readSetting(storage: StorageClient, bucket: string, parame
   try {
     return await storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter });
   } catch (error) {
-    if (error instanceof StorageRefusal && error.status === 404 && error.code !== 'NoSuchBucket') return '';
+    if (error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket') return '';
     throw error;
   }
 }

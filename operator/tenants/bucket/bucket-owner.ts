@@ -1,5 +1,6 @@
 /** Which namespace a bucket belongs to. The bucket itself says so, where only the cluster's owner can write it (node/s3, bucket-namespace). */
-import { elementsOf, type StorageClient, StorageRefusal } from '../storage-client.ts';
+import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import { xmlElement } from './xml.ts';
 
 export type BucketOwner =
@@ -9,10 +10,10 @@ export type BucketOwner =
 
 export async function findOwner(storage: StorageClient, bucket: string): Promise<BucketOwner> {
   try {
-    const [namespace] = elementsOf(await storage.s3({ method: 'GET', path: `/${bucket}`, query: 'namespace' }), 'Name');
+    const [namespace] = parseResponse(await storage.s3({ method: 'GET', path: `/${bucket}`, query: 'namespace' })).texts('Name');
     return { kind: 'present', namespace };
   } catch (error) {
-    if (!(error instanceof StorageRefusal)) throw error;
+    if (!(error instanceof AwsError)) throw error;
     if (error.code === 'NoSuchBucket') return { kind: 'absent' };
     if (error.code === 'NoSuchConfiguration') return { kind: 'present', namespace: undefined };
     throw error;
@@ -28,7 +29,7 @@ export async function createBucket(
     await writeOwner(storage, bucket, true);
     return true;
   } catch (error) {
-    if (error instanceof StorageRefusal && error.code === 'BucketAlreadyOwnedByYou') return false;
+    if (error instanceof AwsError && error.code === 'BucketAlreadyOwnedByYou') return false;
     throw error;
   }
 }

@@ -4,12 +4,14 @@
  * A bucket belongs to a namespace. One that is there already and belongs to none can only be taken by a resource in the namespace of the
  * cluster, whose people have the owner's keys anyway.
  */
+
+import { AwsError } from '../../../node/client/aws-client.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
 import { GROUP } from '../../api/cluster.ts';
 import { no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
-import { type StorageClient, StorageRefusal } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
 import { applySettings } from './apply-settings.ts';
@@ -46,12 +48,12 @@ export const bucketKind = ({ findRival }: BucketContext): TenantKind<BucketSpec,
       await storage.s3({ method: 'DELETE', path: `/${name}` });
     } catch (error) {
       // To wait would keep the namespace from being deleted.
-      if (error instanceof StorageRefusal && error.code === 'AccessDenied' && !cluster.isHome)
+      if (error instanceof AwsError && error.code === 'AccessDenied' && !cluster.isHome)
         return {
           waitsFor: undefined,
           events: [{ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} stays: ${error.message}` }],
         };
-      if (!(error instanceof StorageRefusal) || error.code !== 'BucketNotEmpty') throw error;
+      if (!(error instanceof AwsError) || error.code !== 'BucketNotEmpty') throw error;
       const message =
         `bucket ${name} is not empty: remove its objects, older versions and open uploads too, ` +
         'or set spec.deletionPolicy to Retain to keep the bucket';

@@ -4,9 +4,10 @@
  * Its users get no permission to set a retention from `spec.buckets`, so only two ways are left: the default retention of the resource, and a
  * bucket policy that grants the permission.
  */
+
+import { parseResponse } from '../../../node/client/aws-client.ts';
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
-import { elementsOf } from '../storage-client.ts';
 
 const SID = 'OpenLakeComplianceLockDenied';
 
@@ -15,7 +16,7 @@ export const COMPLIANCE_DENIED = "COMPLIANCE is denied by the cluster's spec.all
 /** Whether the resource asks for a COMPLIANCE retention other than the one in `found`, the bucket's Object Lock configuration. */
 export function isNewComplianceLock({ mode, days, years }: BucketSpec['objectLock'] = {}, found: string): boolean {
   const elements = Object.entries({ Mode: mode, Days: days, Years: years });
-  return mode === 'COMPLIANCE' && elements.some(([name, value]) => elementsOf(found, name)[0] !== value?.toString());
+  return mode === 'COMPLIANCE' && elements.some(([name, value]) => parseResponse(found).texts(name)[0] !== value?.toString());
 }
 
 /** The policy with or without the statement that denies the permissions. Undefined if it is no JSON object. */

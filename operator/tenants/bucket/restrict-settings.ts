@@ -1,6 +1,8 @@
 /** The settings of a resource, within what the cluster allows its namespace. */
+
+import { AwsError } from '../../../node/client/aws-client.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
-import { type StorageClient, StorageRefusal } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import { type AppliedSettings, readSetting } from './apply-settings.ts';
 import { COMPLIANCE_DENIED, isNewComplianceLock, withComplianceRule } from './compliance-lock.ts';
 import { type WantedSetting, wantedSettings } from './wanted-settings.ts';
@@ -35,7 +37,7 @@ export async function restrictSettings(
 /** A bucket policy can deny even the root user this read. */
 async function readIfAllowed(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
   return await readSetting(storage, bucket, parameter).catch((error: unknown) => {
-    if (error instanceof StorageRefusal && error.code === 'AccessDenied') return '';
+    if (error instanceof AwsError && error.code === 'AccessDenied') return '';
     throw error;
   });
 }

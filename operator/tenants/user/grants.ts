@@ -1,6 +1,8 @@
 /** The policies that a resource gives its user, in the cluster. Others that the user has are left alone. */
+
+import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
 import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
-import { elementsOf, type StorageClient, StorageRefusal } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import { accessPolicy, type BucketAccess } from './access-policy.ts';
 
 export type Grant = {
@@ -67,7 +69,7 @@ type PolicyPlace = { readonly UserName: string; readonly PolicyName: string };
 
 export async function readPolicy(storage: StorageClient, place: PolicyPlace): Promise<string | undefined> {
   try {
-    const [document] = elementsOf(await storage.iam('GetUserPolicy', place), 'PolicyDocument');
+    const [document] = parseResponse(await storage.iam('GetUserPolicy', place)).texts('PolicyDocument');
     return document === undefined ? undefined : decodeURIComponent(document);
   } catch (error) {
     if (isMissing(error)) return undefined;
@@ -81,7 +83,7 @@ async function putPolicy(storage: StorageClient, place: PolicyPlace, PolicyDocum
     await storage.iam('PutUserPolicy', { ...place, PolicyDocument });
     return undefined;
   } catch (error) {
-    if (!(error instanceof StorageRefusal) || error.status >= 500) throw error;
+    if (!(error instanceof AwsError) || error.status >= 500) throw error;
     return error.message;
   }
 }
@@ -101,27 +103,13 @@ export async function listAll(
   element: string,
   parameters: Readonly<Record<string, string>> = {},
 ): Promise<readonly string[]> {
-  return (await listPages(storage, action, parameters)).flatMap((page) => elementsOf(page, element));
-}
-
-export async function listPages(
-  storage: StorageClient,
-  action: string,
-  parameters: Readonly<Record<string, string>>,
-): Promise<readonly string[]> {
-  const found: string[] = [];
-  let marker: Readonly<Record<string, string>> | undefined = {};
-  while (marker !== undefined) {
-    const page: string = await storage.iam(action, { ...parameters, ...marker, MaxItems: '1000' });
-    found.push(page);
-    const [next] = elementsOf(page, 'Marker');
-    marker = next === undefined ? undefined : { Marker: next };
-  }
-  return found;
+  return (await listMembers(storage.iam, action, parameters)).flatMap((member) =>
+    element === 'member' ? member.ownText() : member.texts(element),
+  );
 }
 
 export function isMissing(error: unknown): boolean {
-  return error instanceof StorageRefusal && error.code === 'NoSuchEntity';
+  return error instanceof AwsError && error.code === 'NoSuchEntity';
 }
 
 export async function unlessMissing(request: Promise<unknown>): Promise<void> {

@@ -1,6 +1,6 @@
 /** The users that resources made in a cluster, a thousand with each request (node/iam/operations/namespace-users.ts). */
-import { elementsOf, type StorageClient, StorageRefusal } from '../storage-client.ts';
-import { listPages } from './grants.ts';
+import { AwsError, listMembers } from '../../../node/client/aws-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 
 export type NamespaceUser = {
   readonly name: string;
@@ -15,19 +15,14 @@ export async function listNamespaceUsers(
   filter: { readonly BucketName?: string } = {},
 ): Promise<readonly NamespaceUser[] | undefined> {
   try {
-    return (await listPages(storage, 'ListNamespaceUsers', filter)).flatMap((page) =>
-      page
-        .split('<member>')
-        .slice(1)
-        .map((member) => ({
-          name: elementsOf(member, 'UserName').join(),
-          namespace: elementsOf(member, 'Namespace').join(),
-          isLockedOut: elementsOf(member, 'IsLockedOut').includes('true'),
-          hasActiveKeys: elementsOf(member, 'HasActiveKeys').includes('true'),
-        })),
-    );
+    return (await listMembers(storage.iam, 'ListNamespaceUsers', filter)).map((member) => ({
+      name: member.text('UserName') ?? '',
+      namespace: member.text('Namespace') ?? '',
+      isLockedOut: member.text('IsLockedOut') === 'true',
+      hasActiveKeys: member.text('HasActiveKeys') === 'true',
+    }));
   } catch (error) {
-    if (error instanceof StorageRefusal && (error.code === 'InvalidAction' || error.status === 501)) return undefined;
+    if (error instanceof AwsError && (error.code === 'InvalidAction' || error.status === 501)) return undefined;
     throw error;
   }
 }

@@ -1,6 +1,8 @@
 /** Which namespace a user belongs to. A tag of his says so; his name may be cut short. */
+
+import { parseResponse } from '../../../node/client/aws-client.ts';
 import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
-import { elementsOf, type StorageClient } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import { isMissing } from './grants.ts';
 
 /** `namespace` is undefined for a user who was not made by a resource. */
@@ -9,9 +11,9 @@ export type FoundUser = { readonly arn: string; readonly namespace: string | und
 /** Undefined if the cluster has no such user. */
 export async function findUser(storage: StorageClient, UserName: string): Promise<FoundUser | undefined> {
   try {
-    const answer = await storage.iam('GetUser', { UserName });
-    const [arn = ''] = elementsOf(answer, 'Arn');
-    return { arn, namespace: elementsOf(answer, 'Value')[elementsOf(answer, 'Key').indexOf(NAMESPACE_TAG)] };
+    const answer = parseResponse(await storage.iam('GetUser', { UserName }));
+    const [arn = ''] = answer.texts('Arn');
+    return { arn, namespace: answer.texts('Value')[answer.texts('Key').indexOf(NAMESPACE_TAG)] };
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw error;
@@ -21,6 +23,6 @@ export async function findUser(storage: StorageClient, UserName: string): Promis
 /** Makes a user who belongs to the namespace. Returns his ARN. */
 export async function createUser(storage: StorageClient, user: { readonly name: string; readonly namespace: string }): Promise<string> {
   const tag = { 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': user.namespace };
-  const [arn = ''] = elementsOf(await storage.iam('CreateUser', { UserName: user.name, ...tag }), 'Arn');
+  const [arn = ''] = parseResponse(await storage.iam('CreateUser', { UserName: user.name, ...tag })).texts('Arn');
   return arn;
 }

@@ -4,6 +4,8 @@
  * He gets at buckets of his own namespace only. Policies in free words could be about anything, so they are for resources in the namespace of
  * the cluster, whose people have the owner's keys anyway.
  */
+
+import { parseResponse } from '../../../node/client/aws-client.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { GROUP } from '../../api/cluster.ts';
 import type { UserSpec, UserStatus } from '../../api/user.ts';
@@ -13,7 +15,7 @@ import { bucketNameOf } from '../bucket/bucket.ts';
 import { findOwner } from '../bucket/bucket-owner.ts';
 import type { FoundCluster } from '../find-cluster.ts';
 import { policyText } from '../policy-text.ts';
-import { elementsOf, type StorageClient } from '../storage-client.ts';
+import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantEvent, TenantKind } from '../tenant.ts';
 import type { BucketAccess } from './access-policy.ts';
 import { grantsOf, listAll, listPolicies, lockOut, removePolicy, unlessMissing, writeGrants } from './grants.ts';
@@ -172,9 +174,9 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
 }
 
 async function createKeys(storage: StorageClient, UserName: string): Promise<KeyPair> {
-  const answer = await storage.iam('CreateAccessKey', { UserName });
-  const [accessKeyId = ''] = elementsOf(answer, 'AccessKeyId');
-  const [secretKey = ''] = elementsOf(answer, 'SecretAccessKey');
+  const answer = parseResponse(await storage.iam('CreateAccessKey', { UserName }));
+  const [accessKeyId = ''] = answer.texts('AccessKeyId');
+  const [secretKey = ''] = answer.texts('SecretAccessKey');
   return { accessKeyId, secretKey };
 }
 

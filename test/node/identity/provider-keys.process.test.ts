@@ -25,7 +25,10 @@ test('keys come from where the provider says', async () => {
   setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.authority, 'utf8')]);
   assert.equal(await fetchProviderKeys(issuer.url, soon(), []), issuer.keys);
   assert.deepEqual(issuer.asked, [DISCOVERY, '/keys']);
-  await assert.rejects(fetchProviderKeys(`${issuer.url}/other`, soon(), []), /\/other\/\.well-known\/openid-configuration answers 404$/);
+  await assert.rejects(
+    fetchProviderKeys(`${issuer.url}/other`, soon(), []),
+    /\/other\/\.well-known\/openid-configuration returned status 404$/,
+  );
 });
 
 test('a provider with an own authority is trusted by a thumbprint, and only under its name', async () => {
@@ -43,7 +46,7 @@ test('a provider with an own authority is trusted by a thumbprint, and only unde
 for (const [what, documents, message] of [
   ['of another issuer', { [DISCOVERY]: '{"issuer":"https://a.example"}' }, /is about the issuer "https:\/\/a\.example"$/],
   ['that is no JSON', { [DISCOVERY]: '<html>' }, /has no JSON object$/],
-  ['that never ends', { [DISCOVERY]: ' '.repeat(300_000) }, /has more than 262144 bytes$/],
+  ['that never ends', { [DISCOVERY]: ' '.repeat(300_000) }, /returned more than 262144 bytes$/],
 ] as const) {
   test(`a document ${what} is refused`, async () => {
     using folder = temporaryFolder();

@@ -114,7 +114,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
     const keys = keyAnswers({ config: () => settings, nowMs: () => nowMs, warn: (_event, { reason }) => lines.push(reason) });
     for (const name of ['one', 'two'])
       assert.equal((await keys.answer(new Map([['name', name]]))).body, 'The key management service has no such key');
-    assert.deepEqual(lines, [`${vault.address}/v1/transit/datakey/plaintext/one answers 400: encryption key not found`]);
+    assert.deepEqual(lines, [`${vault.address}/v1/transit/datakey/plaintext/one returned status 400: encryption key not found`]);
   });
 
   await vault.call('PUT', 'sys/policies/acl/openlake', { policy: 'path "transit/*" { capabilities = ["update"] }' });
@@ -140,7 +140,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
     await vault.call('POST', 'auth/token/revoke', { token });
     nowMs += 600_000;
     await keys.renewToken();
-    assert.match(lines.join(), /renew-self answers 403/);
+    assert.match(lines.join(), /renew-self returned status 403/);
   });
 
   await context.test("a pod logs in with the token that has Vault's audience", async () => {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
-import { parseXml } from '../../../node/s3/request/xml-reader.ts';
+import { parseXml } from '../../../node/xml/reader.ts';
 import { emptyBucket, type MemoryBucket } from './memory-primitives.ts';
 import { controlRequest, documentOf, memoryRouter } from './s3-fixture.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { nodeTables } from '../../../node/main/node-tables.ts';
-import { parseXml } from '../../../node/s3/request/xml-reader.ts';
+import { parseXml } from '../../../node/xml/reader.ts';
 import { buildErrorXml, buildXml } from '../../../node/xml/writer.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 

@@ -60,7 +60,7 @@ test('a node that falls silent, before its certificate or after, is waited for n
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;
     const info = await fetchInfo(MEMBER, { adminPort: port, token: TOKEN, timeoutMs: 1_000, nowMs: () => 0, tls: pins });
-    assert.match('error' in info ? info.error : '', /does not answer within 1000 ms/);
+    assert.match('error' in info ? info.error : '', /did not respond within 1000 ms/);
     for (const socket of sockets) socket.destroy();
     server.close();
   }

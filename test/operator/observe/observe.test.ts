@@ -142,10 +142,10 @@ test('a member that does not answer, or answers nonsense, says so without an exc
   const member = { id: 3, pool: 'p0', nodeName: 'gpu-1', address: '127.0.0.1', zone: '' };
   const answer = await fetchAnswer(member, { adminPort: port, token: 'token', timeoutMs: 1000, nowMs: () => 7 });
   assert.equal(answer.info, undefined);
-  assert.match(answer.error ?? '', /answers no JSON/);
+  assert.match(answer.error ?? '', /returned invalid JSON/);
   assert.deepEqual(answer.view, { nodeId: 3, atMs: 7, sets: [] });
   const refused = await fetchAnswer(member, { adminPort: port, token: 'wrong', timeoutMs: 1000, nowMs: () => 7 });
-  assert.match(refused.error ?? '', /answers 401/);
+  assert.match(refused.error ?? '', /returned status 401/);
   assert.equal(refused.view, undefined);
   server.closeAllConnections();
   server.close();

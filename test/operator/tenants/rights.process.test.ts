@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { elementsOf } from '../../../operator/tenants/storage-client.ts';
+import { parseResponse } from '../../../node/client/aws-client.ts';
 import { accessPolicy } from '../../../operator/tenants/user/access-policy.ts';
 import { grantsOf, writeGrants } from '../../../operator/tenants/user/grants.ts';
 import { createUser } from '../../../operator/tenants/user/user-owner.ts';
@@ -84,7 +84,7 @@ test('where the cluster has no room for more buckets, a user keeps those that he
   assert.deepEqual(await writeGrants(storage, { name, grants: grantsOf(buckets.slice(0, 3), []) }), []);
   const refused = await writeGrants(storage, { name, grants: grantsOf(buckets.slice(1), []) });
   assert.match(refused.join(), /^spec\.buckets: LimitExceeded: Maximum policy size of 2048 bytes/);
-  const [document = ''] = elementsOf(await storage.iam('GetUserPolicy', { UserName: name, PolicyName }), 'PolicyDocument');
+  const [document = ''] = parseResponse(await storage.iam('GetUserPolicy', { UserName: name, PolicyName })).texts('PolicyDocument');
   assert.equal(decodeURIComponent(document), accessPolicy(buckets.slice(1, 3)));
 });
 

@@ -1,6 +1,7 @@
 /** What a sweep costs in a cluster of a company's size, and how it continues after failures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { AwsError } from '../../../node/client/aws-client.ts';
 import type { Context } from '../../../node/iam/operation.ts';
 import { listNamespaceUsers } from '../../../node/iam/operations/namespace-users.ts';
 import { nobody, withEntity } from '../../../node/identity/identities.ts';
@@ -8,7 +9,7 @@ import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import { buildXml } from '../../../node/xml/writer.ts';
 import type { OpenLakeCluster } from '../../../operator/api/cluster.ts';
 import type { KubeClient } from '../../../operator/kube/client.ts';
-import { type StorageClient, StorageRefusal } from '../../../operator/tenants/storage-client.ts';
+import type { StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { type RawUser, type SweepContext, sweepUsers } from '../../../operator/tenants/user/sweep-users.ts';
 
 test('one user without a resource among 20,000 is found with a request for each thousand', async () => {
@@ -53,8 +54,7 @@ for (const [action, failing] of [
     const lockedOut = new Set<string>();
     const iam: StorageClient['iam'] = async (asked, { UserName = '' } = {}) => {
       if (asked === listNamespaceUsers.name) return buildXml('Users', { member: names.filter((name) => !lockedOut.has(name)).map(member) });
-      if (asked === action && names.indexOf(UserName) < failing)
-        throw new StorageRefusal({ status: 503, code: '', message: 'unavailable' });
+      if (asked === action && names.indexOf(UserName) < failing) throw new AwsError({ status: 503, code: '', message: 'unavailable' });
       return '';
     };
     const cluster = { metadata: { namespace: 'team', name: 'lake' }, spec: {} } as OpenLakeCluster;

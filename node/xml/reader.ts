@@ -1,12 +1,16 @@
 /**
- * Reads XML bodies of requests.
+ * The XML parser, for request bodies and for the responses that the CLI and the operator receive.
  *
- * A reader of our own, because these bodies come from outside and are read on the one JavaScript thread: it stops at its bounds, and a
- * Complete of 10,000 parts takes it milliseconds. It knows elements, text, CDATA sections, the five predefined entities and character
- * references. Comments and instructions mean nothing to S3 and are skipped, and so are attributes until somebody asks; document types are
- * refused. Text keeps its white space, because keys may have it, and control characters too, which XML 1.0 does not have but keys do.
+ * It is not a library's, because request bodies are untrusted and parsed on the one JavaScript thread: it enforces limits, and parses a
+ * CompleteMultipartUpload of 10,000 parts in milliseconds. It supports elements, text, CDATA sections, the five predefined entities and
+ * character references. It skips comments and processing instructions, parses attributes on demand, and rejects document type declarations.
+ * Text keeps its white space and control characters: XML 1.0 forbids the latter, but object keys may contain them.
  */
-import { S3Error } from '../errors.ts';
+
+/** The document is not well-formed, or lacks the expected structure. S3 reports it under this code. */
+export class XmlError extends Error {
+  readonly code = 'MalformedXML';
+}
 
 /** Elements, comments and the like in a body. 10,000 parts, each with its number, its ETag and a checksum, have less than half of it. */
 const PIECE_LIMIT = 100_000;
@@ -51,39 +55,49 @@ export class XmlElement {
     return this.#children.filter((child) => child.name === name);
   }
 
-  /** The only child of this name. Throws MalformedXML if there is none, or several. */
+  /** The outermost descendants of this name, in document order. */
+  find(name: string): readonly XmlElement[] {
+    return this.#children.flatMap((child) => (child.name === name ? [child] : child.find(name)));
+  }
+
+  /** The texts of the elements that `find` returns. */
+  texts(name: string): readonly string[] {
+    return this.find(name).map((element) => element.ownText());
+  }
+
+  /** The only child of this name. Throws XmlError if there is none, or several. */
   only(name: string): XmlElement {
     const [child, ...more] = this.all(name);
-    if (child === undefined || more.length > 0) throw malformed(`${this.name} needs exactly one element ${name}.`);
+    if (child === undefined || more.length > 0) throw new XmlError(`${this.name} needs exactly one element ${name}.`);
     return child;
   }
 
-  /** The text of the only child of this name; undefined if there is none. Throws MalformedXML if there are several. */
+  /** The text of the only child of this name; undefined if there is none. Throws XmlError if there are several. */
   text(name: string): string | undefined {
     return this.all(name).length === 0 ? undefined : this.only(name).ownText();
   }
 
-  /** The value of the only child of this name; undefined if there is none. Throws MalformedXML unless it is a boolean. */
+  /** The value of the only child of this name; undefined if there is none. Throws XmlError unless it is a boolean. */
   boolean(name: string): boolean | undefined {
     const text = this.text(name)?.trim();
     if (text === undefined) return undefined;
-    if (!/^(?:true|false|1|0)$/i.test(text)) throw malformed(`${name} is ${JSON.stringify(text)}, expected true or false.`);
+    if (!/^(?:true|false|1|0)$/i.test(text)) throw new XmlError(`${name} is ${JSON.stringify(text)}, expected true or false.`);
     return /^(?:true|1)$/i.test(text);
   }
 
-  /** Throws MalformedXML for text beside elements. No document of S3 has that, and neither accessor would return it. */
+  /** Throws XmlError for text beside elements. No document of S3 has that, and neither accessor would return it. */
   refuseMixedContent(): void {
     const [child] = this.#children;
     if (child === undefined || this.#text.trim() === '') return;
-    throw malformed(
+    throw new XmlError(
       `${this.name} has the text ${JSON.stringify(this.#text.trim())} beside an element ${child.name}, expected one of them.`,
     );
   }
 
-  /** The text inside. Throws MalformedXML where there are elements. */
+  /** The text inside. Throws XmlError where there are elements. */
   ownText(): string {
     const [child] = this.#children;
-    if (child !== undefined) throw malformed(`${this.name} holds an element ${child.name}, expected text.`);
+    if (child !== undefined) throw new XmlError(`${this.name} holds an element ${child.name}, expected text.`);
     return this.#text;
   }
 
@@ -95,11 +109,12 @@ export class XmlElement {
   }
 }
 
-/** Parses a body whose root must be `root`. Throws MalformedXML for anything else. Requests go through `parseDocument`, which validates them. */
-export function parseXml(body: Buffer, root: string): XmlElement {
+/** Returns the root element, which must be `root` if that is given. Requests go through `parseDocument`, which validates them. */
+export function parseXml(body: Buffer, root?: string): XmlElement {
   const tree = new Tree();
   readMarkup(decodeBytes(body), tree);
-  return tree.document().only(root);
+  const document = tree.document();
+  return document.only(root ?? document.children[0]?.name ?? 'at its root');
 }
 
 /** The elements of a body, built in the order in which they are read. */
@@ -112,16 +127,16 @@ class Tree {
   /** Counts an element, a comment or the like. */
   count(): void {
     this.#pieces += 1;
-    if (this.#pieces > PIECE_LIMIT || this.#open.length > DEPTH_LIMIT) throw malformed('The body has too many elements.');
+    if (this.#pieces > PIECE_LIMIT || this.#open.length > DEPTH_LIMIT) throw new XmlError('The body has too many elements.');
   }
 
   text(text: string): void {
     if (this.#inside !== this.#document) this.#inside.append(text);
-    else if (text.trim() !== '') throw malformed('Text stands outside of the root element.');
+    else if (text.trim() !== '') throw new XmlError('Text stands outside of the root element.');
   }
 
   start(tag: string, attributes: string, isEmpty: boolean): void {
-    if (this.#inside === this.#document && this.#document.children.length > 0) throw malformed('The body has several root elements.');
+    if (this.#inside === this.#document && this.#document.children.length > 0) throw new XmlError('The body has several root elements.');
     const element = new XmlElement(localName(tag), attributes);
     this.#inside.append(element);
     if (isEmpty) return;
@@ -132,13 +147,13 @@ class Tree {
   end(tag: string): void {
     const ended = this.#open.pop();
     const outside = this.#open.at(-1);
-    if (tag !== ended?.tag || outside === undefined) throw malformed(`</${tag}> stands where ${ended?.tag ?? ''} is open.`);
+    if (tag !== ended?.tag || outside === undefined) throw new XmlError(`</${tag}> stands where ${ended?.tag ?? ''} is open.`);
     ended.element.refuseMixedContent();
     this.#inside = outside.element;
   }
 
   document(): XmlElement {
-    if (this.#open.length > 1) throw malformed();
+    if (this.#open.length > 1) throw new XmlError(`${this.#inside.name} is not closed.`);
     return this.#document;
   }
 }
@@ -148,22 +163,18 @@ function localName(name: string): string {
   return name.slice(name.indexOf(':') + 1);
 }
 
-function malformed(message?: string): S3Error {
-  return new S3Error('MalformedXML', message);
-}
-
 function decodeBytes(body: Buffer): string {
   const start = body.toString('latin1', 0, 200);
   // UTF-16 has its mark at the beginning, or a zero byte beside the first "<".
   const isUtf16 = /^(?:\xff\xfe|\xfe\xff|\0<|<\0)/.test(start);
   const encoding = isUtf16 ? 'UTF-16' : /^(?:\xef\xbb\xbf)?<\?xml\s[^>]*?encoding\s*=\s*["']([^"']*)/.exec(start)?.[1];
   if (encoding !== undefined && !/^(?:utf-?8|us-ascii|ascii)$/i.test(encoding)) {
-    throw malformed(`The encoding of the body is ${encoding}, expected UTF-8.`);
+    throw new XmlError(`The encoding of the body is ${encoding}, expected UTF-8.`);
   }
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(body);
   } catch {
-    throw malformed('The body is not text in UTF-8.');
+    throw new XmlError('The body is not text in UTF-8.');
   }
 }
 
@@ -190,7 +201,7 @@ function readMarkup(markup: string, tree: Tree): void {
       continue;
     }
     const [whole, ending, tag, attributes = '', empty] = matchAt(TAG, markup, at) ?? [];
-    if (whole === undefined || tag === undefined) throw malformed();
+    if (whole === undefined || tag === undefined) throw new XmlError(`The markup at character ${at} is not well-formed.`);
     if (ending === '/') tree.end(tag);
     else tree.start(tag, attributes, empty === '/');
     at += whole.length;
@@ -201,10 +212,10 @@ function readMarkup(markup: string, tree: Tree): void {
 function readSection(markup: string, at: number, tree: Tree): number {
   const opening = matchAt(SECTION, markup, at)?.[0];
   const closing = SECTION_ENDS[opening ?? ''];
-  if (opening === undefined || closing === undefined) throw malformed();
+  if (opening === undefined || closing === undefined) throw new XmlError(`The markup at character ${at} is not well-formed.`);
   const start = at + opening.length;
   const end = markup.indexOf(closing, start);
-  if (end < 0) throw malformed(`${opening} does not end.`);
+  if (end < 0) throw new XmlError(`${opening} does not end.`);
   if (opening === '<![CDATA[') tree.text(markup.slice(start, end));
   return end + closing.length;
 }
@@ -238,7 +249,7 @@ function decodeText(text: string): string {
     let end = at + 1;
     while (end <= at + REFERENCE_LENGTH && text.charCodeAt(end) !== SEMICOLON) end += 1;
     const point = text[end] === ';' ? readReference(text, at + 1, end) : undefined;
-    if (point === undefined) throw malformed('An "&" begins no reference that is known here.');
+    if (point === undefined) throw new XmlError('An "&" begins no reference that is known here.');
     if (point > 0xffff) {
       units[length] = 0xd800 + ((point - 0x10000) >> 10);
       length += 1;
@@ -259,7 +270,7 @@ function readReference(text: string, start: number, end: number): number | undef
   for (let at = first; at < end; at += 1) point = point * base + digitValue(text.charCodeAt(at), base);
   if (Number.isNaN(point)) return undefined;
   // Halves of surrogate pairs are no characters.
-  if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) throw malformed(`&${text.slice(start, end)}; is no character.`);
+  if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) throw new XmlError(`&${text.slice(start, end)}; is no character.`);
   return point;
 }
 

@@ -1,0 +1,48 @@
+/** Sends one HTTP request and reads the whole response. Every outgoing request goes through here, except those to the Kubernetes API. */
+import http from 'node:http';
+import https from 'node:https';
+import type { Socket } from 'node:net';
+
+export type HttpRequest = Pick<https.RequestOptions, 'method' | 'headers' | 'signal' | 'ca' | 'rejectUnauthorized'> & {
+  readonly body?: string;
+  /** Accepts a chain that ends at any certificate in `ca`, not only at a root. */
+  readonly allowPartialTrustChain?: boolean;
+  /** How long the connection may be silent. `signal` limits the total time. */
+  readonly idleTimeoutMs?: number;
+  /** Limit of the response body. */
+  readonly maximumBytes?: number;
+  /** An established connection, or `pooled` for Node's global agent (keep-alive, proxy settings). Default: a new connection. */
+  readonly connection?: Socket | 'pooled' | undefined;
+};
+
+export type HttpResponse = { readonly status: number; readonly headers: http.IncomingHttpHeaders; readonly body: string };
+
+/** Resolves for every status, and follows no redirect. Rejects with the socket's own error, so that callers can read its `code`. */
+export function httpRequest(url: string, request: HttpRequest = {}): Promise<HttpResponse> {
+  const { body, idleTimeoutMs, maximumBytes = Infinity, connection, ...options } = request;
+  // Node ignores `createConnection` if `agent` is set, even to false.
+  const transport = connection === 'pooled' ? {} : connection === undefined ? { agent: false } : { createConnection: () => connection };
+  const timeout = idleTimeoutMs === undefined ? {} : { timeout: idleTimeoutMs };
+  return new Promise((resolve, reject) => {
+    const fail = (problem: string): void => {
+      reject(new Error(`${url} ${problem}`));
+      outgoing.destroy();
+    };
+    const outgoing = (/^https:/i.test(url) ? https : http).request(url, { ...options, ...transport, ...timeout }, (response) => {
+      const chunks: Buffer[] = [];
+      let length = 0;
+      response.on('data', (chunk: Buffer) => {
+        length += chunk.length;
+        if (length > maximumBytes) fail(`returned more than ${maximumBytes} bytes`);
+        else chunks.push(chunk);
+      });
+      response.on('end', () =>
+        resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks).toString() }),
+      );
+      response.on('error', reject);
+    });
+    // The global agent has an idle timeout of its own, which must not end a slow request.
+    if (idleTimeoutMs !== undefined) outgoing.on('timeout', () => fail(`did not respond within ${idleTimeoutMs} ms`));
+    outgoing.on('error', reject).end(body);
+  });
+}
