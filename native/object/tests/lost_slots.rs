@@ -85,7 +85,7 @@ fn who_waits_for_its_turn_at_the_port_takes_no_slot_for_late() {
         let clock = runtime.clone();
         runtime.spawn(async move {
             for _ in 0..20 {
-                let turn = port.turn(9, Urgency::Read, 1).await;
+                let turn = port.request_grant(9, Urgency::Read, 1).await;
                 clock.sleep(Duration::from_millis(40)).await;
                 turn.arrived();
             }
