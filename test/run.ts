@@ -1,40 +1,132 @@
-/**
- * Runs every check and test of the repository, what mostly waits beside what computes (test/stages.ts), and ends with what failed, the
- * time of each stage and one line of totals.
- *
- *   node test/run.ts            everything
- *   node test/run.ts check      only what needs no server: types, lint, format, dead code, architecture, unit
- *   node test/run.ts core       everything but the stages that need root (arm, drive, faults, kube and images) or Go (conformance)
- *   node test/run.ts NAME ...   only the named stages, or single tests (test/single-test.ts); one alone is shown as it goes
- *
- * test/provision/provision.mjs installs what the stages need; npm calls it before.
- */
-import { availableParallelism, homedir } from 'node:os';
+/** The test runner behind `npm test`. test/stages.ts lists the jobs; test/runner/phases.ts runs them. */
+import { randomInt } from 'node:crypto';
+import { availableParallelism, constants, homedir } from 'node:os';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from './architecture/sources.ts';
 import { shareCargoTarget } from './provision/cargo-target.mjs';
-import { endOf, lineOf, runSideBySide } from './side-by-side.ts';
-import { singleTest } from './single-test.ts';
-import { wantedStages } from './stages.ts';
+import { NEEDS, whyUnavailable } from './provision/needs.mjs';
+import { execute } from './runner/execute.ts';
+import { createRunFolder, saveRun, unfinishedJobs } from './runner/history.ts';
+import { findIsolation, testEnvironment } from './runner/isolation.ts';
+import { type Job, type Result, withoutRun } from './runner/job.ts';
+import { INSTALL_STAGE, runPhases } from './runner/phases.ts';
+import { failureLogs, isSuccess, resultLine, summary } from './runner/report.ts';
+import { isSuiteName, selectJobs } from './runner/selection.ts';
+import { allJobs } from './stages.ts';
+import { DEFAULT_SEED } from './support/random.ts';
 
-const names = process.argv.slice(2);
-const singles = names.filter((name) => wantedStages([name]).length === 0).map((name) => singleTest(name));
-const problems = singles.flatMap((single) => ('problem' in single ? [single.problem] : []));
-if (problems.length > 0) {
-  console.error(problems.join('\n'));
+const USAGE = `Usage: npm test -- [OPTION ...] [NAME ...]
+
+NAME is a suite (quick, standard, all, check, core), a stage of test/stages.ts, or one test. The default is standard.
+
+  --failed         repeat the jobs that failed or did not run, with the same seed
+  --fail-on-skip   exit with 1 if a test was skipped, as CI does
+  --keep-going     run the tests even if a check failed
+  --seed N         seed of random tests (default: ${DEFAULT_SEED}; random for the suite 'all')
+  --cores N        number of cores to use (default: ${availableParallelism()})
+  --list           print the selected jobs, and run nothing
+
+Logs and results.json are kept in .test-results/latest.`;
+
+/** Ends a job that hangs. A test that is named has no limit, so that a search for faults can run for hours. */
+const JOB_TIMEOUT_MS = 30 * 60_000;
+const ISOLATION = { name: 'network isolation', stage: 'isolation' };
+
+function refuse(problem: string): never {
+  console.error(problem);
   process.exit(2);
 }
-const wanted = [...wantedStages(names), ...singles.flatMap((single) => ('problem' in single ? [] : [single]))];
+
+function readArguments() {
+  const [flag, text] = [{ type: 'boolean', default: false }, { type: 'string' }] as const;
+  const options = { failed: flag, 'fail-on-skip': flag, 'keep-going': flag, list: flag, help: flag, seed: text, cores: text };
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    return refuse(`${error instanceof Error ? error.message : String(error)}\n\n${USAGE}`);
+  }
+}
+
+function integer(option: string, text: string | undefined, [least, most]: readonly [number, number]): number | undefined {
+  if (text === undefined) return undefined;
+  const isValid = /^\d+$/.test(text) && Number(text) >= least && Number(text) <= most;
+  return isValid ? Number(text) : refuse(`--${option} is '${text}': expected an integer from ${least} to ${most}.`);
+}
+
+const { values, positionals } = readArguments();
+if (values.help) {
+  console.log(USAGE);
+  process.exit(0);
+}
+const history = join(root, '.test-results');
+const previous = values.failed
+  ? (unfinishedJobs(history) ?? refuse('--failed needs an earlier run, and .test-results has none.'))
+  : undefined;
+const known = allJobs();
+// A failed installation is repeated for the jobs that need it. A test that was deleted since is left out.
+const repeated = previous?.names.filter((name) => !('problem' in selectJobs(known, [name])));
+const words = repeated ?? (positionals.length > 0 ? positionals : ['standard']);
+const selected = selectJobs(known, words);
+const jobs = 'problem' in selected ? refuse(selected.problem) : selected;
+if (values.list || jobs.length === 0) {
+  console.log(jobs.map(({ name }) => name).join('\n') || 'Nothing failed in the last run.');
+  process.exit(0);
+}
+
+const isSuite = words.some(isSuiteName);
+const seed = integer('seed', values.seed, [0, 2 ** 31]) ?? previous?.seed ?? (words.includes('all') ? randomInt(2 ** 31) : DEFAULT_SEED);
+const cores = integer('cores', values.cores, [1, availableParallelism()]) ?? availableParallelism();
 const startedMs = performance.now();
-// The stages start hundreds of Node processes, which would compile the same modules each time.
+const folder = createRunFolder(history, new Date());
+console.log(`${jobs.length} jobs on ${cores} cores, seed ${seed}. Logs: ${folder}`);
+
+// Jobs start hundreds of Node processes, which would compile the same modules each time.
 process.env['NODE_COMPILE_CACHE'] ??= join(process.env['OPENLAKE_TEST_CACHE'] ?? join(homedir(), '.cache', 'openlake-test'), 'compiled-js');
-const noteCompiled = wanted.some((stage) => stage.compiles) ? await shareCargoTarget() : (): void => undefined;
-const results = await runSideBySide(wanted, { waitingAtOnce: availableParallelism(), say: console.log });
-noteCompiled();
-const failed = results.filter((result) => !result.passed);
-for (const result of failed) console.log(endOf(result));
-console.log(`\n${results.map(lineOf).join('\n')}`);
-console.log(
-  `${results.length - failed.length} passed, ${failed.length} failed in ${((performance.now() - startedMs) / 1000).toFixed(0)} s`,
-);
-// A pipe takes long output bit by bit, and the summary comes last.
-process.stdout.write('', () => process.exit(failed.length === 0 ? 0 : 1));
+const compiles = jobs.some(({ needs }) => needs !== undefined);
+const recordCompiled = compiles ? await shareCargoTarget() : (): void => undefined;
+const limits = { CARGO_BUILD_JOBS: String(cores), RUST_TEST_THREADS: String(cores) };
+const seeds = { OPENLAKE_TEST_SEED: String(seed), PROPTEST_RNG_SEED: String(seed) };
+
+// Every job counts as not run until it has a result, so that `--failed` resumes a run that was killed.
+const results = new Map(jobs.map((job) => [job.name, withoutRun(job, 'not run', 'the run was interrupted')]));
+const record = (result: Result): void => {
+  results.set(result.name, result);
+  saveRun(folder, { isSuite, seed, results: [...results.values()] });
+  if (result.log !== undefined) console.log(resultLine(result));
+};
+
+const interrupt = new AbortController();
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+for (const signal of SIGNALS) process.on(signal, () => interrupt.abort(signal));
+
+let isolation = findIsolation();
+async function run(job: Job): Promise<Result> {
+  if (interrupt.signal.aborted) return withoutRun(job, 'not run', 'the run was interrupted');
+  const log = join(folder, `${job.name.replaceAll(/[^\w.-]+/g, '-')}.log`);
+  const follow = jobs.length === 1 ? (output: Uint8Array): void => void process.stdout.write(output) : undefined;
+  if (job.stage === INSTALL_STAGE) {
+    console.log(`${job.name} ...`);
+    const environment = { ...process.env, ...limits, GOMAXPROCS: String(cores) };
+    return execute(job, { log, prefix: [], environment, signal: interrupt.signal, follow });
+  }
+  // An installation may have brought the tools for it.
+  if ('problem' in isolation) isolation = findIsolation();
+  if ('problem' in isolation && job.isCheck !== true) record(withoutRun(ISOLATION, 'skipped', isolation.problem));
+  const signal = AbortSignal.any([interrupt.signal, ...(isSuite ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : [])]);
+  const environment = { ...testEnvironment(process.env), ...limits, ...seeds };
+  return execute(job, { log, prefix: 'prefix' in isolation ? isolation.prefix : [], environment, signal, follow });
+}
+
+const keepGoing = values['keep-going'];
+await runPhases(jobs, { cores, keepGoing, whyUnavailable: (need) => whyUnavailable(NEEDS[need]), execute: run, record });
+recordCompiled();
+
+const all = [...results.values()];
+const lines = [...(jobs.length > 1 ? failureLogs(all) : []), '', ...summary(all, (performance.now() - startedMs) / 1000)];
+if (!isSuccess(all, { failOnSkip: false })) lines.push(`Repeat them with: npm test -- --failed    (seed ${seed})`);
+const failOnSkip = values['fail-on-skip'];
+const signal = SIGNALS.find((name) => name === interrupt.signal.reason);
+const exitCode = signal === undefined ? Number(!isSuccess(all, { failOnSkip })) : 128 + constants.signals[signal];
+// A pipe accepts long output in pieces, and the summary comes last.
+process.stdout.write(`${lines.join('\n')}\n`, () => process.exit(exitCode));

@@ -1,10 +1,19 @@
-/** The stages of a test run: what each one runs, and what it can run beside. */
-import { globSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+/** Every job of a test run, by stage: its command, its needs, and the smallest suite that includes it. */
 import { join } from 'node:path';
+import { readSource, root, sourceFiles } from './architecture/sources.ts';
+import { isInstalled } from './provision/machine.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
+import { rustTestExecutable, rustTestTargets } from './provision/rust-tests.mjs';
+import type { Job, Suite } from './runner/job.ts';
 
-const root = join(import.meta.dirname, '..');
+type Stage = Omit<Job, 'name' | 'command'>;
+
+/** Jobs whose suite differs from that of their stage. A job that makes a suite exceed its time budget moves to the next one. */
+export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
+  'test/cluster/whole-path.test.ts': 'quick',
+};
+
+const testFiles = sourceFiles(/^test\/.*\.test\.ts$/);
 const bin = (name: string): string => join(root, 'node_modules', '.bin', name);
 const cargo = (verb: string, ...words: readonly string[]): readonly string[] => [
   'cargo',
@@ -13,134 +22,172 @@ const cargo = (verb: string, ...words: readonly string[]): readonly string[] => 
   'native/Cargo.toml',
   ...words,
 ];
+const model = (verb: string, ...words: readonly string[]): readonly string[] => [
+  'cargo',
+  verb,
+  '--manifest-path',
+  'test/model/Cargo.toml',
+  ...words,
+];
+const CLIPPY = ['--all-targets', '--quiet', '--', '-D', 'warnings'];
 
-export type Stage = {
-  readonly name: string;
-  /** `check` needs no server, `go` needs Go, `root` needs root; `asked` needs it too, and runs only when it is named. */
-  readonly kind: 'check' | 'test' | 'go' | 'root' | 'asked';
-  /** What computes all the time takes turns; what mostly waits for processes and clocks runs beside it. */
-  readonly lane: 'computing' | 'waiting';
-  /** Calls cargo; `npm start` in the cluster's tests does, and `npm pack` in those of the package. */
-  readonly compiles?: true;
-  readonly commands: readonly (readonly string[])[];
-};
-
-/** Test files that match a pattern, sorted, as arguments of the test runner. */
-function nodeTests(pattern: string, atOnce = 1): readonly string[] {
-  const files = globSync(pattern, { cwd: root }).toSorted();
-  return [process.execPath, '--test', `--test-concurrency=${atOnce}`, '--test-timeout=600000', ...files];
+/** Jobs of a stage with the given commands, by name. */
+function commands(stage: Stage, named: Readonly<Record<string, readonly string[]>>): readonly Job[] {
+  return Object.entries(named).map(([name, command]) => ({ ...stage, name, command }));
 }
 
-/** Tests that start no process, on all processors; `no-processes.ts` holds them to that. */
-function unitTests(): readonly string[] {
-  const [node = '', ...words] = nodeTests('test/{native,node,operator}/**/!(*.process).test.ts', availableParallelism());
-  return [node, '--import', './test/no-processes.ts', ...words];
+/** The command that runs a TypeScript test file. */
+export function nodeTest(path: string, options: readonly string[] = []): readonly string[] {
+  const reporters = ['spec', './test/runner/skip-reporter.ts'].flatMap((name) => [
+    `--test-reporter=${name}`,
+    '--test-reporter-destination=stdout',
+  ]);
+  const seeded = readSource(path).includes("'fast-check'") ? ['--import', './test/support/seed-properties.ts'] : [];
+  return [process.execPath, ...seeded, ...options, '--test', ...reporters, path];
 }
 
-/** The kernels of ARM processors, emulated. Rust's own linker and musl's start files: no cross compiler is needed. */
-function kernelsOnArm(): readonly string[] {
+/** One job for each test file that matches. */
+function files(stage: Stage, pattern: RegExp, command: (path: string) => readonly string[] = nodeTest): readonly Job[] {
+  const paths = testFiles.filter((path) => pattern.test(path));
+  return commands(stage, Object.fromEntries(paths.map((path) => [path, command(path)])));
+}
+
+const check = (stage: string): Stage => ({ stage, suite: 'quick', isCheck: true, usesAllCores: true });
+
+function checks(): readonly Job[] {
+  return [
+    ...commands(check('types'), {
+      tsc: [bin('tsc'), '--noEmit', '-p', '.'],
+      // As an installed package runs, on older versions of Node too.
+      'tsc for the package': [bin('tsc'), '--noEmit', '-p', 'operator/cli/package.tsconfig.json'],
+    }),
+    ...commands(check('lint'), { oxlint: [bin('oxlint'), '--type-aware', '--deny-warnings', '.'] }),
+    ...commands(check('format'), { biome: [bin('biome'), 'check', '.'] }),
+    ...commands(
+      { ...check('format'), needs: ['crates'] },
+      { rustfmt: cargo('fmt', '--all', '--check'), 'rustfmt for the model': model('fmt', '--check') },
+    ),
+    ...commands(check('dead code'), { knip: [bin('knip')] }),
+    ...files({ ...check('architecture'), usesAllCores: false }, /^test\/architecture\//),
+  ];
+}
+
+/** The SIMD kernels for ARM, emulated. Rust's own linker and musl's start files make a cross compiler unnecessary. */
+function armKernels(): readonly string[] {
   const target = 'aarch64-unknown-linux-musl';
   const settings = [`target.${target}.linker="rust-lld"`, `target.${target}.runner="qemu-aarch64-static"`];
   const crates = ['--package', 'openlake-erasure', '--package', 'openlake-checksum', '--features', 'openlake-erasure/shuffle'];
-  return cargo('test', '--target', target, ...settings.flatMap((setting) => ['--config', setting]), ...crates, '--quiet');
+  return cargo('test', '--target', target, ...settings.flatMap((setting) => ['--config', setting]), ...crates, '--no-fail-fast');
 }
 
-const imageTests = ['test/kube/images.test.ts', 'test/kube/operator-image.test.ts'];
+/** There is no Apple SDK here, so the build scripts that compile C are replaced. Cargo knows them by the `links` names of their crates. */
+function checkForMacos(): readonly string[] {
+  const target = 'aarch64-apple-darwin';
+  const settings = ['ring_core_0_17_14_.rustc-link-lib=[]', 'mimalloc.rustc-link-lib=[]', 'rustflags=["-Dwarnings"]'];
+  return cargo(
+    'check',
+    '--workspace',
+    '--target',
+    target,
+    '--quiet',
+    ...settings.flatMap((setting) => ['--config', `target.${target}.${setting}`]),
+  );
+}
 
-/** In the order in which a mistake is cheapest to find; of those that wait, the longest first. */
-export const stages: readonly Stage[] = [
-  {
-    name: 'types',
-    kind: 'check',
-    lane: 'computing',
-    // The second time as what an installed package runs, on older versions of Node too.
-    commands: ['.', 'operator/cli/package.tsconfig.json'].map((project) => [bin('tsc'), '--noEmit', '-p', project]),
-  },
-  { name: 'lint', kind: 'check', lane: 'computing', commands: [[bin('oxlint'), '--type-aware', '--deny-warnings', '.']] },
-  { name: 'format', kind: 'check', lane: 'computing', commands: [[bin('biome'), 'check', '.'], cargo('fmt', '--all', '--check')] },
-  { name: 'dead code', kind: 'check', lane: 'computing', commands: [[bin('knip')]] },
-  { name: 'architecture', kind: 'check', lane: 'computing', commands: [nodeTests('test/architecture/*.test.ts')] },
-  { name: 'unit', kind: 'check', lane: 'computing', commands: [unitTests()] },
-  {
-    name: 'python lint',
-    kind: 'test',
-    lane: 'computing',
-    commands: [[join(pythonEnvironment([RUFF]), 'bin/ruff'), 'check', '--no-cache', '.']],
-  },
-  {
-    name: 'clippy',
-    kind: 'test',
-    lane: 'computing',
-    compiles: true,
-    commands: [cargo('clippy', '--workspace', '--all-targets', '--quiet', '--', '-D', 'warnings')],
-  },
-  {
-    name: 'rust',
-    kind: 'test',
-    lane: 'computing',
-    compiles: true,
-    // The kernels that a build has to choose are tested too.
-    commands: [cargo('test', '--workspace', '--quiet'), cargo('test', '--package', 'openlake-erasure', '--features', 'shuffle', '--quiet')],
-  },
-  { name: 'arm', kind: 'root', lane: 'computing', compiles: true, commands: [kernelsOnArm()] },
-  {
-    name: 'model',
-    kind: 'test',
-    lane: 'computing',
-    compiles: true,
-    commands: [
-      ['cargo', 'fmt', '--manifest-path', 'test/model/Cargo.toml', '--check'],
-      ['cargo', 'clippy', '--manifest-path', 'test/model/Cargo.toml', '--all-targets', '--quiet', '--', '-D', 'warnings'],
-      ['cargo', 'test', '--manifest-path', 'test/model/Cargo.toml', '--quiet'],
-    ],
-  },
-  { name: 'faults', kind: 'root', lane: 'waiting', commands: [[process.execPath, 'test/faults/run.ts']] },
-  { name: 'cluster', kind: 'test', lane: 'waiting', compiles: true, commands: [nodeTests('test/cluster/**/*.test.ts', 2)] },
-  { name: 'clients', kind: 'test', lane: 'waiting', commands: [nodeTests('test/clients/*.test.ts')] },
-  { name: 'rdma', kind: 'test', lane: 'waiting', commands: [nodeTests('test/rdma/*.test.ts')] },
-  { name: 'verbs', kind: 'asked', lane: 'waiting', commands: [nodeTests('test/rdma/machine/*.test.ts')] },
-  { name: 'conformance', kind: 'go', lane: 'waiting', commands: [nodeTests('test/conformance/*.test.ts')] },
-  {
-    name: 'all clients',
-    kind: 'asked',
-    lane: 'waiting',
-    commands: [['env', 'OPENLAKE_CLIENTS=all', ...nodeTests('test/clients/*.test.ts')]],
-  },
-  { name: 'package', kind: 'test', lane: 'waiting', compiles: true, commands: [nodeTests('test/package/*.test.ts')] },
-  { name: 'kube', kind: 'root', lane: 'waiting', commands: [[process.execPath, 'test/kube/run.ts']] },
-  // Builds need the package registries, so these stay in this machine's network.
-  {
-    name: 'images',
-    kind: 'root',
-    lane: 'waiting',
-    commands: [[process.execPath, '--test', '--test-isolation=none', ...imageTests]],
-  },
-  {
-    name: 'drive',
-    kind: 'root',
-    lane: 'waiting',
-    compiles: true,
-    // Built first, as it may have to wait for the other builds; with the features of all crates, so that it shares what those compile.
-    commands: [cargo('build', '--workspace', '--example', 'torture', '--quiet'), nodeTests('test/drive/*.test.ts')],
-  },
-  // Of the tests on real nodes the one that a newcomer's first hour hangs on; `nodes` runs them all.
-  {
-    name: 'start page',
-    kind: 'root',
-    lane: 'waiting',
-    commands: [[process.execPath, 'test/nodes/run.ts', 'start-page']],
-  },
-  { name: 'upgrade', kind: 'asked', lane: 'waiting', commands: [nodeTests('test/upgrade/*.test.ts')] },
-  { name: 'nodes', kind: 'asked', lane: 'waiting', commands: [[process.execPath, 'test/nodes/run.ts']] },
-  { name: 'process', kind: 'test', lane: 'waiting', commands: [nodeTests('test/{native,node,operator}/**/*.process.test.ts')] },
+const withCargo = (name: string, suite: Suite, ...needs: NonNullable<Job['needs']>): Stage => ({
+  stage: name,
+  suite,
+  usesAllCores: true,
+  needs: ['crates', ...needs],
+});
+
+/** Jobs that call a compiler themselves. */
+function compiling(): readonly Job[] {
+  return [
+    ...commands(withCargo('clippy', 'quick'), { 'clippy for the workspace': cargo('clippy', '--workspace', ...CLIPPY) }),
+    ...commands(withCargo('rust', 'standard'), {
+      'shuffle kernels': cargo('test', '--package', 'openlake-erasure', '--features', 'shuffle', '--no-fail-fast'),
+    }),
+    ...commands(withCargo('macos', 'standard', 'macos target'), { 'cargo check for macOS': checkForMacos() }),
+    ...commands(withCargo('arm', 'standard', 'arm target'), { 'ARM kernels': armKernels() }),
+    ...commands(withCargo('model', 'standard'), {
+      'clippy for the model': model('clippy', ...CLIPPY),
+      'test/model': model('test', '--no-fail-fast'),
+    }),
+  ];
+}
+
+/** One job for each test executable of the workspace. */
+function rustTests(): readonly Job[] {
+  const stage: Stage = { stage: 'rust', suite: 'quick', needs: ['rust tests'], uses: ['libfabric'] };
+  // Without cargo, one job stands in for all, so that they are reported as skipped.
+  return (isInstalled('cargo') ? rustTestTargets() : ['native']).map((source) => ({
+    ...stage,
+    suite: source.startsWith('native/simulation/tests/') ? 'standard' : 'quick',
+    name: source,
+    folder: source.split('/').slice(0, 2).join('/'),
+    command: [rustTestExecutable(source), '--test-threads=1'],
+  }));
+}
+
+const withNodes = (name: string, suite: Suite, ...needs: NonNullable<Job['needs']>): Stage => ({
+  stage: name,
+  suite,
+  needs: [...needs, 'data plane', 'openssl'],
+});
+
+const allClients = (path: string): readonly string[] => ['env', 'OPENLAKE_CLIENTS=all', ...nodeTest(path)];
+
+const onRealNodes = (path: string, ...more: readonly string[]): readonly string[] => [
+  process.execPath,
+  'test/nodes/run.ts',
+  ...nodeTest(path, ['--test-isolation=none']),
+  ...more,
 ];
 
-/** The stages that the words of a command line ask for: `check`, `core`, names of stages, or nothing for all. */
-export function wantedStages(names: readonly string[]): readonly Stage[] {
-  const isWanted = (stage: Stage): boolean =>
-    (names.length === 0 && stage.kind !== 'asked') ||
-    names.includes(stage.name) ||
-    (names.includes('check') && stage.kind === 'check') ||
-    (names.includes('core') && (stage.kind === 'check' || stage.kind === 'test'));
-  return stages.filter(isWanted);
+/** Tests that start storage nodes. */
+function systemTests(): readonly Job[] {
+  const nodes = { ...withNodes('nodes', 'all', 'root', 'python', 'kubernetes add-ons', 'images', 'kubelet'), usesAllCores: true };
+  // Two files install the operator themselves. The others share one cluster.
+  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node)\.).*\.test\.ts$/);
+  const images = /^test\/kube\/(images|operator-image)\./;
+  const kube = /^test\/kube\/(?!(images|operator-image)\.)/;
+  const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
+  return [
+    ...files({ ...withNodes('process', 'standard'), uses: ['vault', 'libfabric'] }, /^test\/(native|node|operator)\/.*\.process\.test/),
+    ...files({ ...withNodes('cluster', 'standard', 'python'), uses: ['vault', 'dex'] }, /^test\/cluster\//),
+    ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
+    ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),
+    ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
+    ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices', 'virtual machine'), virtualMachines),
+    ...files(withNodes('conformance', 'standard', 'conformance suite'), /^test\/conformance\//),
+    ...files(withNodes('clients', 'standard', 's3 clients'), /^test\/clients\//),
+    ...files(withNodes('rdma', 'standard', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
+    ...files(withNodes('package', 'standard', 'npm cache'), /^test\/package\//),
+    ...files(withNodes('upgrade', 'all', 'python', 'previous release'), /^test\/upgrade\//),
+    ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images'), images),
+    ...files(withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'virtual machine', 'rdma kernel'), /^test\/rdma\/machine\//),
+    ...files(withNodes('all clients', 'all', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
+      ...job,
+      name: `${job.name} with all clients`,
+    })),
+    ...files(nodes, /^test\/nodes\/(start-page|single-node)\./, onRealNodes),
+    ...commands(nodes, { 'test/nodes on one cluster': onRealNodes(shared, ...moreShared) }),
+  ];
+}
+
+const withoutProcesses = (path: string): readonly string[] => nodeTest(path, ['--import', './test/support/no-processes.ts']);
+
+/** In the order in which they start: the cheapest way to find a mistake comes first. */
+export function allJobs(): readonly Job[] {
+  const ruff = [join(pythonEnvironment([RUFF]), 'bin/ruff'), 'check', '--no-cache', '.'];
+  return [
+    ...checks(),
+    ...commands({ stage: 'python lint', suite: 'quick', needs: ['python'] }, { ruff }),
+    ...compiling(),
+    ...files({ stage: 'unit', suite: 'quick' }, /^test\/(native|node|operator)\/.*(?<!\.process)\.test\.ts$/, withoutProcesses),
+    ...files({ stage: 'runner', suite: 'quick' }, /^test\/runner\//),
+    ...rustTests(),
+    ...systemTests(),
+  ].map((job): Job => ({ ...job, suite: SUITE_OVERRIDES[job.name] ?? job.suite, uses: ['isolation', ...(job.uses ?? [])] }));
 }

@@ -5,7 +5,7 @@ import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { stages } from '../stages.ts';
+import { allJobs } from '../stages.ts';
 import { readSource, repositoryImports, root, sourceFiles } from './sources.ts';
 
 /** Whether a file, or one that it imports, can start a process or a thread, or load the data plane. */
@@ -21,7 +21,7 @@ test('a unit test that starts a process fails, and says what to do', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-unit-'));
   const file = join(folder.path, 'starts.test.mjs');
   writeFileSync(file, script);
-  const [, ...words] = stages.find(({ name }) => name === 'unit')?.commands[0] ?? [];
+  const [, ...words] = allJobs().find(({ stage }) => stage === 'unit')?.command ?? [];
   const run = spawnSync(process.execPath, [...words.filter((word) => !word.endsWith('.test.ts')), file], {
     cwd: root,
     encoding: 'utf8',

@@ -2,13 +2,14 @@
  * The stores that `npm run bench` measures, each with four drives on the same filesystem and 2 + 2: a storage node, four storage nodes
  * with a drive each, and MinIO. All run on one processor.
  */
+
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startCluster } from '../cluster/cluster.ts';
 import { toolPath } from '../provision/go-tools.mjs';
+import { reservePort } from '../support/ports.ts';
 import { pin } from './processor-time.ts';
 
 /** Where all servers run; the load generator has the other one. */
@@ -47,15 +48,6 @@ export async function startOpenLake(resource: 'one-node.yaml' | 'four-nodes.yaml
   return { name, endpoints, env: cluster.env, pids, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
 }
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no free port');
-  return address.port;
-}
-
 async function answers(url: string): Promise<boolean> {
   try {
     return (await fetch(url)).ok;
@@ -77,7 +69,7 @@ export async function startMinio({ sha }: Instructions): Promise<Store> {
   const folder = mkdtempSync(join(tmpdir(), 'openlake-bench-minio-'));
   const drives = Array.from({ length: DRIVES }, (_, index) => join(folder, `d${index}`));
   for (const drive of drives) mkdirSync(drive);
-  const [port, consolePort] = [await freePort(), await freePort()];
+  const [port, consolePort] = [await reservePort(), await reservePort()];
   const endpoint = `http://127.0.0.1:${port}`;
   const keys = { user: 'benchbench', password: 'benchbenchbench' };
   const words = ['server', '--quiet', '--address', `127.0.0.1:${port}`, '--console-address', `127.0.0.1:${consolePort}`, ...drives];

@@ -12,7 +12,7 @@ import { ServedFolder } from '../node/cli/served-folder.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { clientFolder } from '../provision/s3-clients.mjs';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 import { clients } from './clients.mjs';
 
 const FOLDERS = 20;

@@ -22,13 +22,13 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Sends raw bytes to the S3 port and returns all that comes back until the server closes or is silent. */
+/** Sends raw bytes to the S3 port and returns all that comes back until the server closes or is silent after its reply. */
 async function raw(bytes: string): Promise<string> {
   const { hostname, port } = new URL(cluster.env['AWS_ENDPOINT_URL'] as string);
   return new Promise((resolve, reject) => {
     let received = '';
     const socket = connect({ host: hostname, port: Number(port) }, () => socket.write(bytes));
-    socket.setTimeout(1500, () => socket.destroy());
+    socket.once('data', () => socket.setTimeout(1500, () => socket.destroy()));
     socket.on('data', (chunk) => (received += chunk.toString('latin1')));
     socket.on('close', () => resolve(received));
     socket.on('error', reject);

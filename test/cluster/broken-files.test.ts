@@ -16,7 +16,7 @@ import { renderOwnPart, renderSharedPart } from '../../node/config/render.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { basicConstraints, dnsName, extension, makeCertificate, makeKey, names, pemOf } from '../certificate-builder.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 
 const Bucket = 'under-load';
 const NAME = 'nodes.example.com';

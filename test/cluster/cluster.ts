@@ -2,6 +2,7 @@
  * A real cluster for tests: started and stopped through the `openlake` command, as a user would. Waiting looks at the report that
  * `openlake status` prints without a process for every look, which would keep a processor busy.
  */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,12 +11,10 @@ import { promisify } from 'node:util';
 import { dataPaths } from '../../operator/local/directory/paths.ts';
 import { localStatus, type StatusReport } from '../../operator/local/status.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
+import { waitForValue } from '../support/wait.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const run = promisify(execFile);
-
-/** How long a cluster may take to get where a test wants it; generous, since machines are slow and shared. */
-const PATIENCE_MS = 120_000;
 
 export type Finished = { readonly code: number; readonly stdout: string; readonly stderr: string };
 
@@ -92,15 +91,7 @@ export async function startClusterIn(dataFolder: string, resource?: string): Pro
     must(await openlake(['down', ...data]), 'openlake down');
   };
   const status = async (): Promise<StatusReport> => JSON.parse((await openlake(['status', '--json', ...data])).stdout) as StatusReport;
-  const waitFor = async (what: string, wanted: (status: StatusReport) => boolean): Promise<StatusReport> => {
-    const endMs = performance.now() + PATIENCE_MS;
-    for (;;) {
-      const current = await localStatus(dataPaths(dataFolder));
-      if (wanted(current)) return current;
-      if (performance.now() > endMs) throw new Error(`waited for ${what} in vain: ${JSON.stringify(current, null, 1)}`);
-      await new Promise((resolve) => setTimeout(resolve, 250));
-    }
-  };
+  const waitFor: TestCluster['waitFor'] = (what, wanted) => waitForValue(what, () => localStatus(dataPaths(dataFolder)), wanted);
   const dispose = async (): Promise<void> => {
     await openlake(['down', ...data]);
     rmSync(dataFolder, { recursive: true, force: true });

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { reasons } from '../../operator/api/reasons.ts';
-import { eventually } from '../operator/fake-kube/eventually.ts';
 import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource, isDone, startOperator } from '../operator/main/running-operator.ts';
+import { eventually } from '../support/wait.ts';
 import { startCluster } from './cluster.ts';
 
 const files = join(import.meta.dirname, '../../helm/operator/files');

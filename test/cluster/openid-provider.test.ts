@@ -1,4 +1,5 @@
 /** People log in to a real OpenID provider, Dex, and get keys of a role by their tokens, with the commands of docs/operating/users.md. */
+
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,8 +10,9 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { Authority } from '../certificates.ts';
-import { clusterConfigs, freePorts, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
+import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { dex } from '../provision/openid-provider.mjs';
+import { reservePort } from '../support/ports.ts';
 import { answersOf, awsShell, commandsOf, keysIn } from './users-page.ts';
 
 const PASSWORD = 'correct horse';
@@ -26,7 +28,7 @@ type Provider = AsyncDisposable & {
 
 /** Dex with two people, at 127.0.0.1, with a certificate of this authority. */
 async function startDex(folder: string, authority: Authority): Promise<Provider> {
-  const [port = 0] = await freePorts(1);
+  const port = await reservePort();
   const url = `https://127.0.0.1:${port}/dex`;
   const { certificate, key } = authority.issue({ names: 'IP:127.0.0.1' });
   const files = { tlsCert: join(folder, 'dex.crt'), tlsKey: join(folder, 'dex.key') };

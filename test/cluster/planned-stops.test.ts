@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { SetsView } from '../../node/admin/schemas.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 import { startService } from './pinned-service.ts';
 
 const Bucket = 'bucket';

@@ -17,7 +17,7 @@ const hasIoUring = !existsSync(SWITCH) || readFileSync(SWITCH, 'utf8').trim() ==
 const confined = (...words: readonly string[]): Promise<Finished> =>
   runProgram('python3', { args: [join(import.meta.dirname, 'confined.py'), profile, ...words] });
 
-test('nodes start under the profile and use io_uring', { skip: !hasIoUring }, async () => {
+test('nodes start under the profile and use io_uring', { skip: !hasIoUring && 'needs io_uring' }, async () => {
   const data = mkdtempSync(join(tmpdir(), 'openlake-seccomp-'));
   try {
     const resource = join(root, 'crds/examples/minimal.yaml');

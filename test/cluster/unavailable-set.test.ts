@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
+import { runProgram } from './cluster.ts';
 import { type RawClient, rawClient } from './signed-request.ts';
 
 const BUCKETS = Array.from({ length: 8 }, (_, number) => `bucket-${number}`);
@@ -55,8 +56,11 @@ test('with one erasure set down, records are readable, nodes start, and changes 
   await iam('PutUserPolicy', { PolicyName: 'all', PolicyDocument: READ });
   const [valid, revoked] = [await createKey(), await createKey()];
   await iam('DeleteAccessKey', { AccessKeyId: revoked.access_key });
-  // A new cluster marks its copies as complete a few seconds after its start.
-  await new Promise((resolve) => setTimeout(resolve, 5000));
+  // A new cluster marks its copies as complete a few seconds after its start. Only its drives show that.
+  for (const { drives } of configs) {
+    const args = ['--recursive', '--quiet', '--text', 'copy/[0-9]*/complete', ...drives.map(({ path }) => path)];
+    await until(async () => (await runProgram('grep', { args, env: { LC_ALL: 'C' } })).code === 0, 'the copies to be complete');
+  }
 
   await Promise.all(nodes.map((node) => node.end('SIGKILL')));
   await start(kept);

@@ -4,14 +4,15 @@
  *
  * OPENLAKE_KILLS=500 makes as many kills for each, OPENLAKE_SEED=n replays the times of a run.
  */
+
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { before, type TestContext, test } from 'node:test';
-import { buildTorture, check, fill, loadAndKill, loopDevice, run, scratchFolder, seededChance } from './torture.ts';
+import { random, seed } from '../support/random.ts';
+import { buildTorture, check, fill, loadAndKill, loopDevice, run, scratchFolder } from './torture.ts';
 
 const kills = Number(process.env['OPENLAKE_KILLS'] ?? 8);
-const seed = Number(process.env['OPENLAKE_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
 const FULL_BELOW_KIB = 64 * 1024;
 let program = '';
 
@@ -24,7 +25,7 @@ async function killOver(
   options: { readonly place: string; readonly lines: string; readonly firstRun?: number },
 ): Promise<void> {
   context.diagnostic(`OPENLAKE_SEED=${seed} OPENLAKE_KILLS=${kills}`);
-  const chance = seededChance(seed);
+  const chance = random(seed);
   for (let round = 1; round <= kills; round++) {
     // Also during the start: a recovery that is cut short must repeat with the same result.
     const killAfterMs = chance() < 0.25 ? chance() * 150 : 150 + chance() * 1_500;

@@ -4,15 +4,16 @@
  *
  * OPENLAKE_POWER_CUTS=100 makes as many cuts, OPENLAKE_SEED=n replays the times of a run.
  */
+
 import assert from 'node:assert/strict';
 import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { random, seed } from '../support/random.ts';
 import { boot, initialFileSystem } from './machine.ts';
-import { buildTorture, check, run, scratchFolder, seededChance } from './torture.ts';
+import { buildTorture, check, run, scratchFolder } from './torture.ts';
 
 const cuts = Number(process.env['OPENLAKE_POWER_CUTS'] ?? 3);
-const seed = Number(process.env['OPENLAKE_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
 const DRIVE_BYTES = 192 * 2 ** 20;
 
 test('a drive survives power cuts under load', async (context) => {
@@ -24,7 +25,7 @@ test('a drive survives power cuts under load', async (context) => {
   const [image, lines] = [path.join(scratch.folder, 'nvme'), path.join(scratch.folder, 'lines')];
   writeFileSync(image, '');
   truncateSync(image, DRIVE_BYTES);
-  const chance = seededChance(seed);
+  const chance = random(seed);
   for (let round = 1; round <= cuts; round++) {
     const machine = boot({ initial, image, lines, run: round });
     try {

@@ -95,14 +95,3 @@ export function check(
   if (ended.status !== 0) throw new Error(`${ended.stderr}${ended.stdout}`);
   return ended.stdout.trim();
 }
-
-/** A seeded source of chance: numbers from 0 (inclusive) to 1. */
-export function seededChance(seed: number): () => number {
-  let state = seed >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}

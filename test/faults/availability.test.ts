@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, S3ServiceException } from '@aws-sdk/client-s3';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 import { nameOf, nodesOf, SHAPES, type Shape } from './cluster-shape.ts';
 import { type FaultCluster, startFaultCluster } from './fault-cluster.ts';
 import { clientOf } from './node-client.ts';
@@ -29,13 +29,14 @@ type Row = { readonly reads: Outcome; readonly writes: Outcome };
 /** Tries until it succeeds, or for as long as refusals may pass; every refusal is a 503. */
 async function succeeds(attempt: () => Promise<unknown>): Promise<boolean> {
   const endMs = performance.now() + REFUSED_MS;
-  for (;;) {
+  for (let attempts = 1; ; attempts += 1) {
     try {
       await attempt();
       return true;
     } catch (error) {
       if (!(error instanceof S3ServiceException) || error.$metadata.httpStatusCode !== 503) throw error;
-      if (performance.now() > endMs) return false;
+      // A stall of the machine can use up the time, but not the attempts.
+      if (performance.now() > endMs && attempts >= 3) return false;
     }
   }
 }

@@ -2,13 +2,13 @@
  * A running cluster and the faults that a test can bring upon it. Nodes go by their number, 0 first.
  *
  * Partitions are rules of the packet filter on the peers' port, told apart by address: every node has its own, and its links leave from
- * it. They need a network namespace of their own (test/faults/run.ts makes one), so that nothing else on the machine can be hit.
+ * it. They need a network namespace of their own, so that nothing else on the machine can be hit.
  */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { HealView, SetsView } from '../../node/admin/schemas.ts';
 import { sendOrder } from '../../operator/local/control.ts';
 import { dataPaths } from '../../operator/local/directory/paths.ts';
@@ -17,11 +17,12 @@ import { readState } from '../../operator/local/directory/state-file.ts';
 import { localStatus, type StatusReport } from '../../operator/local/status.ts';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
 import { openDrives } from '../cluster/drive-damage.ts';
+import { requireOwnNetwork } from '../support/own-network.ts';
+import { random, seed } from '../support/random.ts';
+import { waitForValue } from '../support/wait.ts';
 import { nodesOf, type Shape, writeResource } from './cluster-shape.ts';
 import type { Fault } from './schedule.ts';
 
-/** The longest time without any progress that a test waits for something; generous, since machines are slow and shared. */
-const PATIENCE_MS = 180_000;
 const PEER_PORT = 9001;
 /** Objects of a drive that are damaged at once. */
 const FLIPS = 8;
@@ -50,8 +51,9 @@ export type FaultCluster = AsyncDisposable & {
 /** Starts a cluster of k + m nodes; resolves when it is healthy. */
 export async function startFaultCluster(
   shape: Shape,
-  options: { readonly chance: () => number } = { chance: Math.random },
+  options: { readonly chance: () => number } = { chance: random(seed) },
 ): Promise<FaultCluster> {
+  requireOwnNetwork();
   const folder = mkdtempSync(join(tmpdir(), 'openlake-faults-'));
   const cluster = await startCluster(writeResource(shape, folder));
   rmSync(folder, { recursive: true });
@@ -71,15 +73,7 @@ export async function startFaultCluster(
     const reply = await sendOrder({ ...wanted, name: names[node] as string }, { control, token });
     if (reply.status !== 200) throw new Error(reply.message);
   };
-  const waitFor = async (what: string, wanted: (now: StatusReport) => boolean): Promise<StatusReport> => {
-    const endMs = performance.now() + PATIENCE_MS;
-    for (;;) {
-      const now = await status();
-      if (wanted(now)) return now;
-      if (performance.now() > endMs) throw new Error(`waited for ${what} in vain: ${JSON.stringify(now, null, 1)}`);
-      await sleep(250);
-    }
-  };
+  const { waitFor } = cluster;
   const signal = (node: number, name: 'SIGSTOP' | 'SIGCONT'): void => {
     const identity = readState(paths)?.pods.find((pod) => pod.name === names[node])?.process;
     if (identity === undefined) throw new Error(`node ${names[node]} has no process to send ${name} to`);
@@ -123,13 +117,8 @@ export async function startFaultCluster(
     waitHealthy: async () => {
       await waitFor('all nodes to be ready', (now) => now.nodes.length === nodesOf(shape) && now.nodes.every((node) => node.ready));
       const token = readSecrets(paths)?.adminToken as string;
-      const endMs = performance.now() + PATIENCE_MS;
-      for (;;) {
-        const views = await Promise.all(admins.map((url) => ownView(url, token)));
-        if (views.every((view) => view === 'Healthy')) return;
-        if (performance.now() > endMs) throw new Error(`waited for every node to see its set Healthy in vain: ${views.join(', ')}`);
-        await sleep(250);
-      }
+      const views = (): Promise<string[]> => Promise.all(admins.map((url) => ownView(url, token)));
+      await waitForValue('every node to see its set Healthy', views, (all) => all.every((view) => view === 'Healthy'));
     },
     heal: () => {
       const token = readSecrets(paths)?.adminToken as string;

@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 import { bench, figuresOf, totalsOf } from './bench-load.ts';
 import { nameOf, nodesOf, SHAPES } from './cluster-shape.ts';
 import { type FaultCluster, startFaultCluster } from './fault-cluster.ts';

@@ -16,7 +16,7 @@ import { CreateBucketCommand, ListBucketsCommand, S3Client } from '@aws-sdk/clie
 import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { Authority } from '../certificates.ts';
-import { random, seed } from '../random.ts';
+import { random, seed } from '../support/random.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';

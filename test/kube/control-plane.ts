@@ -4,14 +4,16 @@
  * The API server makes its own certificate, and callers have static tokens. When it ends, the API server stops before etcd, or its shutdown
  * would hang for a minute.
  */
+
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { toolPath } from '../provision/go-tools.mjs';
+import { reservePort } from '../support/ports.ts';
 import { type ApiClient, apiClient } from './api-client.ts';
-import { freePort, type Service, startService, waitForService } from './service.ts';
+import { type Service, startService, waitForService } from './service.ts';
 
 export type ControlPlane = AsyncDisposable & {
   /** The folder with logs, certificates, kubeconfigs and the data of etcd. */
@@ -65,7 +67,7 @@ export async function startControlPlane({ address, users }: Reach = { address: L
     rmSync(folder, { recursive: true, force: true });
   };
   try {
-    const [clientPort, peerPort, securePort] = await Promise.all([freePort(), freePort(), freePort(address)]);
+    const [clientPort, peerPort, securePort] = await Promise.all([reservePort(), reservePort(), reservePort()]);
     const server = `https://${address}:${securePort}`;
     const tokens: Readonly<Record<string, string>> & Record<keyof typeof TOKENS, string> = writeTokens(file('tokens.csv'), {
       ...TOKENS,

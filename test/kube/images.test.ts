@@ -1,4 +1,5 @@
 /** Both images are built from their Dockerfiles, are small, and run. An object is stored through the node's. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,8 +13,9 @@ import type { FabricTools } from '../../node/engine/addon.ts';
 import { validateCluster } from '../../operator/api/validate.ts';
 import { planCluster } from '../../operator/plan/members/plan-cluster.ts';
 import { runProgram } from '../cluster/cluster.ts';
+import { reservePort } from '../support/ports.ts';
 import { type BuiltImage, buildImage, runBeside, startInImage } from './images.ts';
-import { freePort, type Service } from './service.ts';
+import { type Service } from './service.ts';
 
 const USER = 65532;
 const KEYS = { accessKey: 'AKIAIMAGE', secretKey: 'secret-of-the-image-test' };
@@ -124,7 +126,7 @@ describe('images', () => {
   });
 
   test('the storage node of the image stores an object and keeps it over a restart', async () => {
-    const ports = { s3: await freePort(), peer: await freePort(), admin: await freePort() };
+    const ports = { s3: await reservePort(), peer: await reservePort(), admin: await reservePort() };
     const pod = podOfOneNode(ports);
     const drives = join(folder, 'drives');
     const config = join(folder, 'config');

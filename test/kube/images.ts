@@ -162,3 +162,6 @@ export async function runBeside(
   const enter = ['--target', String(service.pid), '--mount', '--root', '--wd=/', '--setuid', user, '--setgid', group];
   return runProgram('nsenter', { args: [...enter, 'env', '-i', ...env, ...options.command] });
 }
+
+// Builds need the package registries, so the test runner calls this before the tests.
+if (import.meta.main) for (const name of ['node', 'operator'] as const) console.log(`provision: ${await buildTagged(name)}`);

@@ -1,13 +1,14 @@
 /** A namespace of a real control plane with nodes, their kubelets, an operator with its own ServiceAccount, and a resource. */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { clusterRules, leaseRules, namespaceRules, tenantRules } from '../../operator/kube/permissions.ts';
 import { type Finished, runProgram } from '../cluster/cluster.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
+import { waitUntil as poll } from '../support/wait.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { createNode, type FakeNode, type NodeOptions } from './fake-node.ts';
 import { type PodNetwork, startPodNetwork } from './pod-network.ts';
@@ -15,9 +16,6 @@ import { type PodRunner, startPodRunner } from './pod-runner.ts';
 import { logTail, type Service, startService } from './service.ts';
 import { proxyService, type ServiceProxy } from './service-proxy.ts';
 import { createNamespace, root } from './shared.ts';
-
-/** How long a test waits for a state. Generous, as machines may be slow. */
-const PATIENCE_MS = 180_000;
 
 export type Credentials = { readonly accessKey: string; readonly secretKey: string };
 
@@ -98,11 +96,7 @@ export async function startKubeCluster(
     return `${JSON.stringify(status, null, 1)}\n${pods.stdout}\n${logs.join('\n')}`;
   };
   const waitUntil = async (what: string, wanted: () => Promise<boolean> | boolean, name = 'minimal'): Promise<void> => {
-    const endMs = performance.now() + PATIENCE_MS;
-    while (!(await wanted())) {
-      if (performance.now() > endMs) throw new Error(`waited for ${what} in vain: ${await explain(name)}`);
-      await sleep(200);
-    }
+    await poll(what, wanted, () => explain(name));
   };
   const watched = [namespace];
   return {

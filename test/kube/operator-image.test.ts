@@ -1,29 +1,24 @@
 /** The operator's image with a real API server, started as in its pod, with the permissions that the chart gives. */
+
 import assert from 'node:assert/strict';
 import { chownSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
+import { reservePort } from '../support/ports.ts';
+import { waitUntil } from '../support/wait.ts';
 import type { Json } from './api-client.ts';
 import { startControlPlane } from './control-plane.ts';
 import { helmMust, operatorChart, root } from './helm.ts';
 import { buildImage, runBeside, startInImage } from './images.ts';
-import { freePort } from './service.ts';
 
 const USER = 65532;
 const CLUSTER = '/apis/openlake.dev/v1alpha1/namespaces/openlake/openlakeclusters/minimal';
 
-/** Repeats `probe` until it returns something. Throws with the log after some time. */
-async function eventually<T>(what: string, logFile: string, probe: () => Promise<T | undefined>): Promise<T> {
-  for (let attempt = 0; attempt < 600; attempt += 1) {
-    const found = await probe();
-    if (found !== undefined) return found;
-    await sleep(100);
-  }
-  throw new Error(`waited for ${what} in vain:\n${readFileSync(logFile, 'utf8')}`);
-}
+/** The error of a timeout shows the log. */
+const eventually = <T>(what: string, logFile: string, probe: () => Promise<T | undefined>): Promise<T> =>
+  waitUntil(what, probe, () => readFileSync(logFile, 'utf8'));
 
 test('the operator of the image reconciles under the chart’s rights, read-only and as nobody', async () => {
   await using plane = await startControlPlane();
@@ -44,7 +39,7 @@ test('the operator of the image reconciles under the chart’s rights, read-only
     mkdirSync(access);
     copyFileSync(await plane.serviceAccountKubeconfig('openlake', 'openlake-operator'), join(access, 'kubeconfig'));
     for (const path of [access, join(access, 'kubeconfig')]) chownSync(path, USER, USER);
-    const port = await freePort();
+    const port = await reservePort();
     const words = ['--kubeconfig', '/etc/access/kubeconfig', '--namespace', 'openlake', '--health-address', `127.0.0.1:${port}`];
     const logFile = join(folder, 'operator.log');
     const operator = startInImage(image, {

@@ -3,10 +3,10 @@
  * them with the network of the test, where control plane and clients run.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import net from 'node:net';
 import { runProgram } from '../cluster/cluster.ts';
+import { requireOwnNetwork } from '../support/own-network.ts';
 import { connectSockets } from './connect-sockets.ts';
 import { untilParentEnds } from './service.ts';
 
@@ -25,14 +25,13 @@ export type PodNetwork = AsyncDisposable & {
 const API_SERVICE = '10.0.0.1';
 const GATEWAY = 254;
 
-/** Variable by which test/kube/run.ts says that this process has only a loopback network. */
-export const OWN_NETWORK = 'OPENLAKE_OWN_NETWORK';
+let networks = 0;
 
 /** Makes a network. `server` is the API server's address in the network of the test. */
 export async function startPodNetwork(server: URL): Promise<PodNetwork> {
-  if (process.env[OWN_NETWORK] === undefined)
-    throw new Error('Cannot make nodes in the network of this machine: run these tests with node test/kube/run.ts NAME');
-  const number = randomInt(1, 255);
+  requireOwnNetwork();
+  networks += 1;
+  const number = networks;
   const [block, bridge] = [`198.18.${number}`, `pods${number}`];
   await ip(`link add ${bridge} type bridge`, `address add ${block}.${GATEWAY}/24 dev ${bridge}`, `link set ${bridge} up`);
   await ip(`address replace ${API_SERVICE}/32 dev lo`);

@@ -1,7 +1,6 @@
 /** Runs a server process for a test, with a log file. It is stopped by its process id. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export type Service = {
@@ -73,16 +72,4 @@ export async function waitForService<T>(service: Service, wanted: () => Promise<
     if (performance.now() > endMs) throw new Error(`${service.name} is not ready after ${patienceMs / 1000} s:\n${logTail(service)}`);
     await sleep(100);
   }
-}
-
-/** A port that was free a moment ago. */
-export function freePort(address = '127.0.0.1'): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer();
-    server.once('error', reject);
-    server.listen({ host: address, port: 0 }, () => {
-      const found = server.address();
-      server.close(() => (typeof found === 'object' && found !== null ? resolve(found.port) : reject(new Error('no port'))));
-    });
-  });
 }

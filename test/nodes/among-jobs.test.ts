@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { V1NodeList, V1PodList } from '@kubernetes/client-node';
+import { waitUntil } from '../support/wait.ts';
 import { type Client, type Lake, sharedLake } from './lake.ts';
-import { waitUntil } from './wait.ts';
 
 /** How much memory a job leaves. A storage pod and its guard request 1072 MiB, the operator's pod 128 MiB. */
 const LEFT = { 'nothing to the store': 200, 'nothing to the operator': 1100 } as const;

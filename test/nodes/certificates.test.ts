@@ -8,8 +8,8 @@ import type { V1Secret } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { Authority } from '../certificates.ts';
 import { condition } from '../kube/kube-cluster.ts';
+import { waitUntil } from '../support/wait.ts';
 import { isWhole, sharedLake } from './lake.ts';
-import { waitUntil } from './wait.ts';
 
 const SECRET = 'lake-tls';
 

@@ -11,11 +11,11 @@ import type { ClusterStatus, MemberStatus } from '../../operator/api/status.ts';
 import { condition } from '../kube/kube-cluster.ts';
 import { inNetworkOf } from '../kube/pod-network.ts';
 import { untilParentEnds } from '../kube/service.ts';
+import { WAIT_TIMEOUT_MS, waitUntil } from '../support/wait.ts';
 import type { Said } from './client.ts';
 import { commandsOf } from './page.ts';
 import type { RealNode } from './real-node.ts';
 import { type RealNodes, sharedNodes } from './real-nodes.ts';
-import { PATIENCE_MS, waitUntil } from './wait.ts';
 
 export type Client = AsyncDisposable & {
   /** Requests so far that failed, or that returned wrong bytes. */
@@ -88,7 +88,7 @@ async function make(): Promise<Lake> {
         const object = await get();
         const tookMs = performance.now() - startedMs;
         if (object.status !== undefined && wanted(object.status, object)) return Math.round(tookMs / 100) / 10;
-        if (tookMs > PATIENCE_MS) {
+        if (tookMs > WAIT_TIMEOUT_MS) {
           const pods = await kubectl('get', 'pods', '-o', 'wide');
           throw new Error(`waited for ${what} in vain: ${JSON.stringify(object.status, null, 1)}\n${pods}`);
         }

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { stringify } from 'smol-toml';
 import { packagesFolder } from '../provision/node-tools.mjs';
 
-/** Variables that test/nodes/run.ts sets: the cgroup for all nodes, and the machine's own network, where images are built. */
+/** The variable in which test/nodes/run.ts names the cgroup for all nodes. */
 export const CGROUP = 'OPENLAKE_NODES_CGROUP';
-export const MACHINE_NETWORK = 'OPENLAKE_NODES_MACHINE_NETWORK';
 
 /** The network of the nodes. It exists only in network namespaces that the tests make. */
 export const LAN = { gateway: '198.18.0.1', registryPort: 5000, pods: '198.18.0.0/16' } as const;

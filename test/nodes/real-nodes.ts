@@ -1,5 +1,5 @@
 /**
- * Starts a real control plane with real nodes on this machine, once for all tests of a process. test/nodes/run.ts makes their network,
+ * Starts a real control plane with real nodes on this machine, once for all tests of a process. test/nodes/run.ts makes their
  * folder and cgroup, and removes them.
  */
 import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
@@ -13,11 +13,11 @@ import { type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 import { toolPath } from '../provision/go-tools.mjs';
 import { pauseImage } from '../provision/node-tools.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
+import { waitUntil } from '../support/wait.ts';
 import { makeCgroup } from './cgroups.ts';
-import { CGROUP, LAN, MACHINE_NETWORK } from './node-files.ts';
+import { CGROUP, LAN } from './node-files.ts';
 import { createNode, type RealNode } from './real-node.ts';
 import { serveImages } from './registry.ts';
-import { waitUntil } from './wait.ts';
 
 export const root: string = join(import.meta.dirname, '..', '..');
 
@@ -28,16 +28,16 @@ export type RealNodes = AsyncDisposable & {
   readonly shell: (lines: readonly string[]) => Promise<Finished>;
 };
 
-/** `docker` for the commands of the documents. It runs in the machine's own network, as it needs the package registries. */
+/** `docker` for the commands of the documents. The images were built before the tests, so it needs no registry. */
 const DOCKER = `#!/bin/sh
-HOME="${homedir()}" exec nsenter --net="$${MACHINE_NETWORK}" "${process.execPath}" "${join(import.meta.dirname, 'docker.ts')}" "$@"
+HOME="${homedir()}" exec "${process.execPath}" "${join(import.meta.dirname, 'docker.ts')}" "$@"
 `;
 
 const addressOf = (number: number): string => `198.18.0.${10 + number}`;
 
 async function start(count: number): Promise<RealNodes> {
   const cgroup = process.env[CGROUP];
-  if (cgroup === undefined) throw new Error('Nodes need a network of their own: run these tests with node test/nodes/run.ts NAME');
+  if (cgroup === undefined) throw new Error('Nodes need a cgroup of their own: run these tests with npm test -- NAME');
   const bridge = ['link add lan type bridge', `address add ${LAN.gateway}/24 dev lan`, 'link set lan up'];
   for (const words of bridge) await runProgram('ip', { args: words.split(' ') });
   await runProgram('sysctl', { args: ['-qw', 'net.ipv4.ip_forward=1'] });

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import { condition } from '../kube/kube-cluster.ts';
+import { waitUntil } from '../support/wait.ts';
 import { commandsOf } from './page.ts';
 import { sharedNodes } from './real-nodes.ts';
-import { waitUntil } from './wait.ts';
 
 const EXAMPLE = 'kubectl -n openlake apply -f helm/examples/one-node.yaml';
 

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { V1Pod, V1Secret, V1Service } from '@kubernetes/client-node';
 import { Authority } from '../certificates.ts';
+import { waitUntil } from '../support/wait.ts';
 import { isWhole, type Lake, sharedLake } from './lake.ts';
-import { waitUntil } from './wait.ts';
 
 const TEAMS = ['red', 'blue'] as const;
 const IMAGE = 'registry.example.com/openlake/node:0.2.0';

@@ -8,13 +8,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { npmCache } from '../provision/npm-cache.mjs';
 import { nodeFolders, outside, root, storeObject } from './outside.ts';
 
 /** People's folders have spaces. */
 const base = mkdtempSync(join(tmpdir(), 'openlake outside '));
 after(() => rmSync(base, { recursive: true, force: true }));
 
-const QUICK = ['--prefer-offline', '--no-audit', '--no-fund'];
+/** By the environment, so that it also applies to the npm that prepares a Git dependency. */
+const OFFLINE = { npm_config_offline: 'true', npm_config_cache: npmCache, npm_config_audit: 'false', npm_config_fund: 'false' };
 
 const checkout = outside(root, nodeFolders.own);
 
@@ -23,8 +25,8 @@ test('the package that npm makes of the checkout runs in an empty folder, with a
   const file = readdirSync(base).find((name) => name.endsWith('.tgz'));
   assert.ok(file !== undefined);
 
-  const user = outside(join(base, 'from a file'), nodeFolders.own);
-  await user.run('npm', 'install', ...QUICK, join(base, file));
+  const user = outside(join(base, 'from a file'), nodeFolders.own, OFFLINE);
+  await user.run('npm', 'install', join(base, file));
   const content = readdirSync(join(user.folder, 'node_modules', 'openlake'), { recursive: true, encoding: 'utf8' });
   assert.deepEqual(
     content.filter((name) => /\.ts$|tests?\b|target/.test(name)),
@@ -50,11 +52,12 @@ test('a git address installs in an empty folder; the data plane is compiled by t
 
   const cache = join(base, 'cache');
   const user = outside(join(base, 'from git'), nodeFolders.own, {
+    ...OFFLINE,
     XDG_CACHE_HOME: cache,
     CARGO_TARGET_DIR: process.env['CARGO_TARGET_DIR'] ?? join(root, 'native', 'target'),
     OPENLAKE_TARGET_PREPARED: '1',
   });
-  await user.run('npm', 'install', ...QUICK, `git+${pathToFileURL(repository).href}`);
+  await user.run('npm', 'install', `git+${pathToFileURL(repository).href}`);
   // Cargo goes by the time of files, which npm sets to now; their content is what the checkout's data plane was compiled from.
   await checkout.run('node', 'native/build.mjs');
   await user.run('find', 'node_modules/openlake/native', '-type', 'f', '-exec', 'touch', '--date=2000-01-01', '{}', '+');

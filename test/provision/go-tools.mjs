@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { whyNoGo } from './machine.mjs';
 
 const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const tests = fileURLToPath(new URL('../', import.meta.url));
@@ -118,19 +119,11 @@ export function toolPath(name) {
 }
 
 /**
- * Why the tools of some groups that are not built yet cannot be built here; undefined when they can, or all are there.
- * @param {readonly string[]} [groups]
+ * Why the tools of some groups are unavailable; undefined if they are cached or can be built.
+ * @param {readonly string[]} groups
  */
-export function whyNoGo(groups = KUBE_GROUPS) {
-  const absent = groups.flatMap((group) =>
-    GROUPS[group].filter(({ name }) => !existsSync(join(folderOf(group), name))).map(({ name }) => name),
-  );
-  if (absent.length === 0) return undefined;
-  const answer = spawnSync('go', ['env', 'GOVERSION'], { encoding: 'utf8', env: { ...process.env, GOTOOLCHAIN: 'local' } });
-  const match = /go1\.(\d+)/.exec(answer.stdout ?? '');
-  if (answer.status === 0 && match !== null && Number(match[1]) >= 26) return undefined;
-  const seen = answer.status === 0 ? `found ${answer.stdout.trim()}` : 'found none on PATH';
-  return `Go 1.26 or newer (${seen}), to build ${absent.join(', ')}; or a cache with these at OPENLAKE_TEST_CACHE`;
+export function whyNoTools(groups) {
+  return groups.every((group) => GROUPS[group].every(({ name }) => existsSync(join(folderOf(group), name)))) ? undefined : whyNoGo();
 }
 
 /**
@@ -138,8 +131,8 @@ export function whyNoGo(groups = KUBE_GROUPS) {
  * @param {readonly ('kubernetes'|'helm'|'kubeconform'|'kubelet'|'containerd'|'minio')[]} [groups]
  */
 export function buildGoTools(groups = KUBE_GROUPS) {
-  const reason = whyNoGo(groups);
-  if (reason !== undefined) throw new Error(`${groups.join(', ')} need ${reason}`);
+  const reason = whyNoTools(groups);
+  if (reason !== undefined) throw new Error(`Building ${groups.join(', ')} ${reason}`);
   for (const group of groups) {
     const folder = folderOf(group);
     for (const { name, from, why, flags = [], tags = '' } of GROUPS[group]) {

@@ -48,8 +48,7 @@ export function makePythonEnvironment(packages, why) {
   const made = spawnSync('python3', words, { encoding: 'utf8' });
   if (made.status !== 0) {
     // Debian's python3 comes without it.
-    const apt = process.getuid?.() === 0 ? 'apt-get' : 'sudo apt-get';
-    run('sh', ['-c', `${apt} update -qq && ${apt} install -y -qq python3-venv`]);
+    run('sh', ['-c', 'apt-get update -qq && apt-get install -y -qq python3-venv']);
     run('python3', words);
   }
   const pip = ['--python', join(folder, 'bin', 'python'), '--disable-pip-version-check'];
@@ -57,4 +56,7 @@ export function makePythonEnvironment(packages, why) {
   writeFileSync(join(folder, 'ready'), '');
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) makePythonEnvironment([AWS_CLI, BOTO3], 'real S3 clients for the whole-path tests');
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  makePythonEnvironment([AWS_CLI, BOTO3], 'real S3 clients for the whole-path tests');
+  makePythonEnvironment([RUFF], 'the linter of Python');
+}

@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { apis } from '../../../node/iam/operations.ts';
 import { operations } from '../../../node/s3/operations.ts';
 import { readSource } from '../../architecture/sources.ts';
-import { random, seed } from '../../random.ts';
+import { random, seed } from '../../support/random.ts';
 import type { Reply } from '../signed-request.ts';
 import { isAllowed, type Principal } from './evaluator.ts';
 import { queryRequest } from './iam-cases.ts';

@@ -5,7 +5,7 @@ import { makeMasterKey } from '../../../node/config/master-keys.ts';
 import { compareConfigs, takeLiveKeys } from '../../../node/config/reload.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { nodeTables } from '../../../node/main/node-tables.ts';
-import { random, seed } from '../../random.ts';
+import { random, seed } from '../../support/random.ts';
 import { sampleConfig } from './sample-config.ts';
 
 const base = sampleConfig();

@@ -24,7 +24,7 @@ import {
   pemOf,
   purposes,
 } from '../../certificate-builder.ts';
-import { random, seed } from '../../random.ts';
+import { random, seed } from '../../support/random.ts';
 
 const CASES = 200;
 const DAMAGES = 600;

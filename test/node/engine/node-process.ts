@@ -1,10 +1,10 @@
 /**
  * Real storage nodes as processes on this machine: a configuration in a folder of their own, node/main.ts run over it.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,12 +14,13 @@ import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
 import { layoutPool } from '../../../node/layout/layout.ts';
+import { reservePorts } from '../../support/ports.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 
 const MAIN = fileURLToPath(new URL('../../../node/main.ts', import.meta.url));
 /** Long enough for a loaded machine; a node that is ready earlier is noticed earlier. */
 const READY_TIMEOUT_MS = 60_000;
-const WAIT_MS = 30_000;
 const POLL_MS = 50;
 
 export type ClusterShape = {
@@ -34,7 +35,7 @@ export type ClusterShape = {
 /** Configurations of a whole 2+2 cluster on 127.0.0.1, below `folder`. */
 export async function clusterConfigs(folder: string, shape: ClusterShape): Promise<NodeConfig[]> {
   const base = sampleConfig();
-  const ports = await freePorts(shape.nodes * 3);
+  const ports = await reservePorts(shape.nodes * 3);
   const nodes = Array.from({ length: shape.nodes }, (_, id) => {
     const [s3_port = 0, peer_port = 0, admin_port = 0] = ports.slice(id * 3);
     return { id, address: '127.0.0.1', s3_port, peer_port, admin_port };
@@ -72,23 +73,7 @@ export function temporaryFolder(): Disposable & { readonly path: string } {
 
 /** Waits until `check` holds; fails with `what` when that takes too long. */
 export async function until(check: () => Promise<boolean>, what: string): Promise<void> {
-  const endMs = performance.now() + WAIT_MS;
-  while (!(await check())) {
-    if (performance.now() > endMs) throw new Error(`waited in vain for: ${what}`);
-    await sleep(POLL_MS);
-  }
-}
-
-/** Ports that were free a moment ago. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === 'object' && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
+  await waitUntil(what, check);
 }
 
 /** An SDK client, with its defaults, of the node that listens as `config` says. */

@@ -17,8 +17,6 @@ const PAUSED = 200;
 const GROUP = 50;
 /** So many are read to their end; the others are closed. */
 const READ_ON = 20;
-/** A request that waited for a paused client would need longer, also on a loaded machine. */
-const SOON_MS = 5000;
 
 const hashOf = (bytes: Uint8Array): string => createHash('sha1').update(bytes).digest('hex');
 
@@ -27,7 +25,9 @@ test('paused downloads keep nobody out, and go on where they stopped', async () 
   using clients = new DisposableStack();
   const [base] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(base !== undefined);
-  const config = { ...base, io: { ...base.io, memory_bytes: 256 * 1024 ** 2 } };
+  // The paused clients never time out, so a request that waited for their memory would be refused, and the client does not retry.
+  const limits = { ...base.limits, body_timeout_ms: 3_600_000, idle_timeout_ms: 3_600_000 };
+  const config = { ...base, limits, io: { ...base.io, memory_bytes: 256 * 1024 ** 2 } };
   await using node = new NodeProcess(folder.path, config);
   await node.ready();
   const client = clientOf(config, { maxAttempts: 1 });
@@ -56,12 +56,9 @@ test('paused downloads keep nobody out, and go on where they stopped', async () 
 
   const small = bytes.subarray(0, SMALL_BYTES);
   for (let index = 0; index < 10; index += 1) {
-    const begunMs = performance.now();
     await client.send(new PutObjectCommand({ Bucket: 'bucket', Key: 'small', Body: small }));
     const { Body } = await client.send(new GetObjectCommand({ Bucket: 'bucket', Key: 'small' }));
     assert.equal((await Body?.transformToByteArray())?.length, SMALL_BYTES);
-    const tookMs = performance.now() - begunMs;
-    assert.ok(tookMs < SOON_MS, `a PUT and a GET took ${tookMs} ms`);
   }
 
   const expected = hashOf(bytes);

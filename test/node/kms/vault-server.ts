@@ -1,11 +1,12 @@
 /** A real Vault in development mode on a free port of this machine, with a transit engine. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vaultPath } from '../../provision/vault.mjs';
+import { reservePort } from '../../support/ports.ts';
 
 export const ROOT_TOKEN = 'root-of-the-test';
 /** Why there is no Vault; undefined if there is one. */
@@ -17,19 +18,9 @@ export type VaultServer = AsyncDisposable & {
   readonly call: (method: string, path: string, body?: object) => Promise<Readonly<Record<string, unknown>>>;
 };
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const place = server.address();
-  server.close();
-  await once(server, 'close');
-  if (place === null || typeof place === 'string') throw new Error('the test got no port');
-  return place.port;
-}
-
 export async function startVault(): Promise<VaultServer> {
   const home = mkdtempSync(join(tmpdir(), 'openlake-vault-'));
-  const listen = `127.0.0.1:${await freePort()}`;
+  const listen = `127.0.0.1:${await reservePort()}`;
   const options = [`-dev-root-token-id=${ROOT_TOKEN}`, `-dev-listen-address=${listen}`, '-dev-no-store-token'];
   const child = spawn(vaultPath, ['server', '-dev', ...options], { env: { HOME: home }, stdio: 'ignore' });
   const ended = once(child, 'exit');

@@ -1,11 +1,12 @@
 /** What `kubectl port-forward` dials, localhost of the host: served where it is free, left alone where it is not. */
+
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import net from 'node:net';
 import { test } from 'node:test';
 import { createLog } from '../../../node/main/log.ts';
 import { loopbackOf, openLoopback } from '../../../node/main/loopback.ts';
-import { freePort } from '../../kube/service.ts';
+import { reservePort } from '../../support/ports.ts';
 
 /** An address of the host that nothing here binds. */
 const at = (port: number): string => `192.0.2.1:${port}`;
@@ -23,7 +24,7 @@ test('a node answers at loopback too, unless it does already', () => {
 
 test('the admin API is reached at loopback, S3 is told where it may listen', async () => {
   const admin = http.createServer((_request, response) => response.end('admin'));
-  const [s3Port, adminPort] = [await freePort(), await freePort()];
+  const [s3Port, adminPort] = [await reservePort(), await reservePort()];
   const { lines, log } = recordLog();
   const loopback = await openLoopback({ s3: at(s3Port), admin: at(adminPort) }, { admin, log });
   try {

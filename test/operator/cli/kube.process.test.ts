@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { stringify } from 'yaml';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { type Outcome, openlake } from '../local/openlake.ts';
 import { createResource, isDone, place, startOperator } from '../main/running-operator.ts';

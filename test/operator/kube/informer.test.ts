@@ -5,7 +5,7 @@ import type { KubernetesObject } from '@kubernetes/client-node';
 import { createClient } from '../../../operator/kube/client.ts';
 import { type Informer, startInformer } from '../../../operator/kube/informer.ts';
 import { resources } from '../../../operator/kube/resources.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 
 const collection = '/api/v1/namespaces/ns/pods';

@@ -5,22 +5,24 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Lease } from '@kubernetes/client-node';
 import { createClient } from '../../../operator/kube/client.ts';
 import { type Leadership, microTime, startElection } from '../../../operator/kube/leader.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually, WAIT_TIMEOUT_MS } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 
-/** A busy machine may keep a renewal waiting for half a second. */
-const times = { durationMs: 2000, deadlineMs: 1500, periodMs: 50 };
+/** No Lease expires and no renewal is late unless a test shortens these, so the speed of the machine decides nothing. */
+const times = { durationMs: 3_600_000, deadlineMs: 1_800_000, periodMs: 50 };
+/** Ends a test that waits for an hour. */
+const HANG = { timeout: WAIT_TIMEOUT_MS };
 const place = { collection: '/apis/coordination.k8s.io/v1/namespaces/ns/leases', name: 'operator' };
 
 /** Ends with the test, whatever becomes of that. */
-function elect(kube: FakeKube, identity: string, stack: AsyncDisposableStack): Leadership {
-  const options = { name: 'operator', namespace: 'ns', identity, onError: () => undefined, ...times };
+function elect(kube: FakeKube, identity: string, stack: AsyncDisposableStack, shortened: Partial<typeof times> = {}): Leadership {
+  const options = { name: 'operator', namespace: 'ns', identity, onError: () => undefined, ...times, ...shortened };
   return stack.adopt(startElection(createClient(kube.config), options), (leadership) => leadership.release());
 }
 
 const holder = (kube: FakeKube): string | undefined => (kube.store.get(place) as V1Lease | undefined)?.spec?.holderIdentity;
 
-test('one of two leads; when it lets go the other takes over at once', async () => {
+test('one of two leads; when it lets go the other takes over at once', HANG, async () => {
   await using kube = await startFakeKube();
   await using stack = new AsyncDisposableStack();
   const first = elect(kube, 'a', stack);
@@ -30,10 +32,8 @@ test('one of two leads; when it lets go the other takes over at once', async () 
   assert.ok(first.isLeader() && !second.isLeader());
   assert.ok(first.renewedMsAgo() < times.deadlineMs);
   assert.equal(second.renewedMsAgo(), Number.POSITIVE_INFINITY);
-  const startedMs = performance.now();
   await first.release();
   await second.acquired;
-  assert.ok(performance.now() - startedMs < times.durationMs, 'had to wait for the Lease to run out');
   assert.ok(!first.isLeader());
   assert.equal(holder(kube), 'b');
   assert.equal((kube.store.get(place) as V1Lease).spec?.leaseTransitions, 1);
@@ -52,21 +52,19 @@ test('a holder that vanished is followed after the duration, by the clock of who
     spec: { holderIdentity: 'gone', renewTime },
   });
   const startedMs = performance.now();
-  const next = elect(kube, 'b', stack);
+  const next = elect(kube, 'b', stack, { durationMs: 500 });
   await next.acquired;
-  assert.ok(performance.now() - startedMs >= times.durationMs);
+  assert.ok(performance.now() - startedMs >= 500);
   await next.release();
 });
 
-test('a holder that cannot renew has lost before another can take it', async () => {
+test('a holder that cannot renew has lost before another can take it', HANG, async () => {
   await using kube = await startFakeKube();
   await using stack = new AsyncDisposableStack();
-  const first = elect(kube, 'a', stack);
+  const first = elect(kube, 'a', stack, { deadlineMs: 500 });
   await first.acquired;
   kube.fail('/leases/operator', { status: 500, reason: 'InternalError', times: 1_000_000 });
-  const startedMs = performance.now();
   await first.lost;
-  assert.ok(performance.now() - startedMs < times.durationMs);
   assert.equal(first.isLeader(), false);
 });
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { createQueue, type WorkResult } from '../../../operator/kube/queue.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 
 test('keys that are added while they wait are worked on once', async () => {
   const worked: string[] = [];
@@ -75,14 +75,13 @@ test('an earlier time wins over a later one, and adding now over both', async ()
       return { kind: 'done' };
     },
   });
-  const startedMs = performance.now();
-  queue.addAfter('a', 60_000);
+  queue.addAfter('a', 3_600_000);
   queue.addAfter('a', 30);
   await eventually(() => worked.length === 1);
-  assert.ok((worked[0] ?? 0) - startedMs < 10_000);
-  queue.addAfter('a', 60_000);
+  queue.addAfter('a', 3_600_000);
   queue.add('a');
   await eventually(() => worked.length === 2);
+  assert.equal(queue.depth(), 0);
   await queue.stop();
 });
 

@@ -1,12 +1,13 @@
 /** Runs the `openlake` command, with fixture-application in place of the storage node. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import type { StatusReport } from '../../../operator/local/status.ts';
+import { waitForValue } from '../../support/wait.ts';
 import { sampleDocument } from '../sample-cluster.ts';
 
 const root = path.resolve(import.meta.dirname, '../../..');
@@ -58,12 +59,7 @@ export async function statusOf(data: string): Promise<StatusReport> {
   return JSON.parse(output) as StatusReport;
 }
 
-/** Repeats a request until `condition` holds. Fails with the last answer after a time that is enough for a slow machine. */
-export async function until(data: string, condition: (report: StatusReport) => boolean): Promise<StatusReport> {
-  for (let attempt = 0; ; attempt += 1) {
-    const report = await statusOf(data);
-    if (condition(report)) return report;
-    if (attempt > 150) throw new Error(`the condition never held: ${JSON.stringify(report, null, 2)}`);
-    await sleep(200);
-  }
+/** Polls the status until `condition` holds. */
+export function until(data: string, condition: (report: StatusReport) => boolean): Promise<StatusReport> {
+  return waitForValue(condition.toString(), () => statusOf(data), condition);
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { createClusterMetrics } from '../../../operator/main/cluster-metrics.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { startFakeKube } from '../fake-kube/fake-kube.ts';
 import { createResource, isDone, place, startOperator } from './running-operator.ts';
 

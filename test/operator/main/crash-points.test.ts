@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import { children, createResource, EXPECTED, isDone, place, startOperator, status } from './running-operator.ts';
 

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterRules, leaseRules, namespaceRules } from '../../../operator/kube/permissions.ts';
 import { definedSchema, OPENAPI_PATH } from '../../../operator/main/crd-check.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { startFakeKube } from '../fake-kube/fake-kube.ts';
 import { children, condition, createResource, EXPECTED, isDone, place, startOperator, status } from './running-operator.ts';
 

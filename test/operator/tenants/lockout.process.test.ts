@@ -6,7 +6,7 @@ import type { StorageClient } from '../../../operator/tenants/storage-client.ts'
 import { listNamespaceUsers } from '../../../operator/tenants/user/namespace-users.ts';
 import { revokeBucket } from '../../../operator/tenants/user/revoke-bucket.ts';
 import { createUser } from '../../../operator/tenants/user/user-owner.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { bucket, HOME, mayList, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const lockedOut = async ({ storage }: RunningTenants): Promise<readonly string[]> =>

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { PutObjectCommand } from '@aws-sdk/client-s3';
 import { createStorageClient, type StorageClient } from '../../../operator/tenants/storage-client.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { bucket, HOME, mayList, type Resource, type RunningTenants, runTenants, user } from './running-tenants.ts';
 
 const policyOf = (name: string, statement: object): object => ({

@@ -8,7 +8,7 @@ import { startCaches } from '../../../operator/observe/caches.ts';
 import { createStorageClient, type StorageClient } from '../../../operator/tenants/storage-client.ts';
 import { startTenants, type Tenants } from '../../../operator/tenants/tenants.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder } from '../../node/engine/node-process.ts';
-import { eventually } from '../fake-kube/eventually.ts';
+import { eventually } from '../../support/wait.ts';
 import { type FakeKube, startFakeKube } from '../fake-kube/fake-kube.ts';
 import type { Place } from '../fake-kube/store.ts';
 

@@ -1,7 +1,7 @@
 /** A supervised pod: it is ready by its probes, restarted when it ends, and killed if it does not stop. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -9,6 +9,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalPod } from '../../../../operator/local/pods/pod.ts';
 import { type PodEvent, SupervisedPod } from '../../../../operator/local/pods/supervised-pod.ts';
 import type { HttpProbe } from '../../../../operator/local/process/probe.ts';
+import { reservePort } from '../../../support/ports.ts';
+import { eventually } from '../../../support/wait.ts';
 
 /** A program that serves /live and /ready, until POST /break-live or /break-ready makes them fail. */
 const program = `
@@ -22,19 +24,11 @@ process.on('SIGTERM', () => { if (process.env.STUBBORN === undefined) process.ex
 console.log('run');
 `;
 
-async function freePort(): Promise<number> {
-  const server = net.createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as net.AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
-
 type Supervised = { readonly pod: SupervisedPod; readonly events: PodEvent[]; readonly port: number; readonly logFile: string };
 
 async function supervise(context: TestContext, change: Partial<LocalPod> = {}): Promise<Supervised> {
   const folder = mkdtempSync(path.join(os.tmpdir(), 'openlake-pod-'));
-  const port = await freePort();
+  const port = await reservePort();
   const probe = (name: string): HttpProbe => ({
     address: '127.0.0.1',
     port,
@@ -69,13 +63,6 @@ async function supervise(context: TestContext, change: Partial<LocalPod> = {}): 
   return { pod, events, port, logFile };
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  for (let attempt = 0; !condition(); attempt += 1) {
-    assert.ok(attempt < 1200, 'the condition never held');
-    await sleep(25);
-  }
-}
-
 function tell(port: number, what: string): Promise<Response> {
   return fetch(`http://127.0.0.1:${port}/${what}`, { method: 'POST' });
 }
@@ -85,7 +72,7 @@ test('a pod becomes ready by its probes and stops within its grace', async (cont
   assert.equal(pod.state.phase, 'Stopped');
   pod.start();
   assert.equal(pod.state.phase, 'Starting');
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   assert.equal(pod.state.phase, 'Running');
   pod.start();
   await pod.stop();
@@ -102,9 +89,9 @@ test('a pod becomes ready by its probes and stops within its grace', async (cont
 test('a pod that is not ready any more is left running', async (context) => {
   const { pod, events, port } = await supervise(context);
   pod.start();
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   await tell(port, 'ready');
-  await until(() => !pod.state.ready);
+  await eventually(() => !pod.state.ready);
   assert.equal(pod.state.phase, 'Running');
   assert.equal(events.at(-1)?.kind, 'unready');
 });
@@ -112,10 +99,10 @@ test('a pod that is not ready any more is left running', async (context) => {
 test('a pod whose liveness fails is ended and started again', async (context) => {
   const { pod, events, port } = await supervise(context);
   pod.start();
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   const before = pod.state.process?.pid;
   await tell(port, 'live');
-  await until(() => pod.state.restarts === 1 && pod.state.ready);
+  await eventually(() => pod.state.restarts === 1 && pod.state.ready);
   assert.notEqual(pod.state.process?.pid, before);
   assert.deepEqual(
     events.map((event) => event.kind),
@@ -126,7 +113,7 @@ test('a pod whose liveness fails is ended and started again', async (context) =>
 test('a pod that ignores SIGTERM is killed when its grace is over', async (context) => {
   const { pod } = await supervise(context, { env: { STUBBORN: '1' } });
   pod.start();
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   await pod.stop();
   assert.equal(pod.state.lastExit?.signal, 'SIGKILL');
 });
@@ -134,7 +121,7 @@ test('a pod that ignores SIGTERM is killed when its grace is over', async (conte
 test('a pod that was stopped while it waited for its restart stays stopped', async (context) => {
   const { pod } = await supervise(context, { args: ['-e', 'console.error("cannot"); process.exit(7)'] });
   pod.start();
-  await until(() => pod.state.phase === 'BackOff');
+  await eventually(() => pod.state.phase === 'BackOff');
   assert.equal(pod.state.lastExit?.code, 7);
   await pod.stop();
   await sleep(1200);
@@ -144,17 +131,17 @@ test('a pod that was stopped while it waited for its restart stays stopped', asy
 test('a command that does not exist counts as an end', async (context) => {
   const { pod } = await supervise(context, { command: '/nonexistent/program' });
   pod.start();
-  await until(() => pod.state.phase === 'BackOff');
+  await eventually(() => pod.state.phase === 'BackOff');
   assert.equal(pod.state.lastExit?.code, 127);
 });
 
 test('the log keeps the lines of every run and says where the last one begins', async (context) => {
   const { pod, logFile } = await supervise(context);
   pod.start();
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   await pod.stop();
   pod.start();
-  await until(() => pod.state.ready);
+  await eventually(() => pod.state.ready);
   assert.equal(readFileSync(logFile, 'utf8'), 'run\nrun\n');
   assert.equal(pod.logOffset, 4);
 });

@@ -11,7 +11,7 @@ import { SpecSchema } from '../../../../operator/api/cluster.ts';
 import { desiredLayout } from '../../../../operator/desired/layout.ts';
 import { readState } from '../../../../operator/local/directory/state-file.ts';
 import { LocalError } from '../../../../operator/local/local-error.ts';
-import { random, seed } from '../../../random.ts';
+import { random, seed } from '../../../support/random.ts';
 import { sampleCluster, sampleDocument } from '../../sample-cluster.ts';
 import { latch, network, original, prepare, ranOnce } from '../directory-that-ran.ts';
 

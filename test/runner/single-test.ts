@@ -1,13 +1,9 @@
-/**
- * One test by its name: the path of a file, the file's name, the name of a Rust test, or a part of either. It runs as its stage would run
- * it, as tests of some folders need a network or a control plane of their own.
- */
-import { existsSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
-import { readSource, root, sourceFiles } from './architecture/sources.ts';
-import { type Stage, stages } from './stages.ts';
+/** Finds one test by the path of its file, the file's name, the name of a Rust test, or a part of either. */
+import { basename, relative, resolve } from 'node:path';
+import { readSource, root, sourceFiles } from '../architecture/sources.ts';
+import type { Job } from './job.ts';
 
-/** So many tests are listed where several fit. */
+/** The maximum number of candidates that an error lists. */
 const MOST_LISTED = 12;
 
 type Found = {
@@ -70,31 +66,22 @@ function cargoTest({ path, only }: Found): readonly string[] {
   return ['cargo', 'test', '--manifest-path', `${workspace}/Cargo.toml`, ...crateWords, ...target, ...(filter === '' ? [] : [filter])];
 }
 
-/** How one file of the TypeScript tests runs: as in its stage, without the other files, or by what runs its folder. */
-function nodeTest(path: string): Pick<Stage, 'commands' | 'compiles'> {
-  const stage = stages.find(({ commands }) => commands.some((command) => command.includes(path)));
-  if (stage !== undefined) {
-    const commands = stage.commands.map((command) => command.filter((word) => word === path || !word.endsWith('.test.ts')));
-    return { ...stage, commands };
-  }
-  const runner = join(dirname(path), 'run.ts');
-  const command = existsSync(join(root, runner)) ? [runner, nameOf(path)] : ['--test', path];
-  return { commands: [[process.execPath, ...command]] };
-}
-
-/** A stage of the one test that a name means, or why there is none. */
-export function singleTest(name: string): Stage | { readonly problem: string } {
+/** The job of the one test that a name means; none if nothing matches. A Rust test compiles only its own target. */
+export function singleTest(name: string, jobs: readonly Job[]): readonly Job[] | { readonly problem: string } {
   const found = findTests(name);
   const [first] = found;
-  if (first === undefined) {
-    const known = ['check', 'core', ...stages.map((stage) => stage.name)].join(', ');
-    return { problem: `No test is called '${name}', and no stage: those are ${known}.` };
-  }
+  if (first === undefined) return [];
   if (found.length > 1) {
     const more = found.length > MOST_LISTED ? [`and ${found.length - MOST_LISTED} more`] : [];
     const listed = [...found.slice(0, MOST_LISTED).map(({ path }) => path), ...more];
-    return { problem: [`'${name}' fits ${found.length} test files, name one of them:`, ...listed].join('\n  ') };
+    return { problem: [`'${name}' matches ${found.length} test files, name one of them:`, ...listed].join('\n  ') };
   }
-  const how = first.path.endsWith('.rs') ? { commands: [cargoTest(first)], compiles: true as const } : nodeTest(first.path);
-  return { ...how, name: first.path, kind: 'test', lane: 'waiting' };
+  if (first.path.endsWith('.ts')) {
+    // A job can run several files that share a cluster.
+    const isKept = (word: string): boolean => word === first.path || !word.endsWith('.test.ts');
+    const job = jobs.find(({ command }) => command.includes(first.path));
+    return job === undefined ? [] : [{ ...job, name: first.path, command: job.command.filter(isKept) }];
+  }
+  const how = { command: cargoTest(first), usesAllCores: true, needs: ['crates'], uses: ['libfabric'] } as const;
+  return [{ name: first.only ?? first.path, stage: 'rust', suite: 'all', ...how }];
 }

@@ -1,0 +1,64 @@
+/**
+ * What the tests need of the machine and cannot install: root, namespaces, compilers. Each `whyNo` function returns the reason why its
+ * subject is unavailable, or undefined. Plain JavaScript, because the machine's own Node may be as old as 20.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+
+/**
+ * Whether a command is on the path, or a file exists.
+ * @param {string} command
+ */
+export function isInstalled(command) {
+  return command.startsWith('/') ? existsSync(command) : spawnSync('sh', ['-c', `command -v ${command}`]).status === 0;
+}
+
+export function isRoot() {
+  return process.getuid?.() === 0;
+}
+
+/**
+ * @param {string} command
+ * @returns {string | undefined}
+ */
+export function whyNoCommand(command) {
+  return isInstalled(command) ? undefined : `needs ${command}, which is not installed`;
+}
+
+/** @returns {string | undefined} */
+export function whyNoGo() {
+  const answer = spawnSync('go', ['env', 'GOVERSION'], { encoding: 'utf8', env: { ...process.env, GOTOOLCHAIN: 'local' } });
+  if (Number(/go1\.(\d+)/.exec(answer.stdout ?? '')?.[1]) >= 26) return undefined;
+  return `needs Go 1.26 or newer (found ${answer.status === 0 ? answer.stdout.trim() : 'none'})`;
+}
+
+/**
+ * @param {readonly string[]} words Arguments of `unshare`.
+ * @returns {string | undefined}
+ */
+function whyNoNamespaces(words) {
+  if (process.platform !== 'linux') return `needs Linux (this is ${process.platform})`;
+  if (!isRoot()) return 'needs root';
+  const tried = spawnSync('unshare', words, { encoding: 'utf8' });
+  const output = `${tried.stdout ?? ''}${tried.stderr ?? ''}${tried.error?.message ?? ''}`.trim().replaceAll('\n', '; ');
+  return tried.status === 0 ? undefined : `needs privileges that this machine denies: ${output}`;
+}
+
+/** Root in an unprivileged container is not enough. */
+export function whyNoRoot() {
+  return whyNoNamespaces(['--net', '--mount', '--pid', '--fork', '--mount-proc', 'true']);
+}
+
+/** Tries what a node's first process does: namespaces, mounts shared below, an overlay, a cgroup. */
+const TRIAL = `
+mount --make-rshared / || { echo 'no mount can be changed, even in a namespace of its own'; exit 1; }
+mount -t tmpfs tmpfs /mnt && cd /mnt && mkdir lower upper work all
+mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay all || { echo 'the kernel mounts no overlay'; exit 1; }
+! command -v ip >/dev/null || ip link add trial type bridge || { echo 'no bridge can be made, even in a network of its own'; exit 1; }
+for controller in /sys/fs/cgroup/memory /sys/fs/cgroup; do [ -d "$controller" ] && break; done
+mkdir "$controller/openlake-trial-$$" && rmdir "$controller/openlake-trial-$$" || { echo "no cgroup can be made in $controller"; exit 1; }
+`;
+
+export function whyNoNodes() {
+  return whyNoNamespaces(['--net', '--mount', '--uts', '--ipc', '--pid', '--fork', '--mount-proc', 'sh', '-c', TRIAL]);
+}

@@ -1,0 +1,146 @@
+/** The test runner: results, the limit on cores, phases, isolation and `--failed`, with jobs that are real processes. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { after, test } from 'node:test';
+import { setImmediate as nextTick } from 'node:timers/promises';
+import { root } from '../architecture/sources.ts';
+import { nodeTest } from '../stages.ts';
+import { type Execution, execute } from './execute.ts';
+import { createRunFolder, saveRun, unfinishedJobs } from './history.ts';
+import { findIsolation, testEnvironment } from './isolation.ts';
+import { type Job, type Result, withoutRun } from './job.ts';
+import { type Phases, runPhases } from './phases.ts';
+import { failureLogs, isSuccess, summary } from './report.ts';
+import { runWithinCores } from './schedule.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'openlake-runner-'));
+after(() => rmSync(folder, { recursive: true }));
+
+const job = (name: string, more: Partial<Job> = {}): Job => ({ name, stage: 'stage', suite: 'quick', command: ['true'], ...more });
+
+let logs = 0;
+function run(command: readonly string[], more: Partial<Execution> = {}): Promise<Result> {
+  const environment = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  const log = join(folder, `${(logs += 1)}.log`);
+  return execute(job('job', { command }), { log, prefix: [], environment, signal: new AbortController().signal, ...more });
+}
+
+/** Runs the phases without processes; `failing` names the jobs that fail. */
+async function outcomes(jobs: readonly Job[], failing: readonly string[], more: Partial<Phases> = {}): Promise<readonly string[]> {
+  const lines: string[] = [];
+  await runPhases(jobs, {
+    cores: 1,
+    keepGoing: false,
+    whyUnavailable: () => undefined,
+    execute: (started) => Promise.resolve(withoutRun(started, failing.includes(started.name) ? 'failed' : 'passed', '')),
+    record: ({ name, status }) => lines.push(`${name}: ${status}`),
+    ...more,
+  });
+  return lines;
+}
+
+test('an exit code, a signal and a missing program fail a job, and its output is kept', async () => {
+  const failed = [await run(['sh', '-c', 'echo why >&2; exit 3']), await run(['sh', '-c', 'kill -9 $$']), await run(['openlake-missing'])];
+  for (const result of failed) assert.equal(result.status, 'failed');
+  assert.match(failureLogs(failed).join('\n'), /^why$[\s\S]*openlake-missing/m);
+  assert.equal(isSuccess(failed, { failOnSkip: false }), false);
+  assert.equal((await run(['true'])).status, 'passed');
+});
+
+test('a skipped test is a result of its own, with its reason, and fails a run only as CI asks', async () => {
+  const file = join(folder, 'skips.test.mjs');
+  const tests = "test('a', { skip: 'needs a GPU' }, () => {}); test('b', async (t) => t.test('c', (t) => t.skip())); test('d', () => {});";
+  writeFileSync(file, `import { test } from 'node:test'; ${tests}`);
+  const result = await run(nodeTest(relative(root, file)));
+  assert.deepEqual([result.status, result.reasons], ['skipped', ['needs a GPU (a)', 'no reason given (c)']]);
+  assert.match(summary([result], 61).join('\n'), /^SKIPPED job: needs a GPU \(a\)$[\s\S]*^0 passed, 1 skipped in 1 min 1 s$/m);
+  assert.deepEqual([isSuccess([result], { failOnSkip: false }), isSuccess([result], { failOnSkip: true })], [true, false]);
+  assert.equal((await run(['sh', '-c', 'echo "SKIPPED: no root"; false'])).status, 'failed');
+});
+
+test('a job that is stopped has failed', async () => {
+  const stop = new AbortController();
+  const result = await run(['sh', '-c', 'echo started; sleep 3600'], { signal: stop.signal, follow: () => stop.abort('SIGINT') });
+  assert.deepEqual([result.status, result.reasons], ['failed', ['stopped: SIGINT']]);
+});
+
+test('jobs fill the cores and never exceed them, and one that uses all of them runs alone', async () => {
+  for (const cores of [1, 2, 5]) {
+    const jobs = Array.from({ length: 40 }, (_, index) => job(String(index), { usesAllCores: index % 13 === 7 }));
+    const inUse: number[] = [];
+    let used = 0;
+    await runWithinCores(jobs, cores, async ({ name, usesAllCores }) => {
+      const needed = usesAllCores ? cores : 1;
+      used += needed;
+      if (!usesAllCores || used > cores) inUse.push(used);
+      for (let tick = 0; tick <= Number(name) % 4; tick += 1) await nextTick();
+      used -= needed;
+    });
+    assert.deepEqual([Math.max(...inUse), inUse.length, used], [cores, 37, 0]);
+  }
+});
+
+test('checks run first, then installations, then tests; a failure prevents what depends on it', async () => {
+  const jobs = [job('cluster', { needs: ['python', 'data plane'] }), job('unit'), job('lint', { isCheck: true })];
+  const installed = ['install data plane: passed', 'install python: passed'];
+  assert.deepEqual(await outcomes(jobs, []), ['lint: passed', ...installed, 'cluster: passed', 'unit: passed']);
+  assert.deepEqual(await outcomes(jobs, ['lint']), ['lint: failed', 'cluster: not run', 'unit: not run']);
+  assert.deepEqual((await outcomes(jobs, ['lint'], { keepGoing: true })).slice(-2), ['cluster: passed', 'unit: passed']);
+  assert.deepEqual((await outcomes(jobs, ['install python'])).slice(-2), ['cluster: not run', 'unit: passed']);
+});
+
+test('a job is skipped if a need is unavailable, and nothing is installed for it; an optional need skips nothing', async () => {
+  const jobs = [job('kube', { needs: ['root', 'kubernetes'] }), job('cluster', { needs: ['python'], uses: ['dex'] })];
+  const reasons: Record<string, string> = { root: 'needs root', dex: 'needs Go' };
+  const whyUnavailable = (need: string) => reasons[need];
+  assert.deepEqual(await outcomes(jobs, [], { whyUnavailable }), ['kube: skipped', 'install python: passed', 'cluster: passed']);
+});
+
+test('--failed repeats what has not passed since the last suite, with its seed', () => {
+  const history = join(folder, 'history');
+  let second = 0;
+  const save = (isSuite: boolean, seed: number, statuses: Record<string, Result['status']>) => {
+    const results = Object.entries(statuses).map(([name, status]) => withoutRun(job(name), status, ''));
+    saveRun(createRunFolder(history, new Date((second += 1) * 1000)), { isSuite, seed, results });
+  };
+  assert.equal(unfinishedJobs(history), undefined);
+  save(true, 5, { earlier: 'failed' });
+  save(true, 7, { a: 'failed', b: 'not run', c: 'skipped', d: 'passed', e: 'failed' });
+  save(false, 1, { a: 'passed', d: 'failed' });
+  assert.deepEqual(unfinishedJobs(history), { names: ['d', 'b', 'e'], seed: 7 });
+  for (let count = 0; count < 30; count += 1) save(true, count, { a: 'passed' });
+  assert.deepEqual(unfinishedJobs(history)?.names, []);
+  assert.equal(readdirSync(history).length, 21);
+  assert.match(readFileSync(join(history, 'latest', 'results.json'), 'utf8'), /"seed": 29/);
+});
+
+const isolation = findIsolation();
+
+test('an isolated job reaches no server but its own, and leaves no process', {
+  skip: 'problem' in isolation && isolation.problem,
+}, async () => {
+  assert.ok('prefix' in isolation);
+  await using server = createServer((socket) => socket.end()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const connect = [process.execPath, '-e', `net.connect(${(server.address() as AddressInfo).port}, '127.0.0.1').resume()`];
+  assert.equal((await run(connect)).status, 'passed');
+  assert.match(failureLogs([await run(connect, isolation)]).join('\n'), /ECONNREFUSED/);
+
+  const marker = join(folder, 'left-behind');
+  assert.equal((await run(['sh', '-c', `sh -c 'sleep 3600; :' ${marker} &`], isolation)).status, 'passed');
+  assert.equal((await run(['sh', '-c', `! grep -qs '${marker.slice(0, -1)}[d]' /proc/[0-9]*/cmdline`])).status, 'passed');
+});
+
+test("tests inherit none of the user's credentials, clusters and proxies", () => {
+  const user = { PATH: '/bin', AWS_PROFILE: 'production', AWS_ENDPOINT_URL: 'x', KUBECONFIG: 'x', VAULT_ADDR: 'x', https_proxy: 'x' };
+  const environment = testEnvironment(user);
+  assert.deepEqual(
+    Object.keys(user).filter((name) => name in environment),
+    ['PATH'],
+  );
+  assert.equal(environment['AWS_EC2_METADATA_DISABLED'], 'true');
+});
