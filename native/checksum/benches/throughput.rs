@@ -6,16 +6,16 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 /// Long enough for the clock, and short enough that other processes leave some of them alone.
-const WINDOW: Duration = Duration::from_millis(3);
+const SAMPLE_DURATION: Duration = Duration::from_millis(3);
 /// The best of these counts.
-const WINDOWS: usize = 60;
+const SAMPLES: usize = 60;
 
 fn gigabytes_per_second(length_bytes: usize, mut work: impl FnMut()) -> f64 {
     let mut best = 0.0_f64;
-    for _ in 0..WINDOWS {
+    for _ in 0..SAMPLES {
         let start = Instant::now();
         let mut rounds = 0_u64;
-        while start.elapsed() < WINDOW {
+        while start.elapsed() < SAMPLE_DURATION {
             for _ in 0..16 {
                 work();
             }

@@ -18,7 +18,7 @@ pub fn encode(bytes: &[u8]) -> String {
     text
 }
 
-/// What each byte stands for.
+/// The value of each character.
 const DIGITS: [u8; 256] = {
     let (mut digits, mut digit) = ([NO_DIGIT; 256], 0);
     while digit < BASE64.len() {

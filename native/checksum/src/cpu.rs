@@ -1,8 +1,8 @@
-//! Which instructions the kernels of all crates may use. Tests and benchmarks can leave some out, to see what other processors do.
+//! Which instruction sets the SIMD kernels of all crates may use. Tests and benchmarks disable some to emulate other CPUs.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Instructions that some processors lack. There are kernels without them.
+/// Instructions that some CPUs lack. There are kernels without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Instructions {
     /// Instructions for SHA-256.
@@ -29,15 +29,15 @@ const NAMES: [(&str, Instructions); 5] = [
 /// One bit for each kind that is left out.
 static LEFT_OUT: AtomicU32 = AtomicU32::new(0);
 
-/// Stops all kernels of this process from using these instructions. Names are separated by commas or spaces. Fails if one is unknown. A CRC
-/// that has begun goes on with its kernel.
+/// Disables these instruction sets for all SIMD kernels of this process. Names are separated by commas or spaces. Fails if one is unknown.
+/// A CRC in progress keeps its kernel.
 pub fn leave_out(names: &str) -> Result<(), String> {
     let mut bits = 0;
     for name in names.split([',', ' ']).filter(|name| !name.is_empty()) {
         let known = NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
         let (_, instructions) = known.ok_or_else(|| {
             let all = NAMES.map(|(name, _)| name).join(", ");
-            format!("the instructions are '{name}': expected some of {all}")
+            format!("unknown instruction set '{name}': expected any of {all}")
         })?;
         bits |= bit(*instructions);
     }
@@ -45,7 +45,7 @@ pub fn leave_out(names: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether kernels may use these instructions, if the processor has them.
+/// Whether kernels may use these instructions, if the CPU has them.
 pub fn allows(instructions: Instructions) -> bool {
     LEFT_OUT.load(Ordering::Relaxed) & bit(instructions) == 0
 }

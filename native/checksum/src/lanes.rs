@@ -1,5 +1,5 @@
-//! Digests of several bodies at the same time. A step of MD5 or SHA-256 has to wait for the step before it, so the processor can compute
-//! several messages almost as fast as one: in the lanes of its registers, or two at once by the SHA instructions.
+//! Multi-buffer hashing. Each step of MD5 or SHA-256 depends on the previous one, so the CPU can hash several messages almost as fast as
+//! one: in SIMD lanes, or two at once with the SHA instructions.
 //!
 //! Bytes wait until every other stream has some too. A stream waits for at most [`PENDING_BYTES`] of its own, and all for
 //! [`ALL_PENDING_BYTES`] together, so a slow client holds up no other. A single stream is computed at once.

@@ -1,8 +1,8 @@
 //! Checksums and digests: CRC-64/NVME, which protects every byte that OpenLake stores and sends, and those that S3 clients use.
 //!
 //! All three CRCs share their code. `polynomial` computes tables and constants from a generator polynomial at compile time, and `simd` uses
-//! the fastest carry-less multiplication of the processor. MD5 and SHA-256 of several bodies are computed side by side. For single ones
-//! RustCrypto is used, except for SHA-256 on processors without instructions for it; xxHashes are those of `twox-hash`.
+//! the fastest carry-less multiplication of the CPU. MD5 and SHA-256 of several bodies are computed side by side. For single ones
+//! RustCrypto is used, except for SHA-256 on CPUs without instructions for it; xxHashes are those of `twox-hash`.
 
 #![deny(unsafe_code, missing_docs)]
 #![deny(unsafe_op_in_unsafe_fn, clippy::undocumented_unsafe_blocks)]
@@ -29,4 +29,4 @@ pub use crc32::{Crc32, Crc32c};
 pub use crc64::{Crc64, crc64, crc64_seeded};
 pub use lanes::stream::LaneDigests;
 pub use lanes::{DigestLanes, LaneDigest};
-pub use simd::dispatch::{Kernel, kernel_name};
+pub use simd::dispatch::Kernel;

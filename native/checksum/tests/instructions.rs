@@ -70,6 +70,6 @@ fn no_instructions_change_a_digest() {
     let refusal = leave_out("sha,mmx").expect_err("no kernel uses it");
     assert_eq!(
         refusal,
-        "the instructions are 'mmx': expected some of sha, avx512, avx2, vpclmulqdq, gfni"
+        "unknown instruction set 'mmx': expected any of sha, avx512, avx2, vpclmulqdq, gfni"
     );
 }

@@ -1,30 +1,29 @@
 //! Measures encoding and reconstruction on one core: `cargo bench -p openlake-erasure`, or `npm run bench:kernels`.
 //!
 //! The results are GB/s of **data**: k shards, without parity and rebuilt shards. Each is the best of many short measurements, so that
-//! other processes disturb little. `floor` reads k shards and writes m without computing anything, which is the limit of memory.
+//! other processes disturb little. `baseline` reads k shards and writes m without computing anything, which is the limit of memory.
 //!
 //! The goal is for 8+2 with shards of 128 KiB in the cache, with AVX-512 and GFNI. ISA-L 2.32.1 reached 82 GB/s encoding and 84 decoding on
 //! a Zen 5 core.
 
-use openlake_checksum::{Crc64, crc64};
 use openlake_erasure::{Code, Kernel};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
 /// Long enough for the clock, and short enough that other processes leave some of them alone.
-const WINDOW: Duration = Duration::from_millis(3);
+const SAMPLE_DURATION: Duration = Duration::from_millis(3);
 /// The best of these counts.
-const WINDOWS: usize = 60;
+const SAMPLES: usize = 60;
 /// The goal for 8+2 with AVX-512 and GFNI, in GB/s of data.
 const BAR: f64 = 75.0;
 
 /// GB/s of `work`, which handles `bytes` bytes.
 fn best(bytes: usize, mut work: impl FnMut()) -> f64 {
     let mut best = 0.0_f64;
-    for _ in 0..WINDOWS {
+    for _ in 0..SAMPLES {
         let start = Instant::now();
         let mut rounds = 0_usize;
-        while start.elapsed() < WINDOW {
+        while start.elapsed() < SAMPLE_DURATION {
             work();
             rounds += 1;
         }
@@ -49,7 +48,7 @@ impl Shards {
 }
 
 /// The limit of memory: reads k shards by comparing pairs, and writes m by filling them.
-fn floor(data: u8, parity: u8, shard_bytes: usize) -> f64 {
+fn baseline(data: u8, parity: u8, shard_bytes: usize) -> f64 {
     let mut shards = Shards::new(data, parity, shard_bytes);
     // Equal, as a comparison stops at the first difference.
     shards.data.iter_mut().for_each(|shard| shard.fill(7));
@@ -84,46 +83,8 @@ fn measure(data: u8, parity: u8, shard_bytes: usize, kernel: Kernel) -> (f64, f6
     (encode, rebuild)
 }
 
-/// GB/s of data encoded with the CRC-64/NVME of every shard: in a second pass over all shards, and slice by slice.
-fn measure_with_checksums(data: u8, parity: u8, shard_bytes: usize) {
-    let bytes = shard_bytes * usize::from(data);
-    let code = Code::new(data, parity).expect("a code of a few shards");
-    let mut shards = Shards::new(data, parity, shard_bytes);
-    let inputs: Vec<&[u8]> = shards.data.iter().map(Vec::as_slice).collect();
-    let mut sums = vec![0; usize::from(data + parity)];
-    let two_passes = best(bytes, || {
-        let mut outputs: Vec<&mut [u8]> = shards.parity.iter_mut().map(Vec::as_mut_slice).collect();
-        code.encode(black_box(&inputs), &mut outputs).expect("shards of one length");
-        let all = inputs.iter().copied().chain(outputs.iter().map(|output| &**output));
-        sums.iter_mut().zip(all).for_each(|(sum, shard)| *sum = crc64(shard));
-        black_box(&sums);
-    });
-    print!(
-        "{data:>17}+{parity} {:>5} KiB  two passes {two_passes:6.1}; in slices of",
-        shard_bytes >> 10
-    );
-    for slice_bytes in [4 << 10, 8 << 10, 16 << 10, 32 << 10] {
-        let sliced = best(bytes, || {
-            let mut crcs = vec![Crc64::new(); usize::from(data + parity)];
-            let mut outputs: Vec<&mut [u8]> = shards.parity.iter_mut().map(Vec::as_mut_slice).collect();
-            code.encode_in_slices(slice_bytes, black_box(&inputs), &mut outputs, |index, slice| {
-                crcs[usize::from(index)].update(slice);
-            })
-            .expect("shards of one length");
-            sums.iter_mut().zip(&crcs).for_each(|(sum, crc)| *sum = crc.finish());
-            black_box(&sums);
-        });
-        print!(" {} KiB {sliced:6.1}", slice_bytes >> 10);
-    }
-    println!();
-}
-
 fn main() {
-    println!("GB/s of data, encoded with the checksums of all shards");
-    for (data, parity, shard_kib) in [(2, 2, 128), (4, 2, 128), (8, 2, 128), (8, 4, 128), (8, 2, 16 << 10)] {
-        measure_with_checksums(data, parity, shard_kib << 10);
-    }
-    println!("GB/s of data   code   shard        kernel   encode  rebuild m   floor");
+    println!("GB/s of data   code   shard        kernel   encode  rebuild m baseline");
     let fastest = Kernel::detect();
     for (data, parity, shard_kib) in [
         (2, 2, 128),
@@ -136,17 +97,17 @@ fn main() {
         (12, 4, 128),
     ] {
         let shard_bytes = shard_kib << 10;
-        let floor = floor(data, parity, shard_bytes);
+        let baseline = baseline(data, parity, shard_bytes);
         for kernel in Kernel::available() {
             let (encode, rebuild) = measure(data, parity, shard_bytes, kernel);
             println!(
-                "{:>17}+{parity} {shard_kib:>5} KiB {:>13} {encode:8.1} {rebuild:10.1} {floor:7.1}",
+                "{:>17}+{parity} {shard_kib:>5} KiB {:>13} {encode:8.1} {rebuild:10.1} {baseline:8.1}",
                 data,
                 kernel.name()
             );
             if (data, parity, shard_kib) == (8, 2, 128) && kernel.name() == fastest.name() && fastest.name() == "avx512+gfni" {
-                let verdict = if encode.min(rebuild) >= BAR { "reached" } else { "NOT reached" };
-                println!("{verdict}: 8+2 at 128 KiB is to encode and rebuild at least {BAR} GB/s of data each");
+                let outcome = if encode.min(rebuild) >= BAR { "reached" } else { "NOT reached" };
+                println!("{outcome}: 8+2 at 128 KiB is to encode and rebuild at least {BAR} GB/s of data each");
             }
         }
     }

@@ -8,9 +8,6 @@ use crate::error::ErasureError;
 use crate::matrix::{MAX_SHARDS, Row, generator_row, rebuild_row};
 use crate::simd::dispatch::Kernel;
 
-/// `update` computes this many bytes at a time, which fit into the L1 cache.
-const UPDATE_BYTES: usize = 4096;
-
 /// A Reed-Solomon code of k data and m parity shards. Shards 0 to k-1 are the data, k to k+m-1 the parity.
 #[derive(Clone, Debug)]
 pub struct Code {
@@ -21,7 +18,7 @@ pub struct Code {
 }
 
 impl Code {
-    /// A code of at least one data shard and up to `MAX_SHARDS` shards in total, on the fastest kernel of this processor.
+    /// A code of at least one data shard and up to `MAX_SHARDS` shards in total, on the fastest kernel of this CPU.
     pub fn new(data: u8, parity: u8) -> Result<Self, ErasureError> {
         Self::with_kernel(data, parity, Kernel::detect())
     }
@@ -66,90 +63,6 @@ impl Code {
         check_count("data", usize::from(self.data), data.len())?;
         check_count("parity", usize::from(self.parity), parity.len())?;
         self.multiply(&self.parity_rows, data, parity)
-    }
-
-    /// Like `encode`, but `slice_bytes` bytes of all shards at a time. `visit` gets each slice of each shard, data and parity, while it is
-    /// still in the cache. So checksums need no second pass over memory.
-    ///
-    /// `visit` gets the shard's index and the slice. Slices of one shard come in their order, and data shards are not extended with zeros.
-    pub fn encode_in_slices(
-        &self,
-        slice_bytes: usize,
-        data: &[&[u8]],
-        parity: &mut [&mut [u8]],
-        mut visit: impl FnMut(u8, &[u8]),
-    ) -> Result<(), ErasureError> {
-        check_count("data", usize::from(self.data), data.len())?;
-        check_count("parity", usize::from(self.parity), parity.len())?;
-        check_lengths(data, parity)?;
-        let longest_bytes = data.iter().map(|shard| shard.len());
-        let length = parity.first().map_or(longest_bytes.max().unwrap_or(0), |shard| shard.len());
-        for start in (0..length).step_by(slice_bytes.max(1)) {
-            let end = length.min(start + slice_bytes.max(1));
-            let inputs: Vec<&[u8]> = data
-                .iter()
-                .map(|shard| shard.get(start..end.min(shard.len())).unwrap_or_default())
-                .collect();
-            let mut outputs: Vec<&mut [u8]> = parity
-                .iter_mut()
-                .map(|shard| shard.get_mut(start..end).unwrap_or_default())
-                .collect();
-            self.kernel.multiply(&self.parity_rows, &inputs, &mut outputs);
-            let coded = inputs.into_iter().chain(outputs.iter().map(|output| &**output));
-            for (index, slice) in (0..).zip(coded).filter(|(_, slice)| !slice.is_empty()) {
-                visit(index, slice);
-            }
-        }
-        Ok(())
-    }
-
-    /// Updates the parity after a range of one data shard changed from `before` to `after`. `parity`: the same range of all m parity
-    /// shards. All ranges have the same length. The other data shards are not needed. With `before` all zeros, this adds a shard that was
-    /// absent.
-    pub fn update(&self, shard_index: u8, before: &[u8], after: &[u8], parity: &mut [&mut [u8]]) -> Result<(), ErasureError> {
-        check_count("parity", usize::from(self.parity), parity.len())?;
-        let column = usize::from(shard_index);
-        if shard_index >= self.data {
-            return Err(ErasureError::UnknownShard {
-                index: shard_index,
-                shards: self.data,
-            });
-        }
-        for output in parity.iter() {
-            for (position, input) in [before, after].iter().enumerate() {
-                if input.len() != output.len() {
-                    return Err(ErasureError::InputTooLong {
-                        position,
-                        length_bytes: input.len(),
-                        output_bytes: output.len(),
-                    });
-                }
-            }
-        }
-        let mut change = [0; UPDATE_BYTES];
-        for (row, output) in self.parity_rows.iter().zip(parity) {
-            // The sum of both products is the product of the difference, as adding and subtracting are the same here.
-            let mut coefficients = [0; MAX_SHARDS];
-            coefficients[..2].fill(row[column]);
-            let slices = before.chunks(UPDATE_BYTES).zip(after.chunks(UPDATE_BYTES));
-            for ((before, after), output) in slices.zip(output.chunks_mut(UPDATE_BYTES)) {
-                let change = &mut change[..output.len()];
-                self.kernel.multiply(&[coefficients], &[before, after], &mut [change]);
-                output.iter_mut().zip(change).for_each(|(sum, byte)| *sum ^= *byte);
-            }
-        }
-        Ok(())
-    }
-
-    /// Computes shard `shard_index`, data or parity, from all k `data` shards. For lengths, see `encode`.
-    pub fn encode_row(&self, shard_index: u8, data: &[&[u8]], out: &mut [u8]) -> Result<(), ErasureError> {
-        check_count("data", usize::from(self.data), data.len())?;
-        self.check_index(shard_index)?;
-        let shard = usize::from(shard_index);
-        match data.get(shard) {
-            Some(input) => copy_extended(shard, input, out),
-            None => self.multiply(&[generator_row(usize::from(self.data), shard)], data, &mut [out]),
-        }
     }
 
     /// Rebuilds shard `wanted` from exactly k different `present` shards, given as index and bytes.

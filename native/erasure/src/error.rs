@@ -1,4 +1,4 @@
-//! Errors of the code's callers. Each message says what was expected and what was given.
+//! Errors caused by invalid arguments. Each message states the expected and the actual value.
 
 use std::fmt;
 

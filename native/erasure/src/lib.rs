@@ -14,4 +14,4 @@ mod simd;
 pub use code::Code;
 pub use error::ErasureError;
 pub use matrix::MAX_SHARDS;
-pub use simd::dispatch::{Kernel, kernel_name};
+pub use simd::dispatch::Kernel;

@@ -53,11 +53,6 @@ fn encoding_refuses_wrong_counts_and_lengths() {
             output_bytes: 4
         }
     );
-    assert_eq!(
-        code.encode_row(4, &[&[1], &[2]], &mut a),
-        Err(ErasureError::UnknownShard { index: 4, shards: 4 })
-    );
-    assert!(code.encode_row(0, &[&[1; 5], &[2]], &mut a).is_err());
     assert_eq!((a, b, short), ([7; 4], [7; 4], [7; 3]));
 }
 

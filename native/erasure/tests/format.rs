@@ -34,7 +34,7 @@ fn the_matrix_is_the_one_on_disk() {
 }
 
 #[test]
-fn the_matrix_goes_on_in_the_same_way_up_to_16_and_16() {
+fn the_matrix_continues_in_the_same_way_up_to_16_and_16() {
     for kernel in Kernel::available() {
         let unit = unit_shards(16);
         let unit: Vec<&[u8]> = unit.iter().map(Vec::as_slice).collect();

@@ -119,16 +119,4 @@ proptest! {
             prop_assert_eq!(&out[..], &shards[usize::from(*wanted)][range.clone()]);
         }
     }
-
-    #[test]
-    fn one_row_encodes_the_same_shard_as_all_rows((data, parity, content, order) in lossy_code()) {
-        let code = Code::new(data, parity).unwrap();
-        let shards = encoded(&code, &content);
-        let inputs: Vec<&[u8]> = content.iter().map(Vec::as_slice).collect();
-        for index in order {
-            let mut out = vec![0xee; shards[0].len()];
-            code.encode_row(index, &inputs, &mut out).unwrap();
-            prop_assert_eq!(&out, &shards[usize::from(index)]);
-        }
-    }
 }

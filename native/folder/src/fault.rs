@@ -18,12 +18,7 @@ pub(crate) fn is_absent(error: &Error) -> bool {
     matches!(
         error.kind(),
         ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::InvalidFilename
-    ) || is_link(error)
-}
-
-/// The kernel met a symbolic link where it may not follow one (ELOOP, which has no kind in stable Rust).
-fn is_link(error: &Error) -> bool {
-    error.raw_os_error() == Some(40)
+    ) || openlake_io::is_symlink_error(error)
 }
 
 /// The error of a write, or of a read of something that is there.

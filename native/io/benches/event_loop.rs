@@ -39,13 +39,13 @@ fn main() {
 }
 
 fn measure(runtime: &Runtime, name: &str, count: u32, work: impl Future<Output = ()>) {
-    let (start, cpu) = (Instant::now(), processor_time());
+    let (start, cpu) = (Instant::now(), cpu_time());
     runtime.run(work);
-    let (wall, cpu) = (start.elapsed() / count, (processor_time() - cpu) / count);
-    println!("  {name}: {wall:?} each, {cpu:?} of processor time");
+    let (wall, cpu) = (start.elapsed() / count, (cpu_time() - cpu) / count);
+    println!("  {name}: {wall:?} each, {cpu:?} of CPU time");
 }
 
-fn processor_time() -> Duration {
+fn cpu_time() -> Duration {
     let text = std::fs::read_to_string("/proc/self/schedstat").unwrap_or_default();
     Duration::from_nanos(text.split(' ').next().and_then(|field| field.parse().ok()).unwrap_or(0))
 }

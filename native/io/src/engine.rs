@@ -1,7 +1,8 @@
 //! What an engine must offer: it completes I/O, by the kernel or in a simulated world.
 //!
-//! An engine takes operations with their buffers, and returns both when the operation is complete. Cancelling only asks: every operation
-//! completes exactly once. Calls about names and facts return at once if the kernel has the answer in memory, and otherwise later.
+//! An engine takes operations with their buffers, and returns both when the operation is complete. Cancellation is only a request: every
+//! operation completes exactly once. Metadata calls return immediately if the kernel has the result in memory, and asynchronously
+//! otherwise.
 
 pub(crate) mod file_options;
 pub(crate) mod handle;
@@ -144,7 +145,7 @@ pub(crate) trait Platform {
     fn rename(&mut self, from: &Path, to: &Path) -> Later<()>;
     fn remove(&mut self, path: &Path) -> Later<()>;
     fn sync_directory(&mut self, path: &Path) -> Later<()>;
-    /// Facts about a disk; none if there is no such thing.
+    /// Information about the disk under a path; empty if there is no disk.
     fn storage(&mut self, path: &Path) -> Later<StorageInfo>;
 }
 

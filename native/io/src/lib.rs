@@ -5,10 +5,10 @@
 //!
 //! ```text
 //! runtime/      tasks, timers, files and sockets of one core
-//!   uring/ poll/ sim/   the engines: io_uring, epoll, and a simulated world (which starts runtimes of its own)
+//!   uring/ poll/ sim/   the engines: io_uring, epoll or kqueue, and a simulated world (which starts runtimes of its own)
 //!     system/       system calls that both real engines need
 //!       engine/       what every engine must offer, and the values that go in and out
-//!         process/      processors, threads and limits of this process
+//!         process/      CPUs, threads and limits of this process
 //!         memory/       aligned buffers, and their reuse
 //! ```
 //!
@@ -51,5 +51,5 @@ pub use sim::options::SimOptions;
 pub use sim::port::{PortCounts, SimPort};
 #[cfg(feature = "simulation")]
 pub use sim::world::SimWorld;
-pub use system::beneath::{Entry, EntryKind, EntryStatus, uptime};
+pub use system::beneath::{Entry, EntryKind, EntryStatus, is_symlink_error, uptime};
 pub use system::extended_attributes::AttributeSet;

@@ -1,5 +1,5 @@
-//! The engine for epoll and kqueue. Sockets are tried at once, and again when the kernel says that they are ready. File operations run on a
-//! few threads. It works everywhere, also in containers that forbid io_uring.
+//! The engine for epoll and kqueue. A socket operation is attempted immediately, and again when the kernel reports readiness. File
+//! operations run on a thread pool. It works everywhere, including macOS and containers that forbid io_uring.
 
 pub(crate) mod descriptors;
 pub(crate) mod pool;

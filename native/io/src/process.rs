@@ -1,4 +1,4 @@
-//! What the kernel gives to this process as a whole: processors, threads, limits.
+//! Resources of the process: CPUs, threads, limits.
 
 pub(crate) mod calls;
 pub(crate) mod cpu;

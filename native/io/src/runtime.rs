@@ -85,7 +85,7 @@ impl Runtime {
 
     /// Runs tasks until `main` is done. The other tasks continue with the next `run`. Not for `sim`, where the world runs the tasks.
     pub fn run<T>(&self, main: impl Future<Output = T>) -> T {
-        assert!(self.engine() != EngineKind::Sim, "a simulated runtime is turned by its world");
+        assert!(self.engine() != EngineKind::Sim, "a simulated runtime is driven by its world");
         self.executor.run(main)
     }
 
@@ -234,9 +234,9 @@ impl Runtime {
         self.executor.engine.borrow_mut().platform().space(path)
     }
 
-    /// Facts about the disk under a path. This reads several small files of the kernel: it is meant for starts, not for every request.
+    /// Information about the disk under a path. This reads several files in sysfs: call it at startup, not per request.
     pub async fn storage(&self, path: &Path) -> io::Result<StorageInfo> {
-        let facts = self.executor.engine.borrow_mut().platform().storage(path);
-        facts.await
+        let info = self.executor.engine.borrow_mut().platform().storage(path);
+        info.await
     }
 }

@@ -1,8 +1,8 @@
 //! A simulated world: nodes with disks and a network between them, in one thread, from one seed.
 //!
-//! The world is a queue of events in simulated time, such as the turn of a node, the end of a disk operation or the arrival of bytes. Every
-//! delay, fault and choice comes from the seed, and nothing from real clocks or addresses. So a seed replays exactly, as
-//! [`world::SimWorld::event_hash`] shows.
+//! The world is a queue of events in simulated time, such as an iteration of a node's event loop, the end of a disk operation or the
+//! arrival of bytes. Every delay, fault and choice comes from the seed, and nothing from real clocks or addresses. So a seed replays
+//! exactly, as [`world::SimWorld::event_hash`] shows.
 
 pub(crate) mod arrival;
 pub(crate) mod closing;

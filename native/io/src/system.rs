@@ -96,7 +96,7 @@ impl Platform for System {
             .boxed_local()
     }
     fn size_bytes(&mut self, handle: &Handle) -> io::Result<u64> {
-        files::size_bytes(handle.system()?.raw())
+        files::size_bytes(handle.system()?)
     }
     fn info(&mut self, path: &Path) -> io::Result<FileInfo> {
         paths::info(path)
@@ -125,7 +125,7 @@ impl Platform for System {
     }
     fn storage(&mut self, path: &Path) -> Later<StorageInfo> {
         let path = path.to_owned();
-        spawn_blocking(move || storage::facts(&path))
+        spawn_blocking(move || storage::inspect(&path))
     }
 }
 

@@ -1,4 +1,4 @@
-//! The io_uring engine. Operations go to the kernel in batches, with one system call for each turn of the runtime.
+//! The io_uring engine. Operations go to the kernel in batches, with one system call per iteration of the event loop.
 //!
 //! Since Linux 6.1 the ring can belong to one thread (SINGLE_ISSUER) and complete operations only when that thread asks (DEFER_TASKRUN).
 //! Sockets are blocking, so that the kernel waits until they are ready.
@@ -32,7 +32,7 @@ pub(crate) struct UringEngine {
     /// Indexed by token. Boxed, as the kernel has pointers into them.
     #[expect(clippy::vec_box, reason = "a growing vector moves its elements, which the kernel points into")]
     slots: Vec<Box<Slot>>,
-    /// Operations under way.
+    /// Operations in flight.
     active: usize,
     /// Operations that needed no kernel.
     finished: Vec<Completion>,
@@ -172,7 +172,7 @@ fn try_to_sleep(ring: &IoUring) -> io::Result<()> {
         Ok(_) | Err(Some(libc::ETIME | libc::EINTR)) => Ok(()),
         Err(_) => Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "it cannot sleep with a time limit, which Linux can since 5.11",
+            "it cannot wait with a timeout, which Linux supports since 5.11",
         )),
     }
 }

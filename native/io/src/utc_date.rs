@@ -6,8 +6,8 @@ const DAYS_TO_1970: u64 = 719_468;
 /// The last millisecond of the year 9999.
 const LATEST_MS: u64 = 253_402_300_799_999;
 
-/// Milliseconds since 1970 of a date and time that says how far it is from UTC: `2026-12-31T23:59:59Z`, `20261231T235959.5+0100`. A part of a
-/// millisecond counts as a whole one, so that nothing ends early.
+/// Milliseconds since 1970 of a date and time with a UTC offset: `2026-12-31T23:59:59Z`, `20261231T235959.5+0100`. Fractions of a
+/// millisecond are rounded up, so that nothing expires early.
 pub fn parse(text: &str) -> Option<u64> {
     let (date, time) = text.trim().split_once(['T', 't', ' '])?;
     let (time, zone) = time.split_at(time.find(['Z', 'z', '+', '-'])?);
@@ -62,7 +62,7 @@ fn east_of_utc(offset: &str) -> Option<u64> {
     (hours < 24 && minutes < 60).then_some((hours * 60 + minutes) * 60_000)
 }
 
-/// Numbers of so many digits each, with the separator between all of them, or nowhere.
+/// Fixed-width numbers, with the separator between all of them or nowhere.
 fn numbers<const COUNT: usize>(text: &str, separator: char, digits: [usize; COUNT]) -> Option<[u64; COUNT]> {
     let is_separated = text.contains(separator);
     let (mut rest, mut numbers) = (text, [0; COUNT]);

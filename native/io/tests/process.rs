@@ -17,12 +17,11 @@ use std::time::Duration;
 
 /// A runtime of each engine that works here.
 fn runtimes() -> Vec<Runtime> {
-    let runtimes: Vec<Runtime> = [EngineKind::Uring, EngineKind::Poll]
+    let uring = Runtime::new(EngineKind::Uring).inspect_err(|error| openlake_io::skip_test(&format!("io_uring is unavailable: {error}")));
+    uring
         .into_iter()
-        .filter_map(|kind| Runtime::new(kind).ok())
-        .collect();
-    assert!(!runtimes.is_empty(), "poll works everywhere");
-    runtimes
+        .chain([Runtime::new(EngineKind::Poll).expect("poll works everywhere")])
+        .collect()
 }
 
 #[test]
@@ -73,7 +72,7 @@ fn a_panic_poisons_the_runtime() {
         let handle = runtime.clone();
         runtime.spawn(async { panic!("this panic is part of the test") });
         let outcome = catch_unwind(AssertUnwindSafe(|| runtime.run(handle.sleep(Duration::from_secs(20)))));
-        assert!(outcome.is_err(), "the panic reaches whoever runs the runtime");
+        assert!(outcome.is_err(), "the panic reaches the caller of `run`");
         let again = catch_unwind(AssertUnwindSafe(|| runtime.run(async {})));
         let message = *again.unwrap_err().downcast::<&str>().unwrap();
         assert!(message.contains("poisoned"), "{message}");
@@ -128,7 +127,7 @@ fn another_thread_wakes_a_sleeping_runtime() {
 }
 
 #[test]
-fn an_open_that_hangs_in_the_kernel_holds_nobody_up() {
+fn an_open_that_hangs_in_the_kernel_does_not_block_the_runtime() {
     for runtime in runtimes() {
         let name = format!("pipe-{}-{:?}", std::process::id(), runtime.engine());
         let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
@@ -138,7 +137,7 @@ fn an_open_that_hangs_in_the_kernel_holds_nobody_up() {
                 buffered: true,
                 ..OpenOptions::default()
             };
-            // A pipe opens once somebody writes into it.
+            // A pipe opens once it has a writer.
             let mut opening = pin!(runtime.open(&path, &options));
             assert!(runtime.timeout(Duration::from_millis(20), opening.as_mut()).await.is_err());
             std::fs::OpenOptions::new().write(true).open(&path).unwrap();

@@ -1,6 +1,6 @@
-//! Chooses the CRC kernel for this processor.
+//! Chooses the CRC kernel for this CPU.
 //!
-//! A [`Kernel`] only comes from `detect` or `available`, so the processor has its instructions.
+//! A [`Kernel`] only comes from `detect` or `available`, so the CPU has its instructions.
 
 #[cfg(target_arch = "aarch64")]
 use super::pmull;
@@ -12,13 +12,13 @@ use crate::cpu::{Instructions, allows};
 use crate::polynomial::Polynomial;
 use std::fmt;
 
-/// The remainder after some bytes, if it was the given state before. Only for processors with the instructions.
+/// The remainder after some bytes, if it was the given state before. Only for CPUs with the instructions.
 type Update = unsafe fn(&Polynomial, u64, &[u8]) -> u64;
 
 /// A kernel and its condition.
 struct Entry {
     name: &'static str,
-    /// The standard library remembers the answer, so this is cheap.
+    /// The standard library caches the result, so this is cheap.
     is_supported: fn() -> bool,
     update: Update,
 }
@@ -63,7 +63,7 @@ static KERNELS: &[Entry] = &[
     },
 ];
 
-/// A way to compute CRCs that works on this processor.
+/// A way to compute CRCs that works on this CPU.
 #[derive(Clone, Copy)]
 pub struct Kernel(&'static Entry);
 
@@ -86,7 +86,7 @@ impl Kernel {
 
     /// The remainder after `bytes`, if it was `state` before.
     pub(crate) fn update(self, polynomial: &Polynomial, state: u64, bytes: &[u8]) -> u64 {
-        // SAFETY: kernels are only made of entries that said that this processor has their instructions.
+        // SAFETY: a kernel is only created from an entry whose instructions this CPU supports.
         unsafe { (self.0.update)(polynomial, state, bytes) }
     }
 }
@@ -95,9 +95,4 @@ impl fmt::Debug for Kernel {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "Kernel({})", self.0.name)
     }
-}
-
-/// The name of the kernel that the checksums use here.
-pub fn kernel_name() -> &'static str {
-    Kernel::detect().name()
 }

@@ -1,7 +1,7 @@
-//! MD5 and SHA-256 of up to four messages in one pass. The SHA instructions wait for each other, and meanwhile the processor computes the
+//! MD5 and SHA-256 of up to four messages in one pass. The SHA instructions wait for each other, and meanwhile the CPU computes the
 //! MD5 of all four messages on units that are idle. So MD5 costs almost nothing in addition.
 //!
-//! Registers have only 128 bits, as the SHA instructions know no longer ones, and some processors slow down if both are mixed.
+//! Registers have only 128 bits, as the SHA instructions know no longer ones, and some CPUs slow down if both are mixed.
 
 use super::side_by_side::Registers;
 use super::words::Blocks;
@@ -12,13 +12,13 @@ pub(crate) const LANES: usize = 4;
 /// One message: both states, and its blocks.
 pub(crate) type Lane<'a> = (&'a mut [u32; 4], &'a mut [u32; 8], Blocks<'a>);
 
-/// Whether this processor has the kernel.
+/// Whether this CPU has the kernel.
 pub(crate) fn is_supported() -> bool {
     super::sha256::is_supported() && matches!(Registers::detect(), Registers::Avx512 | Registers::Avx2)
 }
 
 /// Adds the next blocks of one to [`LANES`] messages to their states, as many as the shortest has. False, without any change, if the
-/// processor lacks the instructions.
+/// CPU lacks the instructions.
 pub(crate) fn compress(lanes: &mut [Lane<'_>]) -> bool {
     if !is_supported() || lanes.is_empty() || lanes.len() > LANES {
         return false;
@@ -76,7 +76,7 @@ mod x86 {
         })*};
     }
 
-    /// Keeps the compiler from moving code across this line. It would put all of SHA-256 before all of MD5, too far apart for the processor
+    /// Keeps the compiler from moving code across this line. It would put all of SHA-256 before all of MD5, too far apart for the CPU
     /// to overlap them.
     #[inline(always)]
     fn keep_order(state: &mut [Four; 4], pair: &mut [Lane; 2]) {
@@ -113,7 +113,7 @@ mod x86 {
     /// Adds the blocks of the first two messages.
     ///
     /// # Safety
-    /// The processor must have the SHA instructions and those of `Four`.
+    /// The CPU must have the SHA instructions and those of `Four`.
     #[inline(always)]
     unsafe fn compress_two(md5: &mut [[u32; 4]; LANES], sha256: &mut [[u32; 8]; LANES], messages: &[Blocks<'_>; LANES]) {
         // SAFETY: as the caller promises.
@@ -139,7 +139,7 @@ mod x86 {
     /// Adds the blocks of four messages: half of the steps of MD5 run beside each pair's rounds of SHA-256.
     ///
     /// # Safety
-    /// The processor must have the SHA instructions and those of `Four`.
+    /// The CPU must have the SHA instructions and those of `Four`.
     #[inline(always)]
     unsafe fn compress_four(md5: &mut [[u32; 4]; LANES], sha256: &mut [[u32; 8]; LANES], messages: &[Blocks<'_>; LANES]) {
         // SAFETY: as the caller promises.
@@ -180,7 +180,7 @@ mod x86 {
     /// Puts word w of all states into register w.
     ///
     /// # Safety
-    /// The processor must have the instructions of `Four`.
+    /// The CPU must have the instructions of `Four`.
     #[inline(always)]
     unsafe fn load(md5: &[[u32; 4]; LANES]) -> [Four; 4] {
         // SAFETY: as the caller promises.

@@ -7,7 +7,7 @@ use super::words::BLOCK_BYTES;
 #[cfg(target_arch = "x86_64")]
 use crate::cpu::{Instructions, allows};
 
-/// Whether this processor has the kernel.
+/// Whether this CPU has the kernel.
 pub(crate) fn is_supported() -> bool {
     #[cfg(target_arch = "x86_64")]
     return allows(Instructions::Sha) && is_x86_feature_detected!("sha") && is_x86_feature_detected!("sse4.1");
@@ -15,7 +15,7 @@ pub(crate) fn is_supported() -> bool {
     return false;
 }
 
-/// Adds the next blocks of two messages to their states, as many as the shorter one has. False, without any change, if the processor lacks
+/// Adds the next blocks of two messages to their states, as many as the shorter one has. False, without any change, if the CPU lacks
 /// the instructions.
 pub(crate) fn compress_pair(states: [&mut [u32; 8]; 2], messages: [&[[u8; BLOCK_BYTES]]; 2]) -> bool {
     if !is_supported() {

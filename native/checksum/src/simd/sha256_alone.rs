@@ -1,4 +1,4 @@
-//! SHA-256 of a single message, as fast as this processor can.
+//! SHA-256 of a single message, as fast as this CPU can.
 //!
 //! Without SHA instructions, the rounds wait for each other, but the words that they need do not depend on them. So the words of eight
 //! blocks are computed at once.
@@ -8,7 +8,7 @@ use super::side_by_side::Compression;
 use super::words::{BLOCK_BYTES, Blocks};
 use sha2::block_api::compress256;
 
-/// Whether the processor has instructions for SHA-256. Several messages at once gain nothing then.
+/// Whether the CPU has instructions for SHA-256. Several messages at once gain nothing then.
 pub(crate) fn has_instructions() -> bool {
     #[cfg(target_arch = "aarch64")]
     return std::arch::is_aarch64_feature_detected!("sha2");
@@ -29,7 +29,7 @@ pub(crate) fn compress(state: &mut [u32; 8], blocks: Blocks<'_>) {
     compress256(state, blocks);
 }
 
-/// With instructions that every processor has.
+/// With instructions that every CPU has.
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "another crate has it for those"))]
 #[inline(always)]
 fn compress_plainly(state: &mut [u32; 8], blocks: Blocks<'_>) {
@@ -73,7 +73,7 @@ mod x86 {
             add_roots(blocks, &mut sums);
             for lane in 0..blocks.len() {
                 let before = *state;
-                // In groups of eight rounds: the code of all rounds would not fit into the processor's cache for instructions.
+                // In groups of eight rounds: the code of all rounds would not fit into the instruction cache.
                 for eight in sums.as_chunks::<8>().0 {
                     for sum in eight {
                         round(state, sum[lane], 0);

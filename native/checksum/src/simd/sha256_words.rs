@@ -67,7 +67,7 @@ impl Compression<8> for Sha256Rounds {
             )*};
         }
         rounds!(0, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15);
-        // One copy of the code fits into the processor's cache for instructions.
+        // One copy of the code fits into the instruction cache.
         for from in [16, 32, 48] {
             rounds!(from, 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15);
         }

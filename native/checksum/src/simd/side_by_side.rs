@@ -45,7 +45,7 @@ impl Registers {
             let avx512 =
                 || is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512bw") && is_x86_feature_detected!("avx512vl");
             // Skylake, Cascade Lake and Cooper Lake lower their clock as soon as registers of 512 bits are used, which also slows down
-            // other programs. They lack GFNI, which all later processors with AVX-512 have. AVX-512 with shorter registers is no solution,
+            // other programs. They lack GFNI, which all later CPUs with AVX-512 have. AVX-512 with shorter registers is no solution,
             // since the compiler then copies memory with the long ones.
             let keeps_clock = allows(Instructions::Gfni) && is_x86_feature_detected!("gfni");
             if allows(Instructions::Avx512) && keeps_clock && avx512() {
@@ -139,7 +139,7 @@ compiled_for!(ssse3 "ssse3", avx2 "avx2", avx512 "avx512f,avx512bw,avx512vl");
 /// Adds `count` blocks of every message. `states`: word by word, for all messages.
 ///
 /// # Safety
-/// The processor must have the instructions of `W`.
+/// The CPU must have the instructions of `W`.
 #[inline(always)]
 unsafe fn compress_with<C: Compression<STATE>, W: Words, const STATE: usize>(
     states: &mut [[u32; MOST_MESSAGES]; STATE],

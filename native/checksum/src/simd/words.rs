@@ -2,7 +2,7 @@
 //! in `words_x86` and `words_neon`.
 //!
 //! All functions are inlined into one that is compiled for the right instructions. There the compiler can also use single instructions for
-//! several operations, such as rotations with AVX-512. Closures may be compiled for any processor instead, which is slower than the digest
+//! several operations, such as rotations with AVX-512. Closures may be compiled for any CPU instead, which is slower than the digest
 //! itself, so there are loops here.
 
 /// The block size of MD5 and SHA-256.
@@ -31,20 +31,20 @@ pub(crate) trait Word: Copy {
     }
 }
 
-/// One word of each of `LANES` messages. Values only come from `load` and `of_messages`, so the processor has the instructions.
+/// One word of each of `LANES` messages. Values only come from `load` and `of_messages`, so the CPU has the instructions.
 pub(crate) trait Words: Word {
     const LANES: usize;
     /// Loads `LANES` words.
     ///
     /// # Safety
-    /// `words` must have that many, and the processor must have the type's instructions.
+    /// `words` must have that many, and the CPU must have the type's instructions.
     unsafe fn load(words: &[u32]) -> Self;
     /// Stores `LANES` words.
     fn store(self, words: &mut [u32]);
     /// Loads four words of block `index`, from word `4 * quarter` on. Each 128 bits, number p, get those of message `4 * p + row`.
     ///
     /// # Safety
-    /// The processor must have the type's instructions.
+    /// The CPU must have the type's instructions.
     unsafe fn of_messages(messages: &[Blocks<'_>], index: usize, quarter: usize, row: usize) -> Self;
     /// Words 0 and 1 of each 128 bits of both, alternating: a0 b0 a1 b1.
     fn low_words(self, other: Self) -> Self;
@@ -72,7 +72,7 @@ pub(super) fn transposed<W: Words>([a, b, c, d]: [W; 4]) -> [W; 4] {
 /// Loads block `index` of all messages: word w into register w.
 ///
 /// # Safety
-/// The processor must have the type's instructions.
+/// The CPU must have the type's instructions.
 #[inline(always)]
 pub(super) unsafe fn block_of<W: Words>(messages: &[Blocks<'_>], index: usize) -> [W; BLOCK_WORDS] {
     // SAFETY: as the caller promises.

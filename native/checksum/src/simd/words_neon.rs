@@ -61,13 +61,13 @@ impl Words for Four {
     #[inline(always)]
     unsafe fn load(words: &[u32]) -> Self {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is read; the caller promises the instructions.
+        // SAFETY: exactly that many words are read; the caller promises the instructions.
         Self(unsafe { vld1q_u32(words.as_ptr()) })
     }
     #[inline(always)]
     fn store(self, words: &mut [u32]) {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is written; a value proves the instructions.
+        // SAFETY: exactly that many words are written; a value proves the instructions.
         unsafe { vst1q_u32(words.as_mut_ptr(), self.0) }
     }
     #[inline(always)]

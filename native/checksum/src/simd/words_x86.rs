@@ -66,13 +66,13 @@ impl Words for Four {
     #[inline(always)]
     unsafe fn load(words: &[u32]) -> Self {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is read; the load needs no alignment; the caller promises the instructions.
+        // SAFETY: exactly that many words are read; the load needs no alignment; the caller promises the instructions.
         Self(unsafe { _mm_loadu_si128(words.as_ptr().cast()) })
     }
     #[inline(always)]
     fn store(self, words: &mut [u32]) {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is written; the store needs no alignment; a value proves the instructions.
+        // SAFETY: exactly that many words are written; the store needs no alignment; a value proves the instructions.
         unsafe { _mm_storeu_si128(words.as_mut_ptr().cast(), self.0) }
     }
     #[inline(always)]
@@ -118,13 +118,13 @@ impl Words for Eight {
     #[inline(always)]
     unsafe fn load(words: &[u32]) -> Self {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is read; the load needs no alignment; the caller promises the instructions.
+        // SAFETY: exactly that many words are read; the load needs no alignment; the caller promises the instructions.
         Self(unsafe { _mm256_loadu_si256(words.as_ptr().cast()) })
     }
     #[inline(always)]
     fn store(self, words: &mut [u32]) {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is written; the store needs no alignment; a value proves the instructions.
+        // SAFETY: exactly that many words are written; the store needs no alignment; a value proves the instructions.
         unsafe { _mm256_storeu_si256(words.as_mut_ptr().cast(), self.0) }
     }
     #[inline(always)]
@@ -175,13 +175,13 @@ impl Words for Sixteen {
     #[inline(always)]
     unsafe fn load(words: &[u32]) -> Self {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is read; the load needs no alignment; the caller promises the instructions.
+        // SAFETY: exactly that many words are read; the load needs no alignment; the caller promises the instructions.
         Self(unsafe { _mm512_loadu_si512(words.as_ptr().cast()) })
     }
     #[inline(always)]
     fn store(self, words: &mut [u32]) {
         assert!(words.len() >= Self::LANES);
-        // SAFETY: so many words are what is written; the store needs no alignment; a value proves the instructions.
+        // SAFETY: exactly that many words are written; the store needs no alignment; a value proves the instructions.
         unsafe { _mm512_storeu_si512(words.as_mut_ptr().cast(), self.0) }
     }
     #[inline(always)]

@@ -1,5 +1,5 @@
 //! The kernel for AVX2 without GFNI, which multiplies by table look-ups of 32 half bytes at once. It is built only with the feature
-//! `shuffle`, as this method was the subject of patent litigation. Without the feature, such processors use `doubling`.
+//! `shuffle`, as this method was the subject of patent litigation. Without the feature, such CPUs use `doubling`.
 //!
 //! Multiplication is linear, so c * byte = c * (low half) + c * (high half * 16), with a table of 16 bytes for each. Source: Plank,
 //! Greenan, Miller, "Screaming Fast Galois Field Arithmetic Using Intel SIMD Instructions", FAST 2013.

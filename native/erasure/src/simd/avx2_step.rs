@@ -55,7 +55,7 @@ fn load_whole(bytes: &[u8; STEP_BYTES]) -> Step {
 #[target_feature(enable = "avx2")]
 fn store_whole(bytes: &mut [u8; STEP_BYTES], step: Step) {
     let place: *mut __m256i = bytes.as_mut_ptr().cast();
-    // SAFETY: the reference lends 64 bytes, two registers, for writing; the stores need no alignment.
+    // SAFETY: the reference covers 64 writable bytes, two registers; the stores need no alignment.
     unsafe {
         _mm256_storeu_si256(place, step[0]);
         _mm256_storeu_si256(place.add(1), step[1]);

@@ -55,7 +55,7 @@ fn multiply_group<const OUTPUTS: usize>(rows: &[Row], inputs: &[&[u8]], outputs:
         for (input, matrices) in inputs.iter().zip(&matrices) {
             let mut bytes = [_mm512_setzero_si512(); REGISTERS];
             for (n, register) in bytes.iter_mut().enumerate() {
-                // SAFETY: start + one step <= full <= the length of this input, and the register lies in the step.
+                // SAFETY: start + one step <= full <= the length of this input, and the register is within the step.
                 *register = unsafe { _mm512_loadu_si512(input.as_ptr().add(start + n * REGISTER_BYTES).cast()) };
             }
             for (sums, matrix) in sums.iter_mut().zip(matrices) {
@@ -67,7 +67,7 @@ fn multiply_group<const OUTPUTS: usize>(rows: &[Row], inputs: &[&[u8]], outputs:
         }
         for (output, sums) in outputs.iter().zip(sums) {
             for (n, sum) in sums.into_iter().enumerate() {
-                // SAFETY: start + one step <= full <= the length of each output, which the caller lent for writing.
+                // SAFETY: start + one step <= full <= the length of each output, which is borrowed mutably.
                 unsafe { _mm512_storeu_si512(output.add(start + n * REGISTER_BYTES).cast(), sum) };
             }
         }

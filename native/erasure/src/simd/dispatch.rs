@@ -1,4 +1,4 @@
-//! Chooses the kernel for this processor. A [`Kernel`] only comes from `detect` or `available`, so the processor has its instructions.
+//! Chooses the kernel for this CPU. A [`Kernel`] only comes from `detect` or `available`, so the CPU has its instructions.
 
 #[cfg(all(target_arch = "x86_64", feature = "shuffle"))]
 use super::avx2_shuffle;
@@ -12,18 +12,18 @@ use crate::matrix::Row;
 use openlake_checksum::{Instructions, allows};
 use std::fmt;
 
-/// See `simd`. Only for processors with the instructions.
+/// See `simd`. Only for CPUs with the instructions.
 type Multiply = unsafe fn(&[Row], &[&[u8]], &mut [&mut [u8]]);
 
 /// A kernel and its condition.
 struct Entry {
     name: &'static str,
-    /// The standard library remembers the answer, so this is cheap.
+    /// The standard library caches the result, so this is cheap.
     is_supported: fn() -> bool,
     multiply: Multiply,
 }
 
-/// The name of the `doubling` kernel with the instructions that every processor has.
+/// The name of the `doubling` kernel with the instructions that every CPU has.
 const DOUBLING_NAME: &str = if cfg!(target_arch = "x86_64") {
     "sse2"
 } else if cfg!(target_arch = "aarch64") {
@@ -82,7 +82,7 @@ static KERNELS: &[Entry] = &[
     },
 ];
 
-/// A way to multiply shards by a matrix that works on this processor.
+/// A way to multiply shards by a matrix that works on this CPU.
 #[derive(Clone, Copy)]
 pub struct Kernel(&'static Entry);
 
@@ -105,7 +105,7 @@ impl Kernel {
 
     /// See `simd`. All outputs must have the same length, and no input may be longer.
     pub(crate) fn multiply(self, rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
-        // SAFETY: kernels are only made of entries that said that this processor has their instructions.
+        // SAFETY: a kernel is only created from an entry whose instructions this CPU supports.
         unsafe { (self.0.multiply)(rows, inputs, outputs) }
     }
 }
@@ -114,9 +114,4 @@ impl fmt::Debug for Kernel {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "Kernel({})", self.0.name)
     }
-}
-
-/// The name of the kernel that codes use here.
-pub fn kernel_name() -> &'static str {
-    Kernel::detect().name()
 }

@@ -1,4 +1,4 @@
-//! The kernel for processors that can't multiply bytes. It only doubles and adds, so the compiler turns it into vector code for registers
+//! The kernel for CPUs that can't multiply bytes. It only doubles and adds, so the compiler turns it into vector code for registers
 //! of any length.
 //!
 //! A coefficient c is the sum of the powers x^b of its bits, so an output follows by Horner's rule:
@@ -76,7 +76,7 @@ fn double(step: &mut Step) {
     }
 }
 
-/// See `simd`. With instructions that every processor of this architecture has (SSE2, NEON).
+/// See `simd`. With instructions that every CPU of this architecture has (SSE2, NEON).
 pub(super) fn multiply(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]]) {
     multiply_steps(rows, inputs, outputs);
 }

@@ -80,7 +80,7 @@ fn store(shard: &mut [u8], start: usize, [first, second]: [uint8x16_t; 2]) {
     let whole = rest.first_chunk_mut::<STEP_BYTES>();
     let is_whole = whole.is_some();
     let target = whole.unwrap_or(&mut extended);
-    // SAFETY: the reference lends 32 bytes, two registers, for writing; the store needs no alignment.
+    // SAFETY: the reference covers 32 writable bytes, two registers; the store needs no alignment.
     unsafe { vst1q_u8_x2(target.as_mut_ptr(), uint8x16x2_t(first, second)) };
     if !is_whole {
         rest.iter_mut().zip(extended).for_each(|(target, byte)| *target = byte);

@@ -31,6 +31,6 @@ pub struct FileInfo {
     pub is_block_device: bool,
     /// `st_dev`. A mount has another number than the folder above it.
     pub device: u64,
-    /// `st_ino`. It tells a file from a later one of the same name.
+    /// `st_ino`. It distinguishes a file from a later one of the same name.
     pub inode: u64,
 }

@@ -1,5 +1,5 @@
-//! What the kernel says of the disk under a path: how writes become durable, its filesystem, what it consists of, how worn it is. These
-//! facts are for people and metrics.
+//! What the kernel reports about the disk under a path: how writes become durable, its filesystem, the underlying devices and their wear.
+//! This information is for operators and metrics.
 
 /// What a write with `Durability::Sync` makes durable. Other writes need a flush.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub enum DurabilityClass {
     Flush,
 }
 
-/// Facts about the storage under a folder or block device. `None`: the kernel does not say.
+/// Information about the storage under a folder or block device. `None`: the kernel does not report it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StorageInfo {
     /// The name of the disk, such as `nvme0n1`, or of the volume or array.
@@ -59,7 +59,7 @@ pub enum FilesystemKind {
 }
 
 impl StorageInfo {
-    /// How a durable write becomes durable here. If the kernel does not say, the weakest class is assumed.
+    /// How a synchronous write becomes durable here. If the kernel does not report it, the weakest class is assumed.
     pub fn durability_class(&self) -> DurabilityClass {
         let moves_data = self
             .filesystem

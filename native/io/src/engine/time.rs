@@ -29,7 +29,7 @@ pub struct Elapsed;
 
 impl std::fmt::Display for Elapsed {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str("the deadline passed first")
+        formatter.write_str("timed out")
     }
 }
 

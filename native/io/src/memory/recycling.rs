@@ -29,7 +29,7 @@ thread_local! {
 /// Memory of a thread's buffers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BufferMemory {
-    /// Memory made by this thread minus memory dropped by it. Only the sum over all threads says how much is in use.
+    /// Bytes allocated by this thread minus bytes freed by it. Only the sum over all threads is the amount in use.
     pub in_use: i64,
     /// Kept for new buffers.
     pub kept: u64,

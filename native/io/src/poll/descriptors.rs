@@ -1,8 +1,8 @@
 //! Which operation waits for which descriptor: at most one reader and one writer.
 //!
-//! The kernel reports each change once, and the current state whenever a descriptor is registered anew. Descriptors stay registered when
-//! their operation is complete, as the same socket will soon wait again. The kernel forgets them when they are closed; if the number is
-//! then reused, it is found to be unregistered.
+//! Events are edge-triggered, and registering a descriptor again reports its current state. Descriptors stay registered when their
+//! operation is complete, as the same socket will soon wait again. The kernel forgets them when they are closed; if the number is then
+//! reused, it is found to be unregistered.
 
 use crate::engine::Token;
 use mio::event::Event;

@@ -1,5 +1,5 @@
-//! Threads for file operations, as the kernel can't say when a file is ready. Each device has a few of its own, so that one that hangs does
-//! not block the others. They start with the first file of a device.
+//! Thread pools for file operations, as the kernel reports no readiness for files. Each device has its own pool, so that a hung device does
+//! not block the others. A pool starts with the first file of its device.
 
 use crate::engine::{Completion, Operation, Output, Token};
 use crate::memory::buffer::AlignedBuffer;

@@ -144,7 +144,7 @@ fn send(raw: RawFd, buffers: &[Bytes], done: &mut usize, total: usize) -> io::Re
     Ok(Output::Done)
 }
 
-/// Sends what the socket takes of the bytes behind the first `done`, and says how many.
+/// Sends as much as the socket accepts, starting at byte `done`, and returns the count.
 fn send_once(raw: RawFd, buffers: &[Bytes], done: usize, vectors: &mut Vec<libc::iovec>) -> io::Result<usize> {
     fill_vectors(vectors, buffers, done);
     // SAFETY: msghdr is plain old data, for which all zeros is a valid value.

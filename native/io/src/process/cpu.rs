@@ -1,16 +1,16 @@
-//! Processors and threads.
+//! CPUs and threads.
 
 use std::io;
 use std::time::Duration;
 
-/// How many processors this process may use, by its affinity mask and the quota of its control group.
+/// How many CPUs this process may use, according to its affinity mask and its cgroup quota.
 pub fn available_cores() -> usize {
     // The standard library knows both, with control groups of versions 1 and 2.
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Binds the calling thread to processor `index` of its affinity mask, counting around. This is only useful if the processor is not shared:
-/// otherwise the thread waits for the time slices of others.
+/// Pins the calling thread to CPU `index` of its affinity mask, wrapping around. This is only useful if the CPU is not shared: otherwise
+/// the thread waits for the time slices of others.
 #[cfg(target_os = "linux")]
 pub fn pin_to_core(index: usize) -> io::Result<()> {
     use crate::process::calls::check;
@@ -37,10 +37,9 @@ pub fn pin_to_core(index: usize) -> io::Result<()> {
 /// Not available on this system.
 #[cfg(not(target_os = "linux"))]
 pub fn pin_to_core(index: usize) -> io::Result<()> {
-    Err(io::Error::new(
-        io::ErrorKind::Unsupported,
-        format!("cannot bind a thread to core {index} on this system"),
-    ))
+    Err(io::Error::other(format!(
+        "cannot pin a thread to CPU {index}: only Linux supports it"
+    )))
 }
 
 /// Starts a thread. Tools show up to 15 bytes of its name on Linux. A panic is written to standard error and ends only this thread.

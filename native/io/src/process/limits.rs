@@ -8,19 +8,16 @@ pub fn raise_open_files() -> io::Result<u64> {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: `limit` is writable for the call's duration.
     check(unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) })?;
-    limit.rlim_cur = limit.rlim_max;
-    // macOS says "infinity" but accepts no more than OPEN_MAX.
-    #[cfg(target_os = "macos")]
-    {
-        limit.rlim_cur = limit.rlim_cur.min(10_240);
-    }
+    // macOS reports an unlimited maximum but guarantees only OPEN_MAX. Node.js may already have found a higher limit.
+    let ceiling = if cfg!(target_os = "macos") { 10_240 } else { limit.rlim_max };
+    limit.rlim_cur = limit.rlim_cur.max(limit.rlim_max.min(ceiling));
     // SAFETY: `limit` is readable for the call's duration.
     check(unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &limit) })?;
     Ok(limit.rlim_cur)
 }
 
-/// Turns huge pages off if they are too large. With pages of 64 KiB, which ARM may have, a huge page has 512 MiB, and one used byte takes
-/// all of it. With pages of 4 KiB it has 2 MiB, which is fine. Returns whether they were turned off.
+/// Disables transparent huge pages if they are too large. With pages of 64 KiB, which ARM may have, a huge page has 512 MiB, and one used
+/// byte takes all of it. With pages of 4 KiB it has 2 MiB, which is fine. Returns whether they were disabled.
 pub fn refuse_giant_pages() -> io::Result<bool> {
     // SAFETY: no pointers are involved.
     let are_giants = check(unsafe { libc::sysconf(libc::_SC_PAGESIZE) })? > 4096;

@@ -1,9 +1,9 @@
-//! Lines for the standard output of the process. A thread of its own writes them, so that nobody waits for whoever reads them.
+//! Non-blocking line output. A dedicated thread writes the lines, so that a slow reader does not block the caller.
 
 use std::io::{self, Write};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
-/// While the reader is slower than that much, further lines are dropped and counted.
+/// Above this backlog, further lines are dropped and counted.
 const MOST_BYTES: usize = 8 << 20;
 
 #[derive(Default)]
@@ -28,7 +28,7 @@ impl LineOutput {
         super::cpu::spawn_thread("lines", move || {
             loop {
                 let lines = own.take();
-                // If nobody can read them, there is nobody to tell either.
+                // If the output is broken, there is nowhere to report that.
                 let _ = place.write_all(&lines).and_then(|()| place.flush());
             }
         })?;
@@ -65,14 +65,15 @@ impl LineOutput {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::sync::mpsc::{Sender, channel};
+    use std::sync::mpsc::{Receiver, Sender, channel};
 
-    struct Slow(Sender<Vec<u8>>, Arc<Mutex<()>>);
+    /// Hands over each write, and then blocks until it is released.
+    struct Stalling(Sender<Vec<u8>>, Receiver<()>);
 
-    impl Write for Slow {
+    impl Write for Stalling {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let _held = self.1.lock();
             self.0.send(bytes.to_vec()).map_err(io::Error::other)?;
+            self.1.recv().map_err(io::Error::other)?;
             Ok(bytes.len())
         }
         fn flush(&mut self) -> io::Result<()> {
@@ -81,23 +82,18 @@ mod tests {
     }
 
     #[test]
-    fn lines_arrive_in_order_and_those_that_nobody_can_take_are_counted() {
-        let (sender, written) = channel();
-        let door = Arc::new(Mutex::new(()));
-        let output = LineOutput::to(Slow(sender, door.clone())).expect("a thread");
+    fn lines_arrive_in_order_and_dropped_ones_are_counted() {
+        let ((sender, written), (release, released)) = (channel(), channel());
+        let output = LineOutput::to(Stalling(sender, released)).expect("a thread");
         output.put("first");
+        // From here on the thread is blocked in its write, so it cannot empty the backlog while that is being filled.
         assert_eq!(written.recv().expect("a line"), b"first\n");
-        let closed = door.lock().expect("no panic");
-        output.put("second");
         let long = "x".repeat(1 << 20);
+        output.put("second");
         (0..20).for_each(|_| output.put(&long));
-        assert!(output.dropped() >= 11, "{}", output.dropped());
-        drop(closed);
         output.put("last");
-        let mut all = Vec::new();
-        while !all.ends_with(b"\nlast\n") {
-            all.extend(written.recv().expect("more lines"));
-        }
-        assert!(all.starts_with(b"second\nxxx"));
+        assert_eq!(output.dropped(), 13);
+        release.send(()).expect("the thread waits");
+        assert!(written.recv().expect("more lines") == format!("second\n{}last\n", format!("{long}\n").repeat(7)).as_bytes());
     }
 }

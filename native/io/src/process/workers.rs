@@ -53,7 +53,7 @@ impl Workers {
         async move {
             queued?;
             let ended = receiver.await;
-            ended.map_err(|_| io::Error::other("the thread of a call ended without an answer"))
+            ended.map_err(|_| io::Error::other("a worker thread exited without a result"))
         }
     }
     fn queue(&self, job: Job) -> io::Result<()> {

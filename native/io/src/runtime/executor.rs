@@ -1,7 +1,7 @@
 //! Runs the tasks of one core.
 //!
-//! One turn runs the tasks that are ready, in their order and up to a limit, and wakes due timers. Then the engine gets all new operations
-//! at once and returns the completed ones; it sleeps if no task is ready. The order depends on nothing random, so that a simulated world
+//! One iteration of the event loop runs the ready tasks, in order and up to a limit, and wakes due timers. Then the engine gets all new
+//! operations at once and returns the completed ones; it sleeps if no task is ready. The order is deterministic, so that a simulated world
 //! repeats it exactly.
 
 use crate::engine::time::Instant;
@@ -18,13 +18,13 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-/// How many tasks run in one turn. Completed operations wait for that long; with fewer tasks, there would be more system calls.
-const POLLS_PER_TURN: usize = 128;
+/// How many tasks run in one iteration. Completed operations wait for that long; with fewer tasks, there would be more system calls.
+const POLLS_PER_ITERATION: usize = 128;
 
 /// Handle to the runtime of one core.
 ///
-/// If a task panics, the panic goes on through [`Runtime::run`] and the runtime is unusable: the state that its tasks share may be broken.
-/// All queued work is dropped, and `run` panics from then on.
+/// If a task panics, the panic propagates through [`Runtime::run`] and the runtime is poisoned: the state that its tasks share may be
+/// broken. All queued work is dropped, and `run` panics from then on.
 #[derive(Clone)]
 pub struct Runtime {
     pub(crate) executor: Rc<Executor>,
@@ -83,7 +83,7 @@ impl Executor {
         let mut result = None;
         header.schedule();
         loop {
-            self.turn(true, &mut |woken| {
+            self.iterate(true, &mut |woken| {
                 if Arc::ptr_eq(woken, &header)
                     && let Poll::Ready(value) = main.as_mut().poll(&mut Context::from_waker(&waker))
                 {
@@ -97,10 +97,10 @@ impl Executor {
         }
     }
 
-    /// One turn without sleeping, for a simulated world. Returns whether more work is ready. If not, the engine's wake handle tells of the
-    /// next.
-    pub(crate) fn turn_once(self: &Rc<Self>) -> bool {
-        self.turn(false, &mut |_| false);
+    /// One iteration without sleeping, for a simulated world. Returns whether more work is ready. If not, the engine's wake handle signals
+    /// new work.
+    pub(crate) fn iterate_once(self: &Rc<Self>) -> bool {
+        self.iterate(false, &mut |_| false);
         !self.batch.borrow().is_empty() || !self.ready.begin_sleep()
     }
 
@@ -113,12 +113,12 @@ impl Executor {
         self.timers.borrow().next()
     }
 
-    fn turn(self: &Rc<Self>, may_sleep: bool, poll_main: &mut dyn FnMut(&Arc<TaskHeader<Post>>) -> bool) {
+    fn iterate(self: &Rc<Self>, may_sleep: bool, poll_main: &mut dyn FnMut(&Arc<TaskHeader<Post>>) -> bool) {
         let poison = PoisonOnUnwind(self);
         if !may_sleep {
             self.visit_engine(false);
         }
-        for _ in 0..POLLS_PER_TURN {
+        for _ in 0..POLLS_PER_ITERATION {
             match self.next_work() {
                 None => break,
                 Some(Work::Post(work)) => work(&Runtime { executor: self.clone() }),

@@ -1,5 +1,5 @@
-//! Finds out whether io_uring works here, by trying all that a node needs. Kernels and policies may forbid the ring itself, some
-//! operations, or sleeping with a time limit, and the kernel's version does not tell.
+//! Probes whether io_uring works, by exercising everything that a node needs. Kernels and security policies may forbid the ring itself,
+//! some operations, or waiting with a timeout, and the kernel version does not reveal that.
 
 use crate::engine::EngineKind;
 use crate::engine::file_options::OpenOptions;
@@ -46,8 +46,8 @@ fn within_limit(trial: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::
     crate::process::cpu::spawn_thread("probe", move || drop(sender.send(trial())))?;
     receiver.recv_timeout(TRIAL_LIMIT).unwrap_or_else(|error| {
         Err(io::Error::other(match error {
-            RecvTimeoutError::Timeout => "its operations do not end",
-            RecvTimeoutError::Disconnected => "a trial of it broke off",
+            RecvTimeoutError::Timeout => "its operations do not complete",
+            RecvTimeoutError::Disconnected => "the probe panicked",
         }))
     })
 }
@@ -59,15 +59,15 @@ fn trial() -> io::Result<()> {
     outcome
 }
 
-/// Reads a file, sends bytes through a connection, and cancels a receive and an accept by timeouts. No packet leaves the machine. What the
-/// machine lacks, such as an address to listen on, says nothing about the ring.
+/// Reads a file, sends bytes through a connection, and cancels a receive and an accept by timeouts. No packet leaves the machine. A missing
+/// prerequisite, such as an address to listen on, does not count against the ring.
 async fn use_as_a_node(runtime: &Runtime) -> io::Result<()> {
     let buffered = OpenOptions {
         buffered: true,
         ..OpenOptions::default()
     };
     if let Ok(file) = runtime.open(Path::new(SOME_FILE), &buffered).await {
-        file.read(0, 512).await.map_err(refusal("a read of a file"))?;
+        file.read(0, 512).await.map_err(refusal("a file read"))?;
     }
     let room = || AlignedBuffer::with_capacity(512);
     let (near, far) = UnixStream::pair()?;
@@ -93,12 +93,12 @@ async fn waits<T>(runtime: &Runtime, name: &'static str, operation: impl Future<
     match runtime.timeout(Duration::from_millis(1), operation).await {
         Err(Elapsed) => Ok(()),
         Ok(Err(error)) => Err(refusal(name)(error)),
-        Ok(Ok(_)) => Err(io::Error::other(format!("{name} in it does not wait"))),
+        Ok(Ok(_)) => Err(io::Error::other(format!("{name} completed although it should block"))),
     }
 }
 
 fn refusal(operation: &'static str) -> impl Fn(io::Error) -> io::Error {
-    move |error| io::Error::new(error.kind(), format!("{operation} in it failed ({error})"))
+    move |error| io::Error::new(error.kind(), format!("{operation} failed ({error})"))
 }
 
 #[cfg(test)]
@@ -106,8 +106,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_trial_that_breaks_off_is_a_refusal() {
+    fn a_probe_that_panics_is_a_refusal() {
         let outcome = within_limit(|| panic!("this panic is part of the test"));
-        assert!(outcome.expect_err("it broke off").to_string().contains("broke off"));
+        assert!(outcome.expect_err("it panicked").to_string().contains("probe panicked"));
     }
 }

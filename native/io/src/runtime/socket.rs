@@ -1,7 +1,7 @@
 //! TCP listeners and connections.
 //!
-//! Cancelling loses nothing. A cancelled accept goes on inside its listener, and bytes that a cancelled receive still got are kept for the
-//! next one.
+//! Cancelling loses nothing. A cancelled accept continues inside its listener, and bytes that a cancelled receive still got are kept for
+//! the next one.
 
 use crate::engine::handle::{DetachedHandle, Handle};
 use crate::engine::{Operation, Output, mismatch};
@@ -140,8 +140,9 @@ impl Socket {
         }
     }
 
-    /// Sends as many bytes of `buffers` as the socket takes at once, from the first one on, and says how many: at least one, if there are any,
-    /// or 0 if `given_up` came first. So a sender knows where a peer stopped that does not read. If the future is dropped, that is unknown.
+    /// Sends as many bytes of `buffers` as the socket accepts at once, from the first one on, and returns the count: at least one, if there
+    /// are any, or 0 if `given_up` completed first. So a sender knows where a stalled peer stopped. If the future is dropped, the count is
+    /// unknown.
     pub async fn send_some(&self, buffers: Vec<Bytes>, given_up: impl Future<Output = ()>) -> io::Result<usize> {
         let socket = self.state.handle.clone();
         let sending = PendingOperation::submit(&self.state.executor, Operation::SendSome { socket, buffers });

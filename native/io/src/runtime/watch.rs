@@ -1,4 +1,4 @@
-//! Descriptors of other libraries, such as the completion queue of a network card.
+//! Descriptors of other libraries, such as the completion queue of a NIC.
 
 use crate::engine::handle::Handle;
 use crate::engine::{Operation, Output, mismatch};
@@ -8,7 +8,7 @@ use std::io;
 use std::os::fd::BorrowedFd;
 use std::rc::Rc;
 
-/// A descriptor that is only waited for. Whoever owns it reads from it.
+/// A descriptor that is only polled for readiness. Its owner reads from it.
 pub struct Watch {
     executor: Rc<Executor>,
     handle: Handle,

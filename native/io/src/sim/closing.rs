@@ -8,7 +8,7 @@ use bytes::Bytes;
 use std::io;
 
 impl State {
-    /// Tells the peer of `end` that the connection is reset.
+    /// Notifies the peer of `end` that the connection is reset.
     pub(crate) fn send_reset(&mut self, end: End) {
         let Some((from, to)) = self.route(end) else { return };
         if self.is_open(from, to) {

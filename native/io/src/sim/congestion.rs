@@ -1,15 +1,15 @@
-//! How much a sender has under way: as much as the kernel's buffers hold, and less for a while after losses (RFC 5681).
+//! TCP's congestion window: a sender has as much in flight as the kernel's buffers hold, and less for a while after losses (RFC 5681).
 
 /// A sender waits if this much is unread or on its way. It is as large as the kernel's buffers.
 pub(crate) const WINDOW_BYTES: usize = 256 * 1024;
-/// A window after a timeout, and its growth per round trip without losses: a few large segments.
+/// The congestion window after a timeout, and its growth per round trip without losses: a few large segments.
 const LEAST_WINDOW_BYTES: usize = 16 * 1024;
 
-/// How much less than the kernel's buffer a sender has under way because of losses.
+/// How far losses have reduced the congestion window below the size of the kernel's buffer.
 #[derive(Default)]
 pub(crate) struct Congestion {
     narrowed: usize,
-    /// Up to here the window doubles every round trip.
+    /// The slow start threshold: up to here the congestion window doubles every round trip.
     threshold: usize,
     /// Losses before this time belong to the same burst.
     recovers_at: u64,

@@ -21,7 +21,7 @@ impl State {
         let Some((from, to)) = self.route(end) else { return };
         let gets_there = self.is_open(from, to) && self.nodes.get(&to).is_some_and(|node| node.powered);
         let gets_back = self.is_open(to, from);
-        let broken_by_chance = self.random.chance(self.options.reset_probability);
+        let is_reset = self.random.with_probability(self.options.reset_probability);
         let timeout = self.options.retransmission_timeout.as_nanos() as u64;
         let now = self.now;
         let Some(connection) = self.connections.get_mut(&number) else {
@@ -40,7 +40,7 @@ impl State {
             }
         }
         if gets_there && pipe.next_arrival().is_some() {
-            if broken_by_chance {
+            if is_reset {
                 self.break_end(number, 0, io::ErrorKind::ConnectionReset);
                 return self.break_end(number, 1, io::ErrorKind::ConnectionReset);
             }

@@ -13,16 +13,16 @@ use std::io;
 const MISDIRECTED_STEP_BYTES: u64 = 4096;
 
 /// Whether the device claims durability without providing it. `operation` is changed to what really happens.
-pub(super) fn lies(random: &mut SimRandom, options: &SimOptions, operation: &mut Operation) -> bool {
+pub(super) fn ignores_flush(random: &mut SimRandom, options: &SimOptions, operation: &mut Operation) -> bool {
     match operation {
         Operation::Write { durability, .. } if *durability == Durability::Sync => {
-            let lies = random.chance(options.ignored_flush_probability);
-            if lies {
+            let is_ignored = random.with_probability(options.ignored_flush_probability);
+            if is_ignored {
                 *durability = Durability::None;
             }
-            lies
+            is_ignored
         }
-        Operation::Flush { .. } => random.chance(options.ignored_flush_probability),
+        Operation::Flush { .. } => random.with_probability(options.ignored_flush_probability),
         _ => false,
     }
 }
@@ -38,7 +38,7 @@ pub(super) fn goes_astray(
     let Operation::Write { offset, buffers, .. } = operation else {
         return false;
     };
-    if random.chance(options.lost_write_probability) {
+    if random.with_probability(options.lost_write_probability) {
         node.device_faults.lost_writes += 1;
         return true;
     }
@@ -48,7 +48,7 @@ pub(super) fn goes_astray(
         .inodes
         .get(&file.inode)
         .map_or(0, |inode| inode.size.saturating_sub(length));
-    if room > 0 && random.chance(options.misdirected_write_probability) {
+    if room > 0 && random.with_probability(options.misdirected_write_probability) {
         let target = random.below(room / MISDIRECTED_STEP_BYTES + 1) * MISDIRECTED_STEP_BYTES;
         node.device_faults.misdirected_writes += u64::from(target != *offset);
         *offset = target;
@@ -68,12 +68,12 @@ pub(super) fn read(
     let gone = || io::Error::other("the file of an open handle is gone");
     let inode = node.files.inodes.get_mut(&file.inode).ok_or_else(gone)?;
     let reachable = inode.size.saturating_sub(offset).min(length as u64);
-    if reachable > 0 && random.chance(options.bit_rot_probability) {
+    if reachable > 0 && random.with_probability(options.bit_rot_probability) {
         inode.flip(offset + random.below(reachable), 1 << random.below(8));
         node.device_faults.rotten_bits += 1;
     }
     buffer.set_len(length);
-    let count = if random.chance(options.stale_read_probability) {
+    let count = if random.with_probability(options.stale_read_probability) {
         let (count, stale) = inode.read_stale(offset, buffer.as_mut_slice(), random)?;
         node.device_faults.stale_sectors += stale;
         count

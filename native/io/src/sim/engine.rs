@@ -130,7 +130,7 @@ impl Engine for SimEngine {
         state.complete(self.node, token, Err(cancelled()));
     }
 
-    /// Never sleeps: the world decides about the next turn.
+    /// Never sleeps: the world schedules the next iteration.
     fn wait(&mut self, _until: Option<Instant>, completions: &mut Vec<Completion>) {
         if let Ok(mut state) = self.enter()
             && let Some(node) = state.nodes.get_mut(&self.node)

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     /// A node runs its tasks.
-    Turn { node: u32, life: u64 },
+    Iteration { node: u32, life: u64 },
     /// A disk operation takes effect and completes.
     Disk { node: u32, life: u64, token: Token },
     /// A connection request arrives.
@@ -26,7 +26,7 @@ impl Event {
     /// A hash of the event.
     pub(crate) fn fingerprint(&self) -> u64 {
         let (kind, first, second) = match *self {
-            Event::Turn { node, life } => (1, u64::from(node), life),
+            Event::Iteration { node, life } => (1, u64::from(node), life),
             Event::Disk { node, life, token } => (2, u64::from(node) << 32 | life, token as u64),
             Event::Request { connection } => (3, connection, 0),
             Event::Answer { connection, accepted } => (4, connection, u64::from(accepted)),

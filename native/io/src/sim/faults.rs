@@ -20,10 +20,10 @@ impl SimWorld {
         let mut state = self.shared.enter();
         let missed = state.nodes.get_mut(&node).is_some_and(|node| {
             node.paused = false;
-            std::mem::take(&mut node.turn_missed)
+            std::mem::take(&mut node.iteration_missed)
         });
         if missed {
-            state.schedule_turn_soon(node);
+            state.schedule_iteration_soon(node);
         }
     }
 
@@ -57,7 +57,7 @@ impl SimWorld {
     /// Overwrites a file or device from `offset` on, durably, as another program might. Only while the node does not run.
     pub fn overwrite(&self, node: u32, path: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.with_node(node, |node| {
-            assert!(!node.running, "nobody else writes to the files of a running node");
+            assert!(!node.running, "the files of a running node cannot be overwritten");
             let inode = node.files.file(path)?;
             let inode = node.files.inodes.get_mut(&inode).ok_or(io::ErrorKind::NotFound)?;
             inode.write(offset, bytes, u64::MAX);

@@ -24,11 +24,11 @@ pub(crate) struct Node {
     /// The machine answers, even if no process runs.
     pub(crate) powered: bool,
     pub(crate) paused: bool,
-    pub(crate) turn: Option<EventKey>,
-    /// A turn came while the process was paused.
-    pub(crate) turn_missed: bool,
+    pub(crate) iteration: Option<EventKey>,
+    /// An iteration was due while the process was paused.
+    pub(crate) iteration_missed: bool,
     pub(crate) completions: Vec<Completion>,
-    /// Operations under way.
+    /// Operations in flight.
     pub(crate) pending: BTreeMap<Token, Pending>,
     pub(crate) random: SimRandom,
     pub(crate) clock_offset_ms: i64,
@@ -69,7 +69,7 @@ pub(crate) enum Pending {
         end: End,
         buffers: VecDeque<Bytes>,
         /// It ends with the last byte, not with the first that are taken.
-        is_whole: bool,
+        sends_all: bool,
     },
 }
 
@@ -81,8 +81,8 @@ impl Node {
             running: false,
             powered: false,
             paused: false,
-            turn: None,
-            turn_missed: false,
+            iteration: None,
+            iteration_missed: false,
             completions: Vec::new(),
             pending: BTreeMap::new(),
             random: SimRandom::new(0),

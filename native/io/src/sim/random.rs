@@ -40,10 +40,10 @@ impl SimRandom {
         least + self.below(most.saturating_sub(least) + 1)
     }
 
-    /// True with probability `chance`.
-    pub(crate) fn chance(&mut self, chance: f64) -> bool {
+    /// True with the given probability.
+    pub(crate) fn with_probability(&mut self, probability: f64) -> bool {
         // An f64 represents 53 bits exactly.
-        chance > 0.0 && ((self.next() >> 11) as f64) < chance * (1u64 << 53) as f64
+        probability > 0.0 && ((self.next() >> 11) as f64) < probability * (1u64 << 53) as f64
     }
 
     pub(crate) fn fill(&mut self, bytes: &mut [u8]) {

@@ -6,7 +6,7 @@ use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// Nodes that want a turn. Real threads may add some.
+/// Nodes that were woken and need an iteration. Real threads may add some.
 pub(crate) type WokenList = Arc<Mutex<Vec<(u32, u64)>>>;
 
 /// What the world and its engines share.

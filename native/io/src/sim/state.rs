@@ -13,8 +13,8 @@ use std::io;
 use std::net::IpAddr;
 use std::rc::Rc;
 
-/// A node gets its turn at most this long after its cause, or after its last turn.
-const TURN_DELAY_NANOSECONDS: u64 = 2_000;
+/// An iteration of a node runs at most this long after its cause, or after the previous iteration.
+const ITERATION_DELAY_NANOSECONDS: u64 = 2_000;
 
 pub(crate) struct State {
     /// Nanoseconds since the start.
@@ -130,46 +130,46 @@ impl State {
         }
     }
 
-    /// Gives a result to a node, which sees it in its next turn.
+    /// Delivers a result to a node, which sees it in its next iteration.
     pub(crate) fn complete(&mut self, number: u32, token: Token, result: io::Result<Output>) {
         if let Some(node) = self.nodes.get_mut(&number) {
             node.completions.push(Completion { token, result });
-            self.schedule_turn_soon(number);
+            self.schedule_iteration_soon(number);
         }
     }
 
-    pub(crate) fn schedule_turn_soon(&mut self, number: u32) {
-        let delay = 1 + self.random.below(TURN_DELAY_NANOSECONDS);
-        self.schedule_turn(number, self.now + delay);
+    pub(crate) fn schedule_iteration_soon(&mut self, number: u32) {
+        let delay = 1 + self.random.below(ITERATION_DELAY_NANOSECONDS);
+        self.schedule_iteration(number, self.now + delay);
     }
 
-    /// Schedules a turn at `at`, unless there is an earlier one.
-    pub(crate) fn schedule_turn(&mut self, number: u32, at: u64) {
+    /// Schedules an iteration at `at`, unless there is an earlier one.
+    pub(crate) fn schedule_iteration(&mut self, number: u32, at: u64) {
         let Some(node) = self.nodes.get_mut(&number).filter(|node| node.running) else {
             return;
         };
-        if let Some(key) = node.turn {
+        if let Some(key) = node.iteration {
             if key.0 <= at {
                 return;
             }
             self.events.remove(key);
         }
-        node.turn = Some(self.events.push(
+        node.iteration = Some(self.events.push(
             at,
-            Event::Turn {
+            Event::Iteration {
                 node: number,
                 life: node.life,
             },
         ));
     }
 
-    /// Begins a node's turn; false if the node has ended or is paused.
-    pub(crate) fn begin_turn(&mut self, number: u32, life: u64) -> bool {
+    /// Begins an iteration of a node; false if the node has ended or is paused.
+    pub(crate) fn begin_iteration(&mut self, number: u32, life: u64) -> bool {
         let Some(node) = self.nodes.get_mut(&number).filter(|node| node.running && node.life == life) else {
             return false;
         };
-        node.turn = None;
-        node.turn_missed = node.paused;
+        node.iteration = None;
+        node.iteration_missed = node.paused;
         !node.paused
     }
 
@@ -184,10 +184,10 @@ impl State {
         if from == to { delay / 3 } else { delay }
     }
 
-    /// Executes an event other than a turn.
+    /// Executes an event other than an iteration.
     pub(crate) fn execute(&mut self, event: Event) {
         match event {
-            Event::Turn { .. } => {}
+            Event::Iteration { .. } => {}
             Event::Disk { node, life, token } => self.finish_disk(node, life, token),
             Event::Request { connection } => self.arrive_request(connection),
             Event::Answer { connection, accepted } => self.arrive_answer(connection, accepted),

@@ -52,11 +52,11 @@ impl State {
             }
             _ => random.within(options.flush_delay),
         };
-        if random.chance(options.disk_stall_probability) {
+        if random.with_probability(options.disk_stall_probability) {
             delay += options.disk_stall.as_nanos() as u64;
         }
         let is_read = matches!(operation, Operation::Read { .. });
-        if is_read && options.read_stall_probability > 0.0 && random.chance(options.read_stall_probability) {
+        if is_read && options.read_stall_probability > 0.0 && random.with_probability(options.read_stall_probability) {
             delay += options.read_stall.as_nanos() as u64;
         }
         delay
@@ -81,14 +81,14 @@ impl State {
         };
         let (options, random) = (&self.options, &mut self.random);
         let mut class = options.durability_class;
-        if device_faults::lies(random, options, &mut operation) {
+        if device_faults::ignores_flush(random, options, &mut operation) {
             node.device_faults.ignored_flushes += 1;
             writes_before = 0;
             class = DurabilityClass::ForceUnitAccess;
         }
         let result = if node.is_failed(&file.path) {
             Err(io::Error::from_raw_os_error(libc::EIO))
-        } else if random.chance(options.disk_error_probability) {
+        } else if random.with_probability(options.disk_error_probability) {
             node.device_faults.errors += 1;
             let mut tear = Tear {
                 unreadable_probability: 0.0,
@@ -96,7 +96,7 @@ impl State {
                 random,
             };
             tear.fail(node, &file, &operation);
-            if flushes(&operation, class) && tear.random.chance(options.lost_cache_probability) {
+            if flushes(&operation, class) && tear.random.with_probability(options.lost_cache_probability) {
                 node.device_faults.lost_caches += 1;
                 let inodes = node.files.inodes.values_mut();
                 inodes.for_each(|inode| inode.lose_cache(tear.random));
@@ -115,7 +115,7 @@ impl State {
         self.complete(number, token, result);
     }
 
-    /// A power cut. Of every operation under way, each sector is written or not.
+    /// A power cut. Of every operation in flight, each sector is written or not.
     pub(crate) fn crash_disk(&mut self, number: u32) {
         let unreadable_probability = self.options.unreadable_sector_probability;
         let sector_bytes = self.options.sector_bytes;
@@ -282,7 +282,7 @@ impl Tear<'_> {
             if self.random.below(2) == 0 {
                 inode.write(position, &whole[done..done + count], node.writes_completed);
             }
-            if self.random.chance(self.unreadable_probability) {
+            if self.random.with_probability(self.unreadable_probability) {
                 inode.make_unreadable(position / self.sector_bytes as u64);
             }
             done += count;

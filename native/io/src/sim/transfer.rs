@@ -20,7 +20,7 @@ impl State {
             return self.complete(number, token, Err(io::ErrorKind::ConnectionReset.into()));
         };
         if state.receive.is_some() {
-            let text = "another receive is under way on this socket";
+            let text = "another receive is in flight on this socket";
             return self.complete(number, token, Err(io::Error::new(io::ErrorKind::AlreadyExists, text)));
         }
         state.receive = Some(token);
@@ -64,7 +64,7 @@ impl State {
         });
     }
 
-    pub(crate) fn submit_send(&mut self, number: u32, token: Token, end: End, buffers: Vec<Bytes>, is_whole: bool) {
+    pub(crate) fn submit_send(&mut self, number: u32, token: Token, end: End, buffers: Vec<Bytes>, sends_all: bool) {
         let Some(state) = self
             .connections
             .get_mut(&end.connection)
@@ -73,18 +73,18 @@ impl State {
             return self.complete(number, token, Err(io::ErrorKind::ConnectionReset.into()));
         };
         if state.send.is_some() {
-            let text = "another send is under way on this socket";
+            let text = "another send is in flight on this socket";
             return self.complete(number, token, Err(io::Error::new(io::ErrorKind::AlreadyExists, text)));
         }
         state.send = Some(token);
         let buffers = buffers.into_iter().filter(|buffer| !buffer.is_empty()).collect();
         if let Some(node) = self.nodes.get_mut(&number) {
-            node.pending.insert(token, Pending::Send { end, buffers, is_whole });
+            node.pending.insert(token, Pending::Send { end, buffers, sends_all });
         }
         self.pump(end);
     }
 
-    /// Sends as much of a waiting send as fits into the window, and completes it after the last byte.
+    /// Sends as much of a waiting send as fits into the congestion window, and completes it after the last byte.
     pub(crate) fn pump(&mut self, end: End) {
         let Some(connection) = self.connections.get(&end.connection) else {
             return;
@@ -96,17 +96,17 @@ impl State {
         let is_over = state.shut || connection.pipes[end.side].finished;
         let failure = state.error.or(is_over.then_some(io::ErrorKind::BrokenPipe));
         let Some(node) = self.nodes.get_mut(&number) else { return };
-        let Some(Pending::Send { buffers, is_whole, .. }) = node.pending.get_mut(&token) else {
+        let Some(Pending::Send { buffers, sends_all, .. }) = node.pending.get_mut(&token) else {
             return;
         };
-        let is_whole = *is_whole;
+        let sends_all = *sends_all;
         let mut buffers = std::mem::take(buffers);
         let before: usize = buffers.iter().map(Bytes::len).sum();
         if failure.is_none() {
             self.push_pieces(end, &mut buffers);
         }
         let sent = before - buffers.iter().map(Bytes::len).sum::<usize>();
-        if failure.is_none() && !buffers.is_empty() && (is_whole || sent == 0) {
+        if failure.is_none() && !buffers.is_empty() && (sends_all || sent == 0) {
             if let Some(Pending::Send { buffers: rest, .. }) = self.nodes.get_mut(&number).and_then(|node| node.pending.get_mut(&token)) {
                 *rest = buffers;
             }
@@ -118,7 +118,7 @@ impl State {
         if let Some(connection) = self.connections.get_mut(&end.connection) {
             connection.ends[end.side].send = None;
         }
-        let output = if is_whole { Output::Done } else { Output::Sent(sent) };
+        let output = if sends_all { Output::Done } else { Output::Sent(sent) };
         let result = failure.map_or(Ok(output), |kind| Err(kind.into()));
         self.complete(number, token, result);
     }

@@ -94,8 +94,8 @@ impl SimWorld {
         self.shared.enter().nodes.get(&node).is_some_and(|node| node.running)
     }
 
-    /// Cuts a node's power. Its peers are not told. Each sector with unfinished or unflushed writes is old or new, and folders keep some of
-    /// their unflushed changes, in their order. Does nothing if the node does not run.
+    /// Cuts a node's power. Its peers are not notified. Each sector with unfinished or unflushed writes is old or new, and folders keep
+    /// some of their unflushed changes, in their order. Does nothing if the node does not run.
     pub fn crash_node(&self, node: u32) {
         self.end_node(node, |state| {
             state.crash_disk(node);
@@ -159,7 +159,7 @@ impl SimWorld {
             // From here on, nothing that the ending tasks do has an effect.
             node.life += 1;
             remains = Some((std::mem::take(&mut node.pending), std::mem::take(&mut node.completions)));
-            if let Some(key) = node.turn.take() {
+            if let Some(key) = node.iteration.take() {
                 state.events.remove(key);
             }
         }
@@ -174,7 +174,7 @@ impl SimWorld {
         let mut state = self.shared.enter();
         for (node, life) in woken {
             if state.nodes.get(&node).is_some_and(|node| node.life == life) {
-                state.schedule_turn_soon(node);
+                state.schedule_iteration_soon(node);
             }
         }
         let Some((key, event)) = state.events.pop() else { return false };
@@ -182,29 +182,29 @@ impl SimWorld {
         state.executed += 1;
         let now = state.now;
         state.note(now ^ event.fingerprint());
-        let Event::Turn { node, life } = event else {
+        let Event::Iteration { node, life } = event else {
             state.execute(event);
             return true;
         };
-        let runs = state.begin_turn(node, life);
+        let runs = state.begin_iteration(node, life);
         drop(state);
         if runs {
-            self.turn(node);
+            self.iterate(node);
         }
         true
     }
 
-    fn turn(&self, node: u32) {
+    fn iterate(&self, node: u32) {
         let Some(runtime) = self.runtime(node) else { return };
-        let is_busy = runtime.executor.turn_once();
+        let is_busy = runtime.executor.iterate_once();
         let next_timer = runtime.executor.next_timer();
-        // A task may have ended its own node in this turn.
+        // A task may have ended its own node in this iteration.
         let mut state = self.shared.enter();
         if is_busy {
-            state.schedule_turn_soon(node);
+            state.schedule_iteration_soon(node);
         } else if let Some(Instant(deadline)) = next_timer {
             let at = deadline.max(state.now + 1);
-            state.schedule_turn(node, at);
+            state.schedule_iteration(node, at);
         }
     }
 
@@ -239,7 +239,7 @@ impl SimWorld {
         });
         let is_done = self.run_until(|| result.borrow().is_some(), max_simulated_time);
         assert!(is_done, "the future was not done within {max_simulated_time:?} of simulated time");
-        result.take().expect("the condition above said so")
+        result.take().expect("checked above")
     }
 
     /// Simulated time since the start.

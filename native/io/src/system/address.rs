@@ -48,7 +48,7 @@ impl RawAddress {
     pub(crate) fn to_address(&self) -> io::Result<SocketAddr> {
         match i32::from(self.storage.ss_family) {
             libc::AF_INET => {
-                // SAFETY: the family says that the storage holds a sockaddr_in, for which it is large and aligned enough.
+                // SAFETY: by its family the storage holds a sockaddr_in, for which it is large and aligned enough.
                 let source = unsafe { &*(&raw const self.storage).cast::<libc::sockaddr_in>() };
                 let ip = Ipv4Addr::from(source.sin_addr.s_addr.to_ne_bytes());
                 Ok(SocketAddrV4::new(ip, u16::from_be(source.sin_port)).into())

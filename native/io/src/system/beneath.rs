@@ -1,7 +1,7 @@
 //! Files and folders below an open folder, for crates that serve a directory of the machine.
 //!
-//! Every call takes a single name, and no symbolic link is followed. So nothing outside of the folder is ever reached, whoever renames things
-//! or makes links meanwhile. All calls wait for the disk: they are meant for [`crate::Workers`].
+//! Every call takes a single name, and no symbolic link is followed. So nothing outside the folder is ever reached, even with concurrent
+//! renames or new links. All calls block on the disk: they are meant for [`crate::Workers`].
 
 use crate::memory::buffer::AlignedBuffer;
 use crate::process::calls::{check, retry};
@@ -20,7 +20,7 @@ use libc::__errno_location as errno_place;
 #[cfg(not(target_os = "linux"))]
 use libc::__error as errno_place;
 
-/// Opens a folder only to go on from it.
+/// Opens a folder only for path traversal.
 #[cfg(target_os = "linux")]
 const PASS: libc::c_int = libc::O_PATH;
 #[cfg(not(target_os = "linux"))]
@@ -41,7 +41,7 @@ pub struct EntryStatus {
     pub kind: EntryKind,
     pub size_bytes: u64,
     pub modified_ns: i64,
-    /// Also changes with the name, the rights and the attributes.
+    /// `st_ctime`. Also changes with the name, the permissions and the attributes.
     pub changed_ns: i64,
     /// Read, write and execute for owner, group and others.
     pub mode: u32,
@@ -51,7 +51,7 @@ pub struct EntryStatus {
     pub group: u32,
     /// `st_dev`: a mount has another number than the folder that it hides.
     pub device: u64,
-    /// `st_ino`. It tells a folder from another one of the same name.
+    /// `st_ino`. It distinguishes a folder from another one of the same name.
     pub inode: u64,
 }
 
@@ -74,6 +74,11 @@ impl EntryStatus {
     }
 }
 
+/// Whether a call failed at a symbolic link: ELOOP, which has no kind in stable Rust and another number on macOS.
+pub fn is_symlink_error(error: &io::Error) -> bool {
+    error.raw_os_error() == Some(libc::ELOOP)
+}
+
 /// The monotonic clock, for threads without a runtime.
 pub fn uptime() -> Duration {
     Duration::from_nanos(super::clock::now().0)
@@ -88,7 +93,7 @@ impl Entry {
         let mut above = Entry(File::open("/")?);
         let mut names = path.components().filter(|part| *part != Component::RootDir).peekable();
         while let Some(name) = names.next() {
-            // To pass a folder takes fewer rights than to read it.
+            // Traversing a folder needs fewer permissions than reading it.
             let reads = if names.peek().is_some() { PASS } else { libc::O_RDONLY };
             above = above.open(name.as_os_str().as_bytes(), reads | libc::O_DIRECTORY)?;
         }
@@ -122,7 +127,7 @@ impl Entry {
         let flags = flags | libc::O_NOFOLLOW | libc::O_CLOEXEC;
         // SAFETY: `name` ends with a zero byte and outlives the call.
         let raw = retry(|| unsafe { libc::openat(self.raw(), name.as_ptr(), flags, 0o666) })?;
-        // SAFETY: the descriptor was just opened, and nobody else has it.
+        // SAFETY: the descriptor was just opened and has no other owner.
         Ok(Entry(unsafe { File::from_raw_fd(raw) }))
     }
 
@@ -160,41 +165,41 @@ impl Entry {
     pub fn status_of(&self, name: &[u8]) -> io::Result<EntryStatus> {
         let name = single_name(name)?;
         // SAFETY: stat is plain old data, for which all zeros is a valid value.
-        let mut facts: libc::stat = unsafe { std::mem::zeroed() };
-        // SAFETY: `name` ends with a zero byte, `facts` is writable, and both outlive the call.
-        check(unsafe { libc::fstatat(self.raw(), name.as_ptr(), &mut facts, libc::AT_SYMLINK_NOFOLLOW) })?;
+        let mut status: libc::stat = unsafe { std::mem::zeroed() };
+        // SAFETY: `name` ends with a zero byte, `status` is writable, and both outlive the call.
+        check(unsafe { libc::fstatat(self.raw(), name.as_ptr(), &mut status, libc::AT_SYMLINK_NOFOLLOW) })?;
         Ok(EntryStatus {
-            kind: kind_of(facts.st_mode as libc::mode_t),
-            size_bytes: facts.st_size as u64,
-            modified_ns: nanoseconds(facts.st_mtime as i64, facts.st_mtime_nsec as i64),
-            changed_ns: nanoseconds(facts.st_ctime as i64, facts.st_ctime_nsec as i64),
-            mode: facts.st_mode as u32 & 0o777,
-            is_set_group_id: facts.st_mode as u32 & SET_GROUP_ID != 0,
-            owner: facts.st_uid,
-            group: facts.st_gid,
-            device: facts.st_dev as u64,
-            inode: facts.st_ino as u64,
+            kind: kind_of(status.st_mode as libc::mode_t),
+            size_bytes: status.st_size as u64,
+            modified_ns: nanoseconds(status.st_mtime as i64, status.st_mtime_nsec as i64),
+            changed_ns: nanoseconds(status.st_ctime as i64, status.st_ctime_nsec as i64),
+            mode: status.st_mode as u32 & 0o777,
+            is_set_group_id: status.st_mode as u32 & SET_GROUP_ID != 0,
+            owner: status.st_uid,
+            group: status.st_gid,
+            device: status.st_dev as u64,
+            inode: status.st_ino as u64,
         })
     }
 
     /// What is known of this file or folder.
     pub fn status(&self) -> io::Result<EntryStatus> {
-        let facts = self.0.metadata()?;
+        let status = self.0.metadata()?;
         Ok(EntryStatus {
-            kind: kind_of(facts.mode() as libc::mode_t),
-            size_bytes: facts.len(),
-            modified_ns: nanoseconds(facts.mtime(), facts.mtime_nsec()),
-            changed_ns: nanoseconds(facts.ctime(), facts.ctime_nsec()),
-            mode: facts.mode() & 0o777,
-            is_set_group_id: facts.mode() & SET_GROUP_ID != 0,
-            owner: facts.uid(),
-            group: facts.gid(),
-            device: facts.dev(),
-            inode: facts.ino(),
+            kind: kind_of(status.mode() as libc::mode_t),
+            size_bytes: status.len(),
+            modified_ns: nanoseconds(status.mtime(), status.mtime_nsec()),
+            changed_ns: nanoseconds(status.ctime(), status.ctime_nsec()),
+            mode: status.mode() & 0o777,
+            is_set_group_id: status.mode() & SET_GROUP_ID != 0,
+            owner: status.uid(),
+            group: status.gid(),
+            device: status.dev(),
+            inode: status.ino(),
         })
     }
 
-    /// Calls `visit` with every name in this folder, in no order, and its kind if the file system says it with the name.
+    /// Calls `visit` with every name in this folder, in no order, and its kind if the file system returns it with the name.
     pub fn each_name(&self, mut visit: impl FnMut(&[u8], Option<EntryKind>)) -> io::Result<()> {
         self.any_name(|name, kind| {
             visit(name, kind);
@@ -218,7 +223,7 @@ impl Entry {
         }
         let stream = NameStream(stream);
         loop {
-            // SAFETY: the place of this thread's error number is always valid. It tells an error from the end.
+            // SAFETY: the location of this thread's errno is always valid. It distinguishes an error from the end.
             unsafe { *errno_place() = 0 };
             // SAFETY: the stream is open, and only this thread uses it.
             let entry = unsafe { libc::readdir(stream.0) };
@@ -266,7 +271,7 @@ impl Entry {
         io::copy(&mut &source.0, &mut &self.0)
     }
 
-    /// Sets the time of the last change to now, exactly: by itself the kernel notes only the last tick of its clock.
+    /// Sets the modification time to the exact current time; the kernel would record only the last tick of its clock.
     pub fn touch(&self) -> io::Result<()> {
         self.0.set_modified(SystemTime::now())
     }
@@ -305,7 +310,7 @@ struct NameStream(*mut libc::DIR);
 
 impl Drop for NameStream {
     fn drop(&mut self) {
-        // SAFETY: the stream is open, and nobody uses it any more.
+        // SAFETY: the stream is open and no longer used.
         unsafe { libc::closedir(self.0) };
     }
 }
@@ -313,7 +318,7 @@ impl Drop for NameStream {
 /// A name as the kernel takes it. Whatever could lead out of the folder is refused.
 fn single_name(name: &[u8]) -> io::Result<CString> {
     if matches!(name, b"" | b"." | b"..") || name.contains(&b'/') {
-        let text = format!("'{}' is not the name of one file", String::from_utf8_lossy(name));
+        let text = format!("'{}' is not a single file name", String::from_utf8_lossy(name));
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
     Ok(CString::new(name)?)

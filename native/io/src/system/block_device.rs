@@ -14,33 +14,33 @@ const MAXIMUM_DEPTH: u32 = 16;
 const STAT_BLOCK_BYTES: u64 = 512;
 
 /// Adds what is known of a device. Devices without an entry (btrfs, overlay, network filesystems) add nothing.
-pub(crate) fn describe(sysfs: &Path, number: u64, facts: &mut StorageInfo) {
+pub(crate) fn describe(sysfs: &Path, number: u64, info: &mut StorageInfo) {
     let (major, minor) = (libc::major(number), libc::minor(number));
     let Ok(entry) = std::fs::canonicalize(sysfs.join(format!("dev/block/{major}:{minor}"))) else {
         return;
     };
     let disk = whole_disk(entry);
     let read = |name: &str| read(&disk.join("queue").join(name));
-    facts.disk = Some(name_of(&disk));
-    facts.volatile_cache = read("write_cache").map(|text| text != "write through");
-    facts.force_unit_access = read("fua").map(|text| text == "1");
-    descend(disk, MAXIMUM_DEPTH, facts);
-    facts.disks.sort_unstable();
-    facts.disks.dedup();
+    info.disk = Some(name_of(&disk));
+    info.volatile_cache = read("write_cache").map(|text| text != "write through");
+    info.force_unit_access = read("fua").map(|text| text == "1");
+    descend(disk, MAXIMUM_DEPTH, info);
+    info.disks.sort_unstable();
+    info.disks.dedup();
 }
 
-fn descend(disk: PathBuf, depth: u32, facts: &mut StorageInfo) {
-    if facts.thin_on.is_none() {
-        facts.thin_on = thin_pool(&disk).or_else(|| sparse_file(&disk));
+fn descend(disk: PathBuf, depth: u32, info: &mut StorageInfo) {
+    if info.thin_on.is_none() {
+        info.thin_on = thin_pool(&disk).or_else(|| sparse_file(&disk));
     }
     let slaves = std::fs::read_dir(disk.join("slaves")).into_iter().flatten().flatten();
     let mut beneath = slaves.filter_map(|slave| std::fs::canonicalize(slave.path()).ok()).peekable();
     if depth == 0 || beneath.peek().is_none() {
-        facts.disks.push(name_of(&disk));
+        info.disks.push(name_of(&disk));
         return;
     }
     for slave in beneath {
-        descend(whole_disk(slave), depth - 1, facts);
+        descend(whole_disk(slave), depth - 1, info);
     }
 }
 
@@ -104,10 +104,10 @@ mod tests {
             }
             symlink(&entry, self.0.join(format!("dev/block/252:{minor}"))).expect("a link");
         }
-        fn facts(&self, minor: u32) -> StorageInfo {
-            let mut facts = StorageInfo::default();
-            describe(&self.0, libc::makedev(252, minor), &mut facts);
-            facts
+        fn info(&self, minor: u32) -> StorageInfo {
+            let mut info = StorageInfo::default();
+            describe(&self.0, libc::makedev(252, minor), &mut info);
+            info
         }
     }
 
@@ -131,13 +131,13 @@ mod tests {
         volume("virtual/dm-2", 12, "-tpool", "pve-data-tpool", &["virtual/dm-0", "virtual/dm-1"]);
         volume("virtual/dm-3", 13, "", "pve-drive0", &["virtual/dm-2"]);
         volume("virtual/dm-4", 14, "", "pve-thick", &["pci/nvme0n1/nvme0n1p3"]);
-        let (thin, thick) = (sysfs.facts(13), sysfs.facts(14));
+        let (thin, thick) = (sysfs.info(13), sysfs.info(14));
         assert_eq!(thin.thin_on.as_deref(), Some("the thin pool pve-data-tpool"));
         assert_eq!(thick.thin_on, None);
         assert_eq!([&thin.disks, &thick.disks], [&["nvme0n1"], &["nvme0n1"]]);
         assert_eq!(thick.disk.as_deref(), Some("dm-4"));
         assert_eq!(
-            sysfs.facts(1).force_unit_access,
+            sysfs.info(1).force_unit_access,
             Some(true),
             "the queue of a partition is that of its disk"
         );
@@ -154,7 +154,7 @@ mod tests {
         std::fs::File::open(&whole).and_then(|file| file.sync_all()).expect("its blocks");
         sysfs.add("virtual/loop0", 0, &[("loop/backing_file", &sparse.display().to_string())], &[]);
         sysfs.add("virtual/loop1", 1, &[("loop/backing_file", &whole.display().to_string())], &[]);
-        assert!(sysfs.facts(0).thin_on.is_some_and(|text| text.contains("/sparse")));
-        assert_eq!(sysfs.facts(1).thin_on, None);
+        assert!(sysfs.info(0).thin_on.is_some_and(|text| text.contains("/sparse")));
+        assert_eq!(sysfs.info(1).thin_on, None);
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn spawn_blocking<T: Send + 'static>(call: impl FnOnce() -> io::Resul
     async move {
         started?;
         let ended = receiver.await;
-        ended.unwrap_or_else(|_| Err(io::Error::other("the thread of a call ended without an answer")))
+        ended.unwrap_or_else(|_| Err(io::Error::other("a worker thread exited without a result")))
     }
     .boxed_local()
 }

@@ -2,7 +2,7 @@
 //! file is opened, since every read would fail.
 //!
 //! The alignment that statx reports for a file (STATX_DIOALIGN) is what its filesystem prefers, and not what it needs. XFS with large
-//! blocks would be refused for cloned files. Only the disk's logical blocks say what is impossible.
+//! blocks would be refused for cloned files. Only the disk's logical block size is a hard limit.
 
 use crate::memory::buffer::ALIGNMENT_BYTES;
 use std::fs::Metadata;

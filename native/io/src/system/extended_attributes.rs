@@ -68,43 +68,33 @@ const NO_ATTRIBUTE: i32 = libc::ENODATA;
 #[cfg(not(target_os = "linux"))]
 const NO_ATTRIBUTE: i32 = libc::ENOATTR;
 
+/// Calls an xattr function. macOS takes further arguments, all 0 here: a position within a resource fork, and options.
+macro_rules! xattr {
+    ($function:ident($($argument:expr),*), $($on_macos:expr),*) => {
+        cfg_select! {
+            target_os = "linux" => libc::$function($($argument),*),
+            _ => libc::$function($($argument),*, $($on_macos),*),
+        }
+    };
+}
+
 fn get_attribute(raw: RawFd, name: &CStr, value: &mut [u8]) -> io::Result<usize> {
     let (name, place, length) = (name.as_ptr(), value.as_mut_ptr().cast(), value.len());
-    #[cfg(target_os = "linux")]
     // SAFETY: `name` ends with a zero byte, and pointer and length describe `value`, which is borrowed during the call.
-    let length = check(unsafe { libc::fgetxattr(raw, name, place, length) })?;
-    #[cfg(not(target_os = "linux"))]
-    // SAFETY: as on Linux.
-    let length = check(unsafe { libc::fgetxattr(raw, name, place, length, 0, 0) })?;
-    Ok(length as usize)
+    Ok(check(unsafe { xattr!(fgetxattr(raw, name, place, length), 0, 0) })? as usize)
 }
 
 fn put_attribute(raw: RawFd, name: &CStr, value: Option<&[u8]>) -> io::Result<()> {
-    let name = name.as_ptr();
-    #[cfg(target_os = "linux")]
     let result = match value {
         // SAFETY: as above; the kernel only reads `value`.
-        Some(value) => unsafe { libc::fsetxattr(raw, name, value.as_ptr().cast(), value.len(), 0) },
+        Some(value) => unsafe { xattr!(fsetxattr(raw, name.as_ptr(), value.as_ptr().cast(), value.len(), 0), 0) },
         // SAFETY: `name` ends with a zero byte.
-        None => unsafe { libc::fremovexattr(raw, name) },
-    };
-    #[cfg(not(target_os = "linux"))]
-    let result = match value {
-        // SAFETY: as on Linux.
-        Some(value) => unsafe { libc::fsetxattr(raw, name, value.as_ptr().cast(), value.len(), 0, 0) },
-        // SAFETY: as on Linux.
-        None => unsafe { libc::fremovexattr(raw, name, 0) },
+        None => unsafe { xattr!(fremovexattr(raw, name.as_ptr()), 0) },
     };
     check(result).map(drop)
 }
 
 fn list_attributes(raw: RawFd, names: &mut [u8]) -> io::Result<usize> {
-    let (place, length) = (names.as_mut_ptr().cast(), names.len());
-    #[cfg(target_os = "linux")]
     // SAFETY: pointer and length describe `names`, which is borrowed during the call.
-    let length = check(unsafe { libc::flistxattr(raw, place, length) })?;
-    #[cfg(not(target_os = "linux"))]
-    // SAFETY: as on Linux.
-    let length = check(unsafe { libc::flistxattr(raw, place, length, 0) })?;
-    Ok(length as usize)
+    Ok(check(unsafe { xattr!(flistxattr(raw, names.as_mut_ptr().cast(), names.len()), 0) })? as usize)
 }

@@ -3,27 +3,29 @@
 use crate::engine::file_options::Durability;
 use crate::engine::handle::SystemHandle;
 use crate::memory::buffer::AlignedBuffer;
-use crate::process::calls::{check, retry};
+use crate::process::calls::retry;
 use bytes::Bytes;
-use std::io;
-use std::os::fd::{AsRawFd, BorrowedFd, RawFd};
+use std::fs::File;
+use std::io::{self, Seek, SeekFrom};
+use std::mem::ManuallyDrop;
+use std::os::fd::{FromRawFd, RawFd};
+use std::os::unix::fs::FileTypeExt;
 
 /// Buffers per call. Linux and macOS allow this many (IOV_MAX).
 pub(crate) const VECTORS_PER_CALL: usize = 1024;
 
-/// Size in bytes; of a block device, its capacity.
-pub(crate) fn size_bytes(raw: RawFd) -> io::Result<u64> {
-    // SAFETY: the caller holds the handle, so the descriptor is open and stays so during this call.
-    let borrowed = unsafe { BorrowedFd::borrow_raw(raw) };
-    let file = std::fs::File::from(borrowed.try_clone_to_owned()?);
-    let metadata = file.metadata()?;
-    if std::os::unix::fs::FileTypeExt::is_block_device(&metadata.file_type()) {
-        // The duplicate shares its position with the original, but no code uses positions.
-        // SAFETY: no pointers are involved.
-        let end = check(unsafe { libc::lseek(file.as_raw_fd(), 0, libc::SEEK_END) })?;
-        return Ok(end as u64);
-    }
-    Ok(metadata.len())
+/// Calls the standard library's portable methods on a handle.
+fn with_file<T>(handle: &SystemHandle, call: impl FnOnce(&File) -> T) -> T {
+    // SAFETY: the handle keeps the descriptor open during the call, and `ManuallyDrop` prevents closing it.
+    call(&ManuallyDrop::new(unsafe { File::from_raw_fd(handle.raw()) }))
+}
+
+/// Size in bytes; of a block device, its capacity. This moves the file position, which no code uses.
+pub(crate) fn size_bytes(file: &SystemHandle) -> io::Result<u64> {
+    with_file(file, |mut file| match file.metadata()? {
+        metadata if metadata.file_type().is_block_device() => file.seek(SeekFrom::End(0)),
+        metadata => Ok(metadata.len()),
+    })
 }
 
 /// Whether a read of `count` instead of `wanted` bytes was the last one, as the file ended. A direct read only stops at an unaligned
@@ -88,18 +90,17 @@ pub(crate) fn write(file: &SystemHandle, offset: u64, buffers: &[Bytes], durabil
     Ok(())
 }
 
-#[cfg(target_os = "linux")]
-fn write_vectors(raw: RawFd, vectors: &[libc::iovec], offset: u64, durability: Durability) -> io::Result<usize> {
-    let flags = if durability == Durability::Sync { libc::RWF_DSYNC } else { 0 };
-    // SAFETY: every vector points into buffers that the caller borrows during the call; the kernel only reads them.
-    let count = retry(|| unsafe { libc::pwritev2(raw, vectors.as_ptr(), vectors.len() as i32, offset as libc::off_t, flags) })?;
-    written(count as usize, offset)
-}
-
-#[cfg(not(target_os = "linux"))]
 fn write_vectors(raw: RawFd, vectors: &[libc::iovec], offset: u64, _durability: Durability) -> io::Result<usize> {
-    // SAFETY: as on Linux.
-    let count = retry(|| unsafe { libc::pwritev(raw, vectors.as_ptr(), vectors.len() as i32, offset as libc::off_t) })?;
+    let (first, count, position) = (vectors.as_ptr(), vectors.len() as i32, offset as libc::off_t);
+    #[cfg(target_os = "linux")]
+    let flags = if _durability == Durability::Sync { libc::RWF_DSYNC } else { 0 };
+    // SAFETY: every vector points into buffers that the caller borrows during the call; the kernel only reads them.
+    let count = retry(|| unsafe {
+        cfg_select! {
+            target_os = "linux" => libc::pwritev2(raw, first, count, position, flags),
+            _ => libc::pwritev(raw, first, count, position),
+        }
+    })?;
     written(count as usize, offset)
 }
 
@@ -108,33 +109,39 @@ pub(crate) fn written(count: usize, offset: u64) -> io::Result<usize> {
     if count == 0 {
         return Err(io::Error::new(
             io::ErrorKind::WriteZero,
-            format!("a write at offset {offset} took no bytes"),
+            format!("a write at offset {offset} wrote no bytes"),
         ));
     }
     Ok(count)
 }
 
-/// Makes completed writes durable.
+/// Makes completed writes durable: fdatasync on Linux, and F_FULLFSYNC on macOS, whose fsync does not flush the device's cache.
 pub(crate) fn flush(file: &SystemHandle) -> io::Result<()> {
-    #[cfg(target_os = "linux")]
-    // SAFETY: no pointers are involved.
-    retry(|| unsafe { libc::fdatasync(file.raw()) })?;
-    // On macOS, fsync does not flush the device's cache.
-    #[cfg(target_os = "macos")]
-    // SAFETY: as above.
-    retry(|| unsafe { libc::fcntl(file.raw(), libc::F_FULLFSYNC) })?;
-    Ok(())
+    with_file(file, File::sync_data)
 }
 
 /// Reserves space and extends the size.
+#[cfg(target_os = "linux")]
 pub(crate) fn allocate(file: &SystemHandle, offset: u64, length: u64) -> io::Result<()> {
-    #[cfg(target_os = "linux")]
     // SAFETY: no pointers are involved.
-    retry(|| unsafe { libc::fallocate(file.raw(), 0, offset as libc::off_t, length as libc::off_t) })?;
-    #[cfg(not(target_os = "linux"))]
-    if size_bytes(file.raw())? < offset + length {
-        // SAFETY: as above.
-        retry(|| unsafe { libc::ftruncate(file.raw(), (offset + length) as libc::off_t) })?;
+    retry(|| unsafe { libc::fallocate(file.raw(), 0, offset as libc::off_t, length as libc::off_t) }).map(drop)
+}
+
+/// macOS has no fallocate. F_PREALLOCATE reserves space after the end of the file and leaves the size unchanged.
+#[cfg(target_os = "macos")]
+pub(crate) fn allocate(file: &SystemHandle, offset: u64, length: u64) -> io::Result<()> {
+    let missing_bytes = (offset + length).saturating_sub(size_bytes(file)?);
+    if missing_bytes == 0 {
+        return Ok(());
     }
-    Ok(())
+    let mut request = libc::fstore_t {
+        fst_flags: libc::F_ALLOCATEALL,
+        fst_posmode: libc::F_PEOFPOSMODE,
+        fst_offset: 0,
+        fst_length: missing_bytes as libc::off_t,
+        fst_bytesalloc: 0,
+    };
+    // SAFETY: `request` is writable during the call.
+    retry(|| unsafe { libc::fcntl(file.raw(), libc::F_PREALLOCATE, &raw mut request) })?;
+    with_file(file, |file| file.set_len(offset + length))
 }

@@ -62,14 +62,14 @@ mod tests {
     use crate::FilesystemKind;
 
     #[test]
-    fn a_filesystem_without_a_name_is_told_by_its_number() {
+    fn a_filesystem_without_a_name_is_identified_by_its_number() {
         assert_eq!(named(0xef53), ("ext4".to_owned(), FilesystemKind::InPlace));
         let (name, kind) = named(0x4d44);
         assert!(name.contains("0x4d44") && kind == FilesystemKind::Unknown, "{name}");
     }
 
     #[test]
-    fn locks_are_local_where_the_mount_says_so() {
+    fn locks_are_local_if_a_mount_option_makes_them() {
         let mounts = "\
             24 1 259:1 / / rw,relatime shared:1 - ext4 /dev/root rw\n\
             90 24 0:51 / /mnt/a\\040b rw,relatime shared:7 - nfs host:/a rw,vers=3,hard,nolock,local_lock=all,addr=10.0.0.1\n\

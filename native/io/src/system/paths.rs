@@ -37,7 +37,7 @@ pub(crate) fn open(path: &Path, options: &OpenOptions) -> io::Result<OwnedFd> {
         let locked = check(unsafe { libc::flock(descriptor.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) });
         locked.map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock => error,
-            _ => io::Error::new(error.kind(), format!("its filesystem gives no lock: {error}")),
+            _ => io::Error::new(error.kind(), format!("its filesystem does not support locks: {error}")),
         })?;
     }
     Ok(descriptor)
@@ -80,9 +80,9 @@ pub(crate) fn create_directory(path: &Path) -> io::Result<()> {
 pub(crate) fn space(path: &Path) -> io::Result<(u64, u64)> {
     let name = CString::new(path.as_os_str().as_bytes())?;
     // SAFETY: statvfs is plain old data, for which all zeros is a valid value.
-    let mut facts: libc::statvfs = unsafe { std::mem::zeroed() };
+    let mut info: libc::statvfs = unsafe { std::mem::zeroed() };
     // SAFETY: `name` ends with a zero byte and both outlive the call.
-    check(unsafe { libc::statvfs(name.as_ptr(), &mut facts) })?;
-    let block_bytes = facts.f_frsize as u64;
-    Ok((facts.f_bavail as u64 * block_bytes, facts.f_blocks as u64 * block_bytes))
+    check(unsafe { libc::statvfs(name.as_ptr(), &mut info) })?;
+    let block_bytes = info.f_frsize as u64;
+    Ok((info.f_bavail as u64 * block_bytes, info.f_blocks as u64 * block_bytes))
 }

@@ -18,7 +18,7 @@ pub(crate) fn create(address: &SocketAddr, nonblocking: bool) -> io::Result<Owne
     let kind = libc::SOCK_STREAM;
     // SAFETY: no pointers are involved.
     let raw = check(unsafe { libc::socket(family, kind, 0) })?;
-    // SAFETY: `raw` was just opened and nobody else owns it.
+    // SAFETY: `raw` was just opened and has no other owner.
     let descriptor = unsafe { OwnedFd::from_raw_fd(raw) };
     prepare(&descriptor, nonblocking)?;
     Ok(descriptor)
@@ -71,7 +71,9 @@ pub(crate) fn set_nonblocking(descriptor: &OwnedFd, nonblocking: bool) -> io::Re
 }
 
 /// Settings of a connection: small messages are sent at once, and large ones within the machine are not slowed down.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "only Linux paces connections"))]
 pub(crate) fn tune(raw: RawFd, peer: &SocketAddr) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
     if peer.ip().to_canonical().is_loopback() {
         stop_pacing(raw);
     }
@@ -80,23 +82,11 @@ pub(crate) fn tune(raw: RawFd, peer: &SocketAddr) -> io::Result<()> {
 
 /// Selects Reno for connections within the machine. Every kernel has it, and it sends without pauses. BBR sets a timer for every 64 KiB,
 /// which costs about as much as sending them. If Reno is refused, nothing changes.
+#[cfg(target_os = "linux")]
 fn stop_pacing(raw: RawFd) {
-    #[cfg(target_os = "linux")]
-    {
-        let name = b"reno";
-        // SAFETY: the pointer and length describe `name`, alive during the call.
-        unsafe {
-            libc::setsockopt(
-                raw,
-                libc::IPPROTO_TCP,
-                libc::TCP_CONGESTION,
-                name.as_ptr().cast(),
-                name.len() as libc::socklen_t,
-            )
-        };
-    }
-    #[cfg(not(target_os = "linux"))]
-    let _ = raw;
+    let (name, length) = (c"reno".as_ptr().cast(), 4);
+    // SAFETY: the pointer and length describe a static string.
+    unsafe { libc::setsockopt(raw, libc::IPPROTO_TCP, libc::TCP_CONGESTION, name, length) };
 }
 
 fn set_option(raw: RawFd, level: i32, option: i32) -> io::Result<()> {
@@ -114,7 +104,8 @@ fn set_option(raw: RawFd, level: i32, option: i32) -> io::Result<()> {
     .map(drop)
 }
 
-/// A listening socket. `shared`: several sockets may listen on the same address, and the kernel spreads connections over them.
+/// A listening socket. `shared`: several sockets may listen on the same address, and Linux spreads connections over them.
+/// macOS gives all connections to one of them, which is correct but uses one core.
 pub(crate) fn listen(address: SocketAddr, shared: bool, nonblocking: bool) -> io::Result<OwnedFd> {
     let attempt = || {
         let descriptor = create(&address, nonblocking)?;
@@ -182,7 +173,7 @@ pub(crate) fn accept(raw: RawFd, nonblocking: bool) -> io::Result<(OwnedFd, Sock
     #[cfg(not(target_os = "linux"))]
     // SAFETY: as above.
     let accepted = retry(|| unsafe { libc::accept(raw, name.as_mut_pointer(), &mut name.length) })?;
-    // SAFETY: `accepted` was just opened and nobody else owns it.
+    // SAFETY: `accepted` was just opened and has no other owner.
     let descriptor = unsafe { OwnedFd::from_raw_fd(accepted) };
     prepare(&descriptor, nonblocking)?;
     let peer = name.to_address()?;

@@ -101,10 +101,10 @@ impl Slot {
     /// The entry for the rest of the operation. It points into this slot and its buffers.
     pub(crate) fn entry(&mut self) -> squeue::Entry {
         let (Some(operation), Some(handle)) = (&mut self.operation, &self.handle) else {
-            unreachable!("an entry is built only while an operation is under way")
+            unreachable!("an entry is built only while an operation is in flight")
         };
         let target = types::Fd(handle.raw());
-        // With WAITALL, the kernel continues after a partial send. If that is then cancelled, not every kernel says how much was sent.
+        // With WAITALL, the kernel continues after a partial send. If that is then cancelled, not every kernel reports how much was sent.
         let wait_all = if matches!(operation, Operation::SendSome { .. }) {
             0
         } else {
@@ -224,7 +224,7 @@ impl Slot {
             Some(Operation::Receive { buffer, .. }) => Ok(Output::Received(buffer, code as usize)),
             Some(Operation::SendSome { .. }) => Ok(Output::Sent(code as usize)),
             Some(Operation::Accept { .. }) => {
-                // SAFETY: the kernel just opened this descriptor for this accept and nobody else owns it.
+                // SAFETY: the kernel just opened this descriptor for this accept and has no other owner.
                 let descriptor = unsafe { OwnedFd::from_raw_fd(code) };
                 let peer = self.address.to_address()?;
                 sockets::tune(code, &peer)?;

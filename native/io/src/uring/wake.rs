@@ -19,7 +19,7 @@ impl WakeEvent {
     pub(crate) fn new() -> io::Result<WakeEvent> {
         // SAFETY: no pointers are involved.
         let raw = check(unsafe { libc::eventfd(0, libc::EFD_CLOEXEC) })?;
-        // SAFETY: `raw` was just opened and nobody else owns it.
+        // SAFETY: `raw` was just opened and has no other owner.
         let descriptor = unsafe { OwnedFd::from_raw_fd(raw) };
         Ok(WakeEvent {
             event: Arc::new(Event(descriptor)),

@@ -66,7 +66,7 @@ pub(crate) async fn a_read_at_the_end_is_short(place: Place) {
     assert_eq!(error.kind(), ErrorKind::InvalidInput);
 }
 
-pub(crate) async fn a_vector_larger_than_one_call_is_written_whole(place: Place) {
+pub(crate) async fn a_vector_larger_than_one_call_is_written_completely(place: Place) {
     let file = new_file(&place, "a").await;
     let buffers: Vec<Bytes> = (0..1500).map(|index| pattern(4096, index)).collect();
     file.write(4096, buffers.clone(), Durability::Sync).await.unwrap();
@@ -165,7 +165,7 @@ pub(crate) async fn list_is_sorted_and_remove_removes(place: Place) {
     assert_eq!(file.read(0, 4096).await.unwrap().as_slice(), &pattern(4096, 9)[..]);
 }
 
-pub(crate) async fn missing_and_existing_are_told_apart(place: Place) {
+pub(crate) async fn missing_and_existing_are_distinguished(place: Place) {
     let path = place.folder.join("a");
     let kind = async |options: &OpenOptions| place.runtime.open(&path, options).await.err().map(|error| error.kind());
     assert_eq!(kind(&OpenOptions::default()).await, Some(ErrorKind::NotFound));
@@ -234,7 +234,7 @@ pub(crate) async fn many_reads_at_once(place: Place) {
     }
 }
 
-pub(crate) async fn a_dropped_read_harms_nobody(place: Place) {
+pub(crate) async fn a_dropped_read_is_harmless(place: Place) {
     let file = new_file(&place, "a").await;
     file.write(0, vec![pattern(1 << 20, 5)], Durability::None).await.unwrap();
     for _ in 0..20 {

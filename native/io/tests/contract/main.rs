@@ -32,15 +32,15 @@ mod engines {
     contract!(files:
         create_write_read_back,
         a_read_at_the_end_is_short,
-        a_vector_larger_than_one_call_is_written_whole,
+        a_vector_larger_than_one_call_is_written_completely,
         buffered_files_take_any_length,
         allocate_extends_with_zeros,
         rename_replaces,
         list_is_sorted_and_remove_removes,
-        missing_and_existing_are_told_apart,
+        missing_and_existing_are_distinguished,
         a_lock_excludes,
         many_reads_at_once,
-        a_dropped_read_harms_nobody,
+        a_dropped_read_is_harmless,
         space_and_info_are_believable,
     );
     contract!(sockets:
@@ -50,7 +50,7 @@ mod engines {
         the_end_of_the_stream_is_zero,
         a_cancelled_receive_loses_nothing,
         a_cancelled_accept_loses_nothing,
-        a_send_that_is_given_up_says_how_much_was_sent,
+        a_send_that_is_given_up_reports_how_much_was_sent,
         refused,
         shutdown_ends_a_pending_receive,
         a_stream_may_end_in_one_direction,
@@ -59,7 +59,7 @@ mod engines {
         receive_appends,
         addresses_match,
         a_hundred_connections,
-        a_detached_connection_goes_on,
+        a_detached_connection_continues,
     );
     contract!(time:
         timers_fire_in_order,

@@ -121,12 +121,14 @@ pub(crate) async fn a_cancelled_accept_loses_nothing(place: Place) {
         client.send(vec![Bytes::from_static(b"x")]).await.unwrap();
         assert_eq!(receive_exactly(&server, 1).await, b"x");
     }
+    // An accepted connection keeps the port bound, so that no other test can get it.
+    let _connection = connect_to(&place, &listener).await;
     drop(listener);
     let error = place.runtime.connect(address).await.err().expect("the listener is gone");
     assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
 }
 
-pub(crate) async fn a_send_that_is_given_up_says_how_much_was_sent(place: Place) {
+pub(crate) async fn a_send_that_is_given_up_reports_how_much_was_sent(place: Place) {
     let (client, server) = pair(&place).await;
     let content = pattern(1 << 20, 3);
     let rest = |sent: usize| content.slice(sent % content.len()..);
@@ -143,7 +145,7 @@ pub(crate) async fn a_send_that_is_given_up_says_how_much_was_sent(place: Place)
             count => sent += count,
         }
     }
-    // The peer reads on, and is slower than the sender is patient.
+    // The peer reads on, and takes longer than the sender's timeout.
     let total = sent + 3 * content.len();
     let reader = async {
         let mut received = 0;
@@ -164,8 +166,8 @@ pub(crate) async fn a_send_that_is_given_up_says_how_much_was_sent(place: Place)
         while sent < total {
             let part = rest(sent);
             let part = part.slice(..part.len().min(total - sent));
-            let patience = Duration::from_micros(sent as u64 % 3 * 50);
-            sent += client.send_some(vec![part], place.runtime.sleep(patience)).await.unwrap();
+            let timeout = Duration::from_micros(sent as u64 % 3 * 50);
+            sent += client.send_some(vec![part], place.runtime.sleep(timeout)).await.unwrap();
         }
     };
     futures_util::join!(reader, writer);
@@ -173,8 +175,11 @@ pub(crate) async fn a_send_that_is_given_up_says_how_much_was_sent(place: Place)
 }
 
 pub(crate) async fn refused(place: Place) {
-    let address = place.runtime.listen(place.address, false).unwrap().local_address().unwrap();
-    let error = place.runtime.connect(address).await.err().expect("nobody listens");
+    // An accepted connection keeps the port bound after its listener is closed, so that no other test can get it.
+    let listener = place.runtime.listen(place.address, false).unwrap();
+    let (address, _connection) = (listener.local_address().unwrap(), connect_to(&place, &listener).await);
+    drop(listener);
+    let error = place.runtime.connect(address).await.err().expect("nothing listens");
     assert_eq!(error.kind(), ErrorKind::ConnectionRefused);
 }
 
@@ -298,7 +303,7 @@ pub(crate) async fn a_hundred_connections(place: Place) {
     futures_util::future::join_all(clients).await;
 }
 
-pub(crate) async fn a_detached_connection_goes_on(place: Place) {
+pub(crate) async fn a_detached_connection_continues(place: Place) {
     let (client, server) = pair(&place).await;
     let other = server.clone();
     assert_eq!(server.detach().await.err().map(|error| error.kind()), Some(ErrorKind::ResourceBusy));

@@ -1,27 +1,39 @@
-//! Clocks, timers and chance.
+//! Clocks, timers and randomness.
 
 use crate::Place;
 use openlake_io::Elapsed;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
 pub(crate) async fn timers_fire_in_order(place: Place) {
-    let fired = Rc::new(RefCell::new(Vec::new()));
-    let start = place.runtime.now();
-    for (index, milliseconds) in [30, 10, 20, 10].into_iter().enumerate() {
-        let (fired, runtime) = (fired.clone(), place.runtime.clone());
-        place.runtime.spawn(async move {
-            let deadline = start.after(Duration::from_millis(milliseconds));
-            runtime.sleep_until(deadline).await;
-            assert!(runtime.now() >= deadline);
-            fired.borrow_mut().push(index);
-        });
+    // A sleep whose deadline has passed sets no timer. If the machine stalls for that long, the round is repeated with longer times.
+    let mut unit = Duration::from_millis(10);
+    loop {
+        let (fired, is_late) = (Rc::new(RefCell::new(Vec::new())), Rc::new(Cell::new(false)));
+        let start = place.runtime.now();
+        for (index, units) in [3, 1, 2, 1].into_iter().enumerate() {
+            let (fired, is_late, runtime) = (fired.clone(), is_late.clone(), place.runtime.clone());
+            place.runtime.spawn(async move {
+                let deadline = start.after(unit * units);
+                let mut sleep = std::pin::pin!(runtime.sleep_until(deadline));
+                if futures_util::poll!(sleep.as_mut()).is_ready() || runtime.now() >= start.after(unit) {
+                    is_late.set(true);
+                } else {
+                    sleep.await;
+                    assert!(runtime.now() >= deadline);
+                }
+                fired.borrow_mut().push(index);
+            });
+        }
+        while fired.borrow().len() < 4 {
+            place.runtime.sleep(Duration::from_millis(5)).await;
+        }
+        if !is_late.get() {
+            return assert_eq!(*fired.borrow(), [1, 3, 2, 0]);
+        }
+        unit *= 2;
     }
-    while fired.borrow().len() < 4 {
-        place.runtime.sleep(Duration::from_millis(5)).await;
-    }
-    assert_eq!(*fired.borrow(), [1, 3, 2, 0]);
 }
 
 pub(crate) async fn timeout_elapses_and_drops(place: Place) {

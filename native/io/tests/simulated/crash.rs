@@ -120,7 +120,7 @@ fn lost_beside_a_sync_write(class: DurabilityClass) -> usize {
 }
 
 #[test]
-fn a_sync_write_persists_what_its_class_says() {
+fn a_sync_write_persists_what_its_class_guarantees() {
     assert!(lost_beside_a_sync_write(DurabilityClass::ForceUnitAccess) > 30);
     assert_eq!(lost_beside_a_sync_write(DurabilityClass::Flush), 0);
     assert_eq!(lost_beside_a_sync_write(DurabilityClass::Through), 0);

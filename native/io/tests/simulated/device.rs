@@ -94,7 +94,7 @@ fn a_rotten_bit_stays_rotten() {
 }
 
 #[test]
-fn a_lying_flush_shows_at_the_next_power_cut() {
+fn an_ignored_flush_shows_at_the_next_power_cut() {
     let mut lost = 0;
     for seed in 0..20 {
         let world = prepared(seed, |options| options.ignored_flush_probability = 1.0);

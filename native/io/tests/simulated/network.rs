@@ -142,7 +142,7 @@ fn a_paused_node_answers_later() {
 }
 
 #[test]
-fn resets_come_by_chance() {
+fn resets_are_random() {
     let options = SimOptions {
         reset_probability: 0.05,
         ..SimOptions::default()

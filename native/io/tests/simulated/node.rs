@@ -27,7 +27,7 @@ fn a_corrupted_byte_is_read() {
 }
 
 #[test]
-fn a_failed_path_fails_until_it_is_mended() {
+fn a_failed_path_fails_until_it_is_repaired() {
     let world = world(2);
     world.start_node(1, crate::address(1));
     for path in ["/one", "/two"] {
@@ -57,7 +57,7 @@ fn a_failed_path_fails_until_it_is_mended() {
 }
 
 #[test]
-fn a_full_disk_says_so() {
+fn a_full_disk_reports_it() {
     let world = world(3);
     run(&world, 1, |runtime| async move {
         open(&runtime, "/f")
@@ -79,7 +79,7 @@ fn a_full_disk_says_so() {
 }
 
 #[test]
-fn disk_errors_come_by_chance_and_may_leave_a_part() {
+fn disk_errors_are_random_and_may_leave_a_part() {
     let options = SimOptions {
         disk_error_probability: 0.2,
         ..SimOptions::default()
@@ -106,7 +106,7 @@ fn disk_errors_come_by_chance_and_may_leave_a_part() {
 }
 
 #[test]
-fn lies_of_a_disk_are_revealed_by_a_power_cut() {
+fn ignored_flushes_are_revealed_by_a_power_cut() {
     let lying = SimOptions {
         ignored_flush_probability: 1.0,
         ..SimOptions::default()

@@ -99,7 +99,7 @@ fn speed() {
 }
 
 #[test]
-fn a_world_without_work_stands_still() {
+fn a_world_without_work_is_idle() {
     let world = SimWorld::new(1, SimOptions::default());
     assert!(!world.step());
     let runtime = world.start_node(1, address(1));
