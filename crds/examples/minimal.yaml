@@ -1,5 +1,5 @@
-# The smallest cluster that stays up without one node: 4 nodes with one drive each, 2 data + 2 parity shards.
-# Plain folders and no hardware requirements, so it runs anywhere; `npm start` runs it as local processes.
+# A small cluster that tolerates one node failure: 4 nodes with one drive each, 2 data + 2 parity shards.
+# It uses plain directories and has no hardware requirements. `npm start` runs it as local processes.
 apiVersion: openlake.dev/v1alpha1
 kind: OpenLakeCluster
 metadata:

@@ -1,5 +1,5 @@
-# Eight GPU nodes with RDMA and four NVMe drives each. Coding is chosen by the operator: with 8 x 4 drives 13+3 on 16
-# slots, which survives one node for writes and reads, and restarts node after node by itself.
+# Eight GPU nodes with RDMA and four NVMe drives each. The operator selects the erasure coding: 13+3 for 8 x 4 drives. Reads and writes
+# tolerate one node failure, and rolling restarts need no approval.
 apiVersion: openlake.dev/v1alpha1
 kind: OpenLakeCluster
 metadata:
@@ -21,7 +21,7 @@ spec:
             openlake.dev/storage: "true"
         topologyKey: topology.kubernetes.io/zone
       drives:
-        # Each is an XFS filesystem of its own, mounted below /mnt/openlake before the pod starts.
+        # Each is a separate XFS filesystem, mounted under /mnt/openlake before the pod starts.
         directories:
           parent: /mnt/openlake
           names: [nvme0, nvme1, nvme2, nvme3]
@@ -37,7 +37,7 @@ spec:
   service:
     type: ClusterIP
   pod:
-    # If a node runs out of memory, the kernel does not kill storage first. Requires CAP_SYS_RESOURCE on the nodes.
+    # Keeps the OOM killer from choosing the storage node first. Requires CAP_SYS_RESOURCE on the nodes.
     env:
       - { name: OOM_SCORE_ADJUST, value: "0" }
     resources:

@@ -1,5 +1,5 @@
 # Six nodes with one drive each, 4 data + 2 parity shards: two thirds of the raw space are usable.
-# Writes go on without one node, reads without two.
+# Writes tolerate one node failure, reads two.
 apiVersion: openlake.dev/v1alpha1
 kind: OpenLakeCluster
 metadata:

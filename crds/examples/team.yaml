@@ -1,4 +1,4 @@
-# A bucket, and a user for the jobs of a team. The Secret `trainer` gets the variables that AWS's tools and libraries look for:
+# A bucket, and a user for a team's jobs. The Secret `trainer` receives the environment variables that the AWS CLI and SDKs read:
 #
 #     envFrom: [{ secretRef: { name: trainer } }]
 apiVersion: openlake.dev/v1alpha2

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: openlake-cluster
-description: One OpenLakeCluster, for whoever deploys by Helm alone; needs the operator
+description: One OpenLakeCluster resource. Requires the openlake-operator chart
 type: application
 version: 0.2.0
 appVersion: 0.2.0

@@ -1,14 +1,14 @@
-# Values of the cluster's chart: a name and the spec of one OpenLakeCluster.
+# Values of the cluster chart: the name and spec of one OpenLakeCluster.
 
-# Default: the name of the release.
+# Defaults to the release name.
 name: ""
-# Uninstalling the release keeps the cluster. With false its pods go; what lies on the drives stays in both cases.
+# If true, uninstalling the release keeps the cluster. If false, it deletes the pods. Data on the drives is retained either way.
 keep: true
 labels: {}
 annotations: {}
 
-# The spec as docs/reference/custom-resources.md describes it; the API server checks it. spec.version defaults to the chart's appVersion.
-# Here: four GPU nodes with RDMA and one mounted drive each, 2 data + 2 parity shards.
+# See docs/reference/custom-resources.md. spec.version defaults to the chart's appVersion, so a chart upgrade also upgrades the nodes
+# unless you set it. These defaults select four GPU nodes with RDMA and one mounted drive each, with 2 data + 2 parity shards.
 spec:
   pools:
     - name: p0

@@ -1,6 +1,6 @@
-# A trial on a single node, as kind, k3d and minikube have: four folders of the node's one disk stand for four drives.
-# It shows how the store is used and protects from nothing: with the node or its disk all objects are gone, and whenever the pod
-# restarts nothing serves. So no restart begins by itself; `kubectl describe` names the annotation that lets one begin.
+# An evaluation cluster on a single node (kind, k3d, minikube): four directories on one disk act as four drives. It has no fault tolerance:
+# losing the node or its disk loses all objects, and the store is down while the pod restarts. Restarts therefore require approval; `kubectl
+# describe` shows the annotation to set.
 apiVersion: openlake.dev/v1alpha1
 kind: OpenLakeCluster
 metadata:

@@ -1,5 +1,5 @@
-# A trial on any four nodes: no GPU or RDMA asked for, data in plain folders of the nodes' own disks.
-# Any one node may be down for writes, any two for reads.
+# An evaluation cluster on any four nodes. It requires no GPU or RDMA, and stores data in plain directories.
+# Writes tolerate one node failure, reads two.
 apiVersion: openlake.dev/v1alpha1
 kind: OpenLakeCluster
 metadata:

@@ -13,7 +13,7 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 value: 900000000
-description: Storage pods of OpenLake, which all jobs of the cluster read and write through.
+description: OpenLake storage pods, which jobs depend on and must not preempt.
 
 ---
 # Source: openlake-operator/templates/disruption-budget.yaml
@@ -2103,7 +2103,7 @@ spec:
 
 ---
 # Source: openlake-operator/templates/rbac.yaml
-# Nodes and priority classes belong to no namespace; reading them is all that is asked of the cluster as a whole.
+# Cluster-scoped permissions. All are read-only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -2371,7 +2371,7 @@ spec:
         app.kubernetes.io/instance: openlake-operator
     spec:
       serviceAccountName: openlake-operator
-      # Leaves the Lease in order, so that the other replica takes over at once.
+      # Enough time to release the Lease, so that the other replica takes over immediately.
       terminationGracePeriodSeconds: 15
       priorityClassName: openlake-openlake-operator-storage
       securityContext:
@@ -2401,7 +2401,7 @@ spec:
           ports:
             - name: http
               containerPort: 8081
-          # Alive: the process answers. Ready: it has read the state of the cluster, leader or not.
+          # Live: the process responds. Ready: its caches have synced, whether or not it is the leader.
           livenessProbe:
             httpGet:
               path: /healthz

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: openlake-operator
-description: The operator that runs OpenLakeCluster resources as storage pods
+description: Kubernetes operator for OpenLake, an S3-compatible, erasure-coded object store
 type: application
 version: 0.2.0
 appVersion: 0.2.0

@@ -1,28 +1,28 @@
-# Values of the operator's chart. values.schema.json says what is accepted; unknown keys are refused.
+# Values of the operator chart. values.schema.json validates them and rejects unknown keys.
 
 image:
-  # Where you pushed it. None is published, and this name leads nowhere.
+  # The repository that you pushed the operator image to. No image is published, so the default is a placeholder.
   repository: your-registry.invalid/openlake/operator
-  # Default: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # sha256:...; wins over the tag.
+  # sha256:...; takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Two replicas hand over in seconds; only the one that holds the Lease works. The data path needs neither.
+# Replicas use leader election and fail over in seconds. The data path does not depend on the operator.
 replicas: 2
 
-# Namespaces whose clusters are managed; they must exist. Empty: the namespace of the release. Each gets a Role of its own.
+# Existing namespaces in which the operator manages clusters. Defaults to the release namespace. Each gets its own Role.
 watchNamespaces: []
 
-# Further namespaces, for OpenLakeBuckets and OpenLakeUsers alone; they must exist. Each gets a small Role, and no cluster runs there.
+# Additional existing namespaces for OpenLakeBuckets and OpenLakeUsers only. Each gets a minimal Role and cannot run a cluster.
 tenantNamespaces: []
 
 crds:
-  # The CRD is part of the release, so that an upgrade of the chart upgrades it.
+  # Installs the CRDs as part of the release, so that a chart upgrade also upgrades them.
   enabled: true
-  # Uninstalling the chart keeps the CRD, and with it every cluster.
+  # Keeps the CRDs, and with them every cluster, when the chart is uninstalled.
   keep: true
 
 rbac:
@@ -30,11 +30,11 @@ rbac:
 
 serviceAccount:
   create: true
-  # Default: the release's full name.
+  # Defaults to the release's full name.
   name: ""
   annotations: {}
 
-# With a smaller share of a busy machine's processors it names a lost node only after a minute.
+# With a lower CPU request on a busy machine, the operator can take a minute to report a lost node.
 resources:
   requests:
     cpu: 200m
@@ -42,63 +42,63 @@ resources:
   limits:
     memory: 512Mi
 
-# Of the operator's pod. Where the platform gives users, as OpenShift does: runAsUser: null and runAsGroup: null.
+# Security context of the operator's pod. If the platform assigns UIDs, as OpenShift does, set runAsUser and runAsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   seccompProfile:
     type: RuntimeDefault
-# Of its container.
+# Security context of the operator's container.
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
 
-# For storage pods on OpenShift: lets pods of the watched namespaces do what storage pods have to.
+# For OpenShift: SecurityContextConstraints that grant the pods in the watched namespaces what storage pods require.
 securityContextConstraints:
   create: false
-  # For clusters on raw devices.
+  # Required for clusters on raw devices.
   allowPrivileged: false
 
-# For clusters with pod.seccompProfile: Localhost: a pod on each node that puts files/seccomp.json where its kubelet looks for profiles.
+# For clusters with pod.seccompProfile: Localhost. A DaemonSet installs files/seccomp.json in each kubelet's seccomp directory.
 seccompProfile:
   install: false
-  # The kubelet's, where it is another one.
+  # The kubelet's seccomp directory.
   folder: /var/lib/kubelet/seccomp
   nodeSelector: {}
   tolerations:
     - operator: Exists
-  # type: spc_t where SELinux is enforced.
+  # Set type: spc_t if SELinux is enforcing.
   seLinuxOptions: {}
 
-# PriorityClass of storage pods and their guards, where a cluster names none. Without it any job with a priority takes their place.
+# Default PriorityClass of storage and guard pods. Without it, any job with a priority can preempt them.
 storagePriorityClass:
-  # Uninstalling the chart keeps it: without it no storage pod could start again.
+  # Uninstalling the chart keeps the class, because storage pods could not be recreated without it.
   create: true
-  # Default: namespace and full name of the release, and "storage". With create false: one that exists; empty: none.
+  # Defaults to NAMESPACE-FULLNAME-storage. With create: false, the name of an existing class, or empty for none.
   name: ""
-  # Jobs should stay below. At most 1000000000; system classes are above. Kubernetes never changes it: another value needs another name.
+  # Jobs should have a lower priority. At most 1000000000. Immutable in Kubernetes: a different value requires a different name.
   value: 900000000
 
 podMonitor:
-  # The operator's own metrics. Needs the CRDs of the Prometheus operator.
+  # Scrapes the operator. Requires the CRDs of the Prometheus Operator.
   enabled: false
-  # Those of the storage nodes, in all watched namespaces. Prometheus asks port 9002 of each node.
+  # Scrapes the storage nodes in all watched namespaces, on their admin port (9002 by default).
   storageNodes: false
   interval: 30s
   labels: {}
 
 prometheusRule:
-  # Alerts on operator and storage nodes (files/alerts.yaml); they need both kinds of metrics.
+  # Alerts for the operator and the storage nodes (files/alerts.yaml). They require both PodMonitors.
   enabled: false
   labels: {}
-  # Where your people read docs/operating/troubleshooting.md; each alert links to its section.
+  # URL of your copy of docs/operating/troubleshooting.md. Each alert links to its section.
   runbookUrl: docs/operating/troubleshooting.md
 
 dashboard:
-  # A ConfigMap that Grafana's sidecar finds by its label.
+  # Creates a ConfigMap with the labels that Grafana's dashboard sidecar looks for.
   enabled: false
   labels:
     grafana_dashboard: "1"
@@ -113,11 +113,11 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 topologySpread: true
-# Default: that of storage pods, so that no job takes the place of the operator either.
+# Defaults to the class of storage pods, so that jobs cannot preempt the operator either.
 priorityClassName: ""
 
-# Further variables of the operator's container: [{name, value}].
+# Additional environment variables of the operator's container: [{name, value}].
 env: []
 
-# Further objects that come with the release.
+# Additional Kubernetes objects to install with the release.
 extraObjects: []

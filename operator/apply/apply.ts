@@ -1,8 +1,7 @@
 /**
- * Carries out the actions of a pass on the API server, in their order. It decides nothing.
+ * Executes the actions of a pass on the API server, in order. It decides nothing.
  *
- * A child is written only if its annotation with the hash of what was applied differs. An object of the same name that belongs to somebody
- * else stays as it is.
+ * A child is written only if its desired-hash annotation differs. An object of the same name with another owner is never modified.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { messageOf } from '../../node/text/message-of.ts';
@@ -28,10 +27,12 @@ export type ApplyContext = {
   readonly warn: (event: PlannedEvent) => void;
 };
 
-/** An object with the name of a child belongs to somebody else. */
+/** An object with the name of a child has another owner. */
 export class ChildNotOurs extends Error {
   constructor(object: KubernetesObject) {
-    super(`${object.kind} ${object.metadata?.namespace}/${object.metadata?.name} exists and is not this resource's: rename or remove it`);
+    super(
+      `${object.kind} ${object.metadata?.namespace}/${object.metadata?.name} exists and is not owned by this resource: rename or delete it`,
+    );
     this.name = 'ChildNotOurs';
   }
 }
@@ -39,7 +40,7 @@ export class ChildNotOurs extends Error {
 /** An object with the name of a child belongs to a deleted resource of the same name. The garbage collector will remove it. */
 export class ChildLeaving extends Error {
   constructor(object: KubernetesObject) {
-    super(`${object.kind} ${object.metadata?.name} of an earlier resource of this name is not gone yet`);
+    super(`${object.kind} ${object.metadata?.name} of a previous resource of this name is not deleted yet`);
     this.name = 'ChildLeaving';
   }
 }
@@ -73,7 +74,7 @@ async function applyAction(action: Action, context: ApplyContext): Promise<strin
       return undefined;
     }
     case 'annotate-pod':
-      await tellKubelet(action, context);
+      await notifyKubelet(action, context);
       return undefined;
     case 'delete-pod':
       await unlessGone(deleteObject(client, resources.pods, { namespace, name: action.name, uid: action.uid }));
@@ -145,8 +146,8 @@ function childResource(kind: string): Resource {
   return found;
 }
 
-/** If the operator has no right to do this, kubelets find the changed Secret later by themselves. */
-async function tellKubelet(
+/** Without the permission to patch pods, kubelets pick up the changed Secret at their next periodic sync. */
+async function notifyKubelet(
   { name, annotations }: Extract<Action, { kind: 'annotate-pod' }>,
   { client, cluster }: ApplyContext,
 ): Promise<void> {

@@ -6,7 +6,7 @@ import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
-import { s3TlsWish } from '../desired/s3-wish.ts';
+import { desiredS3Tls } from '../desired/s3-tls-mode.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readState } from '../local/directory/state-file.ts';
 import { forgetUnusedPools } from '../local/directory/unused-pools.ts';
@@ -106,6 +106,6 @@ function hiddenPeerTls(cluster: OpenLakeCluster): PeerTlsSettings | undefined {
 }
 
 function hiddenS3Tls(cluster: OpenLakeCluster): S3TlsSettings | undefined {
-  const wish = s3TlsWish(cluster, false);
-  return wish.kind === 'off' ? undefined : { mode: wish.isRequired ? 'require' : 'accept', certificate: HIDDEN, key: HIDDEN };
+  const desired = desiredS3Tls(cluster, false);
+  return desired.kind === 'off' ? undefined : { mode: desired.isRequired ? 'require' : 'accept', certificate: HIDDEN, key: HIDDEN };
 }

@@ -96,8 +96,8 @@ function podSpec(input: DesiredInput, pool: PoolSpec): V1PodSpec {
 }
 
 /**
- * With these a node gets the keys by which it checks tokens of other pods. Every ServiceAccount may read them. Its own has no other rights, so
- * that nothing is lost with its token.
+ * A node uses these to fetch the keys that verify other pods' tokens. Every ServiceAccount may read those keys, and the node's has no other
+ * permissions, so its token is worthless if leaked.
  */
 const serviceAccountFiles: V1VolumeProjection[] = [
   { serviceAccountToken: { path: 'token', expirationSeconds: 3600 } },
@@ -156,8 +156,8 @@ function variables(given: NonNullable<ClusterSpec['pod']['env']>): { name: strin
 }
 
 /**
- * The data plane answers the probes for liveness and readiness, on the S3 port: if only the control plane hangs, reads and writes go on.
- * The start has half an hour, as a node may have to replay a long log.
+ * The data plane answers the liveness and readiness probes on the S3 port: if only the control plane hangs, reads and writes continue. The
+ * startup probe allows half an hour, because a node may have to replay a long log.
  *
  * Nodes of 0.1.0 have no readiness path there. They ignore the header and answer the liveness path.
  */
@@ -195,8 +195,7 @@ function containerSecurity({ cluster, rdmaResources = {} }: DesiredInput, pool: 
  * - DAC_OVERRIDE: directories of drives may belong to another user.
  * - SYS_RESOURCE: to lower the OOM score (node/main/memory-shortage.ts). Only if the resource sets a score: a container does not start with a
  *   capability that its runtime lacks, and runtimes in sandboxes often lack this one.
- * - IPC_LOCK: many kernels count the rings of io_uring, one for each core, as locked memory, and a pod may lock only a little. So do cards
- *   that do RDMA with the memory that they read and write.
+ * - IPC_LOCK: many Linux kernels count io_uring's rings, one per core, and memory registered for RDMA against the low memlock limit.
  */
 function capabilitiesOf({ io, pod }: ClusterSpec, hasDevice: boolean): { readonly add?: string[] } {
   if (pod.runAsUser) return {};
@@ -244,10 +243,10 @@ type Quantities = Readonly<Record<string, string | number>>;
 /** Memory for the control plane, and for connections in the kernel. */
 const OVERHEAD_MEBIBYTES = 512;
 
-/** The kernel shares processors by the requests of pods. Without one, a node gets almost nothing beside a busy job. */
-const LEAST_PROCESSORS = '1';
+/** CPU time is shared in proportion to requests. Without one, a node is starved by a busy job. */
+const DEFAULT_CPU_REQUEST = '1';
 
-/** The resources that the user wrote, with a request for processor and memory if there is none, and the RDMA device. */
+/** The user's resources, plus default CPU and memory requests and the RDMA device. */
 function resourcesOf(input: DesiredInput, pool: PoolSpec): { requests: Record<string, string>; limits?: Record<string, string> } {
   const { pod, io, transport } = input.cluster.spec;
   const memory = `${Math.ceil(parseBytes(io.memory) / 2 ** 20) + OVERHEAD_MEBIBYTES}Mi`;
@@ -256,7 +255,7 @@ function resourcesOf(input: DesiredInput, pool: PoolSpec): { requests: Record<st
   // If a resource has only a limit, Kubernetes uses it as the request too.
   const limited = pod.resources?.limits ?? {};
   const least = {
-    ...(limited['cpu'] === undefined ? { cpu: LEAST_PROCESSORS } : {}),
+    ...(limited['cpu'] === undefined ? { cpu: DEFAULT_CPU_REQUEST } : {}),
     ...(limited['memory'] === undefined ? { memory } : {}),
   };
   const requests = { ...least, ...asText(pod.resources?.requests ?? {}), ...device };

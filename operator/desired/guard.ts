@@ -1,12 +1,12 @@
 /**
- * Drain guards: a tiny pod beside every member, and disruption budgets for these pods. They make the drain of a node wait.
+ * Drain guards: a tiny pod on every member's node, with PodDisruptionBudgets that make a node drain wait.
  *
- * A budget can't protect the storage pods themselves, as drains skip the pods of a DaemonSet. But a drain has to evict the guard pod, and
- * the API server refuses that while too few guards are ready. A guard is ready while the drives of its node lack nothing. So a second
- * drain waits until the first node is back and healed, even if no operator runs.
+ * A budget cannot protect the storage pods, because drains skip DaemonSet pods. A drain must evict the guard pod, however, and the API
+ * server rejects that while too few guards are ready. A guard is ready while its node's drives are fully redundant, so a second drain waits
+ * until the first node is back and healed, even if no operator is running.
  *
- * A budget counts all pods that it selects. So members that share erasure sets have a Deployment and a budget of their own, and what is
- * broken elsewhere does not hold them back (docs/internals/decisions/0023).
+ * A budget counts all pods that it selects, so each group of members that share erasure sets has its own Deployment and budget, and
+ * failures elsewhere do not block it (docs/internals/decisions/0023).
  */
 import type { V1Deployment, V1PodDisruptionBudget, V1Toleration } from '@kubernetes/client-node';
 import type { MemberStatus } from '../api/status.ts';
@@ -56,7 +56,7 @@ function guardOf(input: DesiredInput, group: SharingGroup, groupName: string | u
         // With a budget of 0 no node could ever be drained.
         maxUnavailable: Math.max(1, Math.min(cluster.spec.disruption.maxUnavailableNodes, group.spareNodes)),
         selector: { matchLabels: labels },
-        // A guard that is not ready may be evicted only while the budget has room: a broken node can be drained unless others are away too.
+        // An unready guard may be evicted only within the budget: a failed node can be drained unless others are also unavailable.
         unhealthyPodEvictionPolicy: 'IfHealthyBudget',
       },
     },

@@ -1,4 +1,4 @@
-/** A hash of a value's content, whatever the order of its keys. */
+/** A content hash that is independent of key order. */
 import { createHash } from 'node:crypto';
 
 /** SHA-256 in hex of the value as JSON with sorted keys. An undefined key counts as absent. */

@@ -60,14 +60,14 @@ export function codingOf(pool: PoolSpec): Coding | undefined {
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
 }
 
-/** Says which set sizes are possible. `erasure` is immutable, so the resource has to be created with it. */
+/** Lists the possible set sizes. `erasure` is immutable, so the resource must be created with it. */
 function noDefault(nodes: number, drives: number): string {
   const sizes = [];
   for (let size = 2; size <= 16; size += 1) if ((nodes * drives) % size === 0) sizes.push(size);
-  const what = `${nodes} nodes x ${drives} drives have no default coding that keeps writes on without one node`;
+  const what = `${nodes} nodes x ${drives} drives have no default erasure coding that keeps write quorum with one node down`;
   return sizes.length === 0
-    ? `${what}, and no set size from 2 to 16 divides ${nodes * drives}: it needs another nodes.count`
-    : `${what}: it needs erasure.setSize (${sizes.join(' or ')}) and erasure.parity, both written when the resource is created`;
+    ? `${what}, and no set size from 2 to 16 divides ${nodes * drives}: use a different nodes.count`
+    : `${what}: create the resource with erasure.setSize (${sizes.join(' or ')}) and erasure.parity`;
 }
 
 type PoolStatus = LayoutStatus['pools'][number];
@@ -87,32 +87,29 @@ function describePool(name: string, sets: readonly ErasureSet[]): PoolStatus {
   };
 }
 
-/**
- * Which pools can't spare any node, so that a person has to approve restarts; undefined if there are none. `keep` is what must go on
- * without the node.
- */
+/** Which pools lose the quorum `keep` with one node down, so that restarts require approval; undefined if there are none. */
 export function cannotSpareNode(layout: LayoutStatus, keep: Keep): string | undefined {
   const worst = new Map<string, string>();
   for (const set of decodeSets(layout)) {
     const { tolerance: losses, drivesPerNode: most } = describeSet(set);
     const coding = `pool ${set.pool} (${set.data}+${set.parity}, ${most} of a set's slots on one node)`;
     const lost = keep === 'Writable' ? losses.writesLose : losses.readsLose;
-    if (lost.nodes === 0) worst.set(set.pool, `${coding}: ${keep === 'Writable' ? 'writes' : 'reads'} stop while one node is away`);
+    if (lost.nodes === 0) worst.set(set.pool, `${coding}: ${keep === 'Writable' ? 'writes' : 'reads'} stop while one node is down`);
   }
   return worst.size === 0 ? undefined : [...worst.values()].join('; ');
 }
 
-/** What the user should know of a pool that is allowed, but has a price. */
+/** Warnings for a pool that is valid but has low fault tolerance or storage efficiency. */
 function warnPool(pool: PoolStatus): string[] {
   const data = pool.setSize - pool.parity;
   return [
-    ...(pool.writesLose.nodes === 0 ? [`pool ${pool.name}: writes stop while any one node is away (${data}+${pool.parity})`] : []),
-    ...(pool.readsLose.nodes === 0 ? [`pool ${pool.name}: reads stop while any one node is away (${data}+${pool.parity})`] : []),
+    ...(pool.writesLose.nodes === 0 ? [`pool ${pool.name}: writes stop while any one node is down (${data}+${pool.parity})`] : []),
+    ...(pool.readsLose.nodes === 0 ? [`pool ${pool.name}: reads stop while any one node is down (${data}+${pool.parity})`] : []),
     ...(pool.parity === 1
-      ? [`pool ${pool.name}: with one parity shard a write made while a drive is away has no spare shard until healed`]
+      ? [`pool ${pool.name}: with one parity shard, an object written while a drive is down has no redundancy until it is healed`]
       : []),
     ...(pool.parity > data
-      ? [`pool ${pool.name}: more parity than data shards (${data}+${pool.parity}), under half of the space is usable`]
+      ? [`pool ${pool.name}: more parity than data shards (${data}+${pool.parity}), so less than half of the capacity is usable`]
       : []),
   ];
 }

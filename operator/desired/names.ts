@@ -18,7 +18,7 @@ export function daemonSetName(cluster: OpenLakeCluster, pool: string): string {
   return `${cluster.metadata.name}-${pool}`;
 }
 
-/** The Deployment and the disruption budget of a drain guard. `group` tells several guards of a cluster apart. */
+/** The Deployment and the PodDisruptionBudget of a drain guard. `group` distinguishes several guards of a cluster. */
 export function guardName(cluster: OpenLakeCluster, group?: string): string {
   return `${cluster.metadata.name}-guard${group === undefined ? '' : `-${group}`}`;
 }
@@ -29,8 +29,8 @@ export function identitySecretName(cluster: { readonly name: string }): string {
 }
 
 /**
- * The Secret with a master key of encryption at rest. It outlives the resource too, so it has the cluster's id in its name: the next cluster
- * of this name may call its keys alike. `ending` tells the keys of one cluster apart.
+ * The Secret with a master key. It also outlives the resource, so its name contains the cluster ID: the next cluster of this name may use
+ * the same key IDs. `ending` distinguishes the keys of one cluster.
  */
 export function masterKeySecretName(
   cluster: { readonly name: string },

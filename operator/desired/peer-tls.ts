@@ -1,8 +1,8 @@
 /**
- * TLS between nodes, as part of their configuration: the table `[peer_tls]`, and the certificate files that it names.
+ * mTLS between nodes, as part of their configuration: the table `[peer_tls]` and the certificate files that it references.
  *
- * The files are in the same Secret as the configuration, so both change at the same moment, and no pod restarts for another volume. The
- * name of a file has a hash of its content. So the hash of its configuration, which a node reports, also says which certificate it uses.
+ * The files are in the configuration's Secret, so both change atomically and no pod restarts for a new volume. File names contain a content
+ * hash, so the configuration hash that a node reports also identifies its certificate.
  */
 
 import type { PeerTlsConfig } from '../../node/config/schema.ts';
@@ -13,7 +13,7 @@ import { CONFIG_MOUNT } from './names.ts';
 
 export type PeerTlsSettings = PeerCertificates & {
   readonly mode: PeerTlsConfig['mode'];
-  /** What certificates are for; `{id}` stands for a node's id. */
+  /** The DNS name that certificates must be valid for; `{id}` expands to a node's ID. */
   readonly name: string;
 };
 

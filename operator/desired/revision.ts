@@ -22,7 +22,7 @@ type Fields = ReadonlyMap<string, string>;
 
 const HASH_LENGTH = 8;
 
-/** Names that stand for several fields. All others are names of fields. */
+/** Names that cover several fields. All others are field names. */
 const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth'] as const;
 
 /** The fields that pods of the pool run with, as text for an annotation. All fields of `pod`, `io` and `network` are among them. */

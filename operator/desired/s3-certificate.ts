@@ -1,13 +1,13 @@
 /**
- * What cert-manager is asked for where the resource names no Secret: a certificate for S3 clients, and an authority of the cluster's own
- * unless the resource names an issuer.
+ * The cert-manager objects for a resource that references no Secret: the S3 certificate and, unless it names an issuer, a CA for the
+ * cluster.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, type OpenLakeCluster } from '../api/cluster.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { hashOf } from './hash.ts';
 import { childMetadata } from './names.ts';
-import { s3SecretName } from './s3-wish.ts';
+import { s3SecretName } from './s3-tls-mode.ts';
 
 export const CERT_MANAGER = 'cert-manager.io';
 
@@ -16,8 +16,8 @@ export const REQUEST_LABEL: string = `${GROUP}/certificate-request`;
 
 /** A common name has no room for more. */
 const MAXIMUM_COMMON_NAME = 64;
-/** Clients have the authority's certificate at hand, so it outlives them. */
-const AUTHORITY_LIFETIME = '87600h';
+/** Clients keep a copy of the CA certificate, so it must be long-lived. */
+const CA_LIFETIME = '87600h';
 const KEY = { algorithm: 'ECDSA', size: 256 } as const;
 
 type Spec = Readonly<Record<string, unknown>>;
@@ -34,14 +34,14 @@ export function certificateRequest(cluster: OpenLakeCluster, members: readonly M
     metadata: childMetadata(cluster, `${name}-${suffix}`),
     spec,
   });
-  const authority = [
+  const ca = [
     make('Issuer', 's3-self-signed', { selfSigned: {} }),
     make('Certificate', 's3-ca', {
       isCA: true,
       commonName: `${name}.${cluster.metadata.namespace}`.slice(0, MAXIMUM_COMMON_NAME),
       secretName: `${name}-s3-ca`,
-      duration: AUTHORITY_LIFETIME,
-      // With the same key, clients that know the old certificate of the authority go on when it is renewed.
+      duration: CA_LIFETIME,
+      // With the same key, clients that trust the old CA certificate keep working after it is renewed.
       privateKey: { ...KEY, rotationPolicy: 'Never' },
       issuerRef: issuer(`${name}-s3-self-signed`),
     }),
@@ -56,7 +56,7 @@ export function certificateRequest(cluster: OpenLakeCluster, members: readonly M
   };
   const hash = hashOf(spec).slice(0, 16);
   const certificate = make('Certificate', 's3', { ...spec, secretTemplate: { labels: { [REQUEST_LABEL]: hash } } });
-  return { hash, objects: issuerRef === undefined ? [...authority, certificate] : [certificate] };
+  return { hash, objects: issuerRef === undefined ? [...ca, certificate] : [certificate] };
 }
 
 function issuer(name: string): { readonly name: string; readonly kind: string; readonly group: string } {
@@ -75,7 +75,7 @@ function subjects(
   // Below these names each bucket has its own.
   const domains = [...(spec.service.domains ?? []), ...(spec.service.websiteDomains ?? [])].flatMap((name) => [name, `*.${name}`]);
   const nodes = members.map(({ nodeName }) => nodeName);
-  // `kubectl port-forward` leads from this machine to the Service. Only the cluster's own authority would vouch for such names.
+  // For `kubectl port-forward`. Only the cluster's own CA would sign these names.
   const here = spec.tls.s3.issuerRef === undefined;
   const addresses = [...(here ? ['127.0.0.1'] : []), ...members.map(({ address }) => address)];
   return {

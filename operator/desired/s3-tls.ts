@@ -13,15 +13,15 @@ import { PEER_TLS_FILES } from './peer-tls.ts';
 
 export type S3TlsSettings = ServerCertificate & {
   readonly mode: S3TlsConfig['mode'];
-  /** The certificate before this one. Nodes show it until they have read the new one. */
+  /** The previous certificate. Nodes present it until they have loaded the new one. */
   readonly previous?: string | undefined;
-  /** The authorities by which clients know the certificate, if they came with it. Nodes need none: it is here for the Secrets of users. */
+  /** The CA bundle, if the certificate came with one. Nodes do not need it: it is copied into the Secrets of users. */
   readonly authority?: string | undefined;
 };
 
 const PREVIOUS = `${PEER_TLS_FILES}s3-previous.crt`;
-/** The file with the authorities, in the Secret with the configuration. */
-export const S3_AUTHORITY_FILE: string = `${PEER_TLS_FILES}s3-authority.crt`;
+/** The file with the CA bundle, in the configuration Secret. */
+export const S3_CA_FILE: string = `${PEER_TLS_FILES}s3-authority.crt`;
 
 /** The table `[s3_tls]`, which is the same for every node. */
 export function s3TlsTable(settings: S3TlsSettings): S3TlsConfig {
@@ -29,14 +29,14 @@ export function s3TlsTable(settings: S3TlsSettings): S3TlsConfig {
   return { mode: settings.mode, certificate_file: `${CONFIG_MOUNT}/${files.certificate}`, key_file: `${CONFIG_MOUNT}/${files.key}` };
 }
 
-/** Certificate and key, by name, the certificate before, and the authorities. */
+/** Certificate, key, previous certificate and CA bundle, by file name. */
 export function s3TlsFiles(settings: S3TlsSettings): Readonly<Record<string, string>> {
   const names = fileNames(settings);
   return {
     [names.certificate]: settings.certificate,
     [names.key]: settings.key,
     ...(settings.previous === undefined ? {} : { [PREVIOUS]: settings.previous }),
-    ...(settings.authority === undefined ? {} : { [S3_AUTHORITY_FILE]: settings.authority }),
+    ...(settings.authority === undefined ? {} : { [S3_CA_FILE]: settings.authority }),
   };
 }
 
@@ -46,7 +46,7 @@ export function readS3TlsSettings(table: Partial<S3TlsConfig>, files: Readonly<R
   const read = (path: unknown): string | undefined => (typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined);
   const [certificate, key] = [read(table.certificate_file), read(table.key_file)];
   if (certificate === undefined || key === undefined || !isReadable(certificate)) return undefined;
-  const [previous, authority] = [files[PREVIOUS], files[S3_AUTHORITY_FILE]];
+  const [previous, authority] = [files[PREVIOUS], files[S3_CA_FILE]];
   return {
     mode: table.mode ?? 'require',
     certificate,

@@ -1,7 +1,7 @@
 /**
- * How many members may be away at a time: how many slots an erasure set can do without, and which members share sets.
+ * How many members may be unavailable at a time: how many slots an erasure set can lose, and which members share sets.
  *
- * Drain guards and restart gates both count by this.
+ * Drain guards and restart gates both use this.
  */
 import { mostPerNode } from '../../node/layout/layout.ts';
 import { type Coding, quorums } from '../../node/layout/quorum.ts';
@@ -18,11 +18,11 @@ export function neededSlots(coding: Coding, keep: Keep): number {
 export type SharingGroup = {
   /** Ids of members, ascending. */
   readonly members: readonly number[];
-  /** How many of them may be away together, whichever they are. */
+  /** How many of them may be unavailable at once, in the worst case. */
   readonly spareNodes: number;
 };
 
-/** Groups of members that share sets, directly or through others. What is away in one group does not matter to another. */
+/** Groups of members that share sets, directly or transitively. Failures in one group do not affect another. */
 export function sharingGroups(layout: LayoutStatus, keep: Keep): SharingGroup[] {
   let groups: { readonly members: ReadonlySet<number>; readonly spareNodes: number }[] = [];
   for (const set of decodeSets(layout)) {

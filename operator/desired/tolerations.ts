@@ -1,4 +1,4 @@
-/** Which taints keep storage pods away from a node. Such a node can't be a member. */
+/** Tolerations of storage pods. A node with an untolerated taint cannot be a member. */
 import type { ClusterSpec } from '../api/cluster.ts';
 
 export type Toleration = NonNullable<ClusterSpec['pod']['tolerations']>[number];
@@ -14,10 +14,7 @@ export function tolerationsOf(spec: ClusterSpec): Toleration[] {
   ];
 }
 
-/**
- * The first taint that keeps pods away. Taints below node.kubernetes.io/ follow the node's conditions, and pods of a DaemonSet tolerate
- * them.
- */
+/** The first taint that blocks scheduling. Taints under node.kubernetes.io/ follow node conditions, and DaemonSet pods tolerate them. */
 export function untoleratedTaint(taints: readonly Taint[], tolerations: readonly Toleration[]): Taint | undefined {
   return taints.find(
     (taint) =>

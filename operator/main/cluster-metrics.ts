@@ -18,19 +18,19 @@ export function createClusterMetrics(registry: Registry): ClusterMetrics {
   const registers = [registry];
   const sets = new Gauge({
     name: 'openlake_operator_sets',
-    help: 'Erasure sets by state, as the nodes see them.',
+    help: 'Number of erasure sets by state, as the nodes report it.',
     labelNames: [...cluster, 'state'],
     registers,
   });
   const setsAtRisk = new Gauge({
     name: 'openlake_operator_sets_at_risk',
-    help: 'Erasure sets that may hold objects without a shard to spare: one more lost drive may lose them.',
+    help: 'Number of erasure sets that may hold objects with no redundancy, so that one more drive failure may lose data.',
     labelNames: cluster,
     registers,
   });
   const conditions = new Gauge({
     name: 'openlake_operator_condition',
-    help: 'Always 1; labels tell the status and the reason of each condition of a cluster.',
+    help: 'Always 1. The labels give the status and reason of each condition of a cluster.',
     labelNames: [...cluster, 'type', 'status', 'reason'],
     registers,
   });

@@ -40,7 +40,7 @@ export async function checkCrd(client: KubeClient): Promise<string | undefined> 
   const lacks = missingFields(definedSchema(), served ?? {});
   if (lacks.length === 0) return undefined;
   const more = lacks.length > NAMED ? ` and ${lacks.length - NAMED} more` : '';
-  return `CustomResourceDefinition ${NAME} is older than this operator, it lacks ${lacks.slice(0, NAMED).join(', ')}${more}: upgrade it first`;
+  return `CustomResourceDefinition ${NAME} is older than this operator and lacks ${lacks.slice(0, NAMED).join(', ')}${more}: upgrade it first`;
 }
 
 /** The schema of this release. */

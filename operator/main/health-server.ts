@@ -5,7 +5,7 @@ import type { Registry } from 'prom-client';
 
 export type HealthServer = { readonly address: string; readonly close: () => void };
 
-/** `ready` returns why the operator is not ready, or undefined. An operator that stands by is ready too. */
+/** `ready` returns why the operator is not ready, or undefined. A standby replica is ready too. */
 export async function startHealthServer(
   listen: { readonly host: string; readonly port: number },
   from: { readonly registry: Registry; readonly ready: () => string | undefined },

@@ -29,11 +29,11 @@ export function createMetrics(read: {
       collect: (): void => made.set(about.value()),
     });
   };
-  gauge('openlake_operator_queue_depth', { help: 'Resources that wait to be worked on.', value: read.queueDepth });
+  gauge('openlake_operator_queue_depth', { help: 'Number of clusters in the work queue.', value: read.queueDepth });
   gauge('openlake_operator_leader', { help: '1 on the operator that holds the Lease.', value: () => (read.isLeader() ? 1 : 0) });
   const tenants: Gauge = new Gauge({
     name: 'openlake_operator_tenants',
-    help: 'OpenLakeBuckets and OpenLakeUsers by the reason of their condition Ready.',
+    help: 'Number of OpenLakeBuckets and OpenLakeUsers by the reason of their Ready condition.',
     labelNames: ['kind', 'reason'],
     registers,
     collect: (): void => {
@@ -45,19 +45,19 @@ export function createMetrics(read: {
     registry,
     reconciles: new Counter({
       name: 'openlake_operator_reconciles_total',
-      help: 'Passes over a resource.',
+      help: 'Cluster reconciliations by result.',
       labelNames: ['result'],
       registers,
     }),
     reconcileSeconds: new Histogram({
       name: 'openlake_operator_reconcile_seconds',
-      help: 'Duration of a pass.',
+      help: 'Duration of a cluster reconciliation.',
       buckets: [0.01, 0.05, 0.1, 0.5, 1, 2, 5, 10],
       registers,
     }),
-    statusWrites: new Counter({ name: 'openlake_operator_status_writes_total', help: 'Statuses that were written.', registers }),
+    statusWrites: new Counter({ name: 'openlake_operator_status_writes_total', help: 'Cluster status updates.', registers }),
     podRestarts: new Counter({ name: 'openlake_operator_pod_restarts_total', help: 'Pods deleted for a restart.', registers }),
-    apiErrors: new Counter({ name: 'openlake_operator_api_errors_total', help: 'Requests and watches that failed.', registers }),
+    apiErrors: new Counter({ name: 'openlake_operator_api_errors_total', help: 'Failed reconciliations and watches.', registers }),
     clusters: createClusterMetrics(registry),
   };
 }

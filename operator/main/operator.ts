@@ -1,8 +1,7 @@
 /**
- * Puts the operator together and runs it: local copies of all objects, leader election, and the queue of resources to reconcile.
+ * Assembles and runs the operator: informer caches, leader election, and the work queue.
  *
- * Every operator keeps local copies, so that another one can take over at once. If it loses the Lease, the process ends, and its
- * Deployment starts a new one that knows nothing outdated.
+ * Every replica keeps its caches warm for fast failover. A replica that loses the Lease exits, and is restarted without stale state.
  */
 import { sleep } from '../kube/back-off.ts';
 import { createClient, type KubeClient } from '../kube/client.ts';
@@ -44,7 +43,7 @@ export async function runOperator(options: OperatorOptions, edges: ProcessEdges)
     edges.stop.addEventListener('abort', () => resolve('stopped'), { once: true });
   });
   let isWorking = false;
-  let waitingFor: string | undefined = 'the definition of the resource was not looked at yet';
+  let waitingFor: string | undefined = 'the CustomResourceDefinition has not been checked yet';
   const definition = waitForDefinition(client, {
     signal: edges.stop,
     report: (reason) => {
@@ -108,7 +107,7 @@ export async function runOperator(options: OperatorOptions, edges: ProcessEdges)
   const queue = createQueue({ work, workers: WORKERS, longestRetryMs: LONGEST_RETRY_MS });
   const health = await startHealthServer(
     { host: options.healthHost, port: options.healthPort },
-    { registry: metrics.registry, ready: () => waitingFor ?? (caches.hasSynced() ? undefined : 'the first lists are not complete') },
+    { registry: metrics.registry, ready: () => waitingFor ?? (caches.hasSynced() ? undefined : 'the informer caches have not synced yet') },
   );
   log('listening', { address: health.address, identity: options.identity, namespaces: options.namespaces });
 

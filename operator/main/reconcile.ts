@@ -1,8 +1,8 @@
 /**
  * Reconciles one resource: observes it, plans a pass, applies its actions, and writes status and Events.
  *
- * Temporary errors are retried with back-off, and reported in the status from the third in a row on. Errors that need a person are reported
- * at once, as Stalled.
+ * Transient errors are retried with backoff, and reported in the status from the third consecutive one. Errors that require an
+ * administrator are reported immediately, as Stalled.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { GROUP, KIND, VERSION } from '../api/cluster.ts';
@@ -146,9 +146,9 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
   let choosing: Promise<unknown> = Promise.resolve();
   return (key) => {
     if (hasMembers(options.caches, key)) return reconcile(key);
-    const turn = choosing.then(() => reconcile(key));
-    choosing = turn.catch(() => undefined);
-    return turn;
+    const queued = choosing.then(() => reconcile(key));
+    choosing = queued.catch(() => undefined);
+    return queued;
   };
 }
 

@@ -10,7 +10,7 @@ import { CLUSTER_ID_LABEL, MASTER_KEY_LABEL, RESTART_FIELDS, REVISION } from '..
 import { GROUP } from '../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../api/status.ts';
 import { configSecretName, identitySecretName, rootSecretName } from '../desired/names.ts';
-import { s3SecretName } from '../desired/s3-wish.ts';
+import { s3SecretName } from '../desired/s3-tls-mode.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';

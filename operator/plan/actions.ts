@@ -1,6 +1,4 @@
-/**
- * What a pass decided to do, as plain data. operator/apply carries it out in this order and decides nothing.
- */
+/** The decisions of a pass, as plain data. operator/apply executes them in order and decides nothing. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import type { Reason } from '../api/reasons.ts';
 import type { ClusterStatus } from '../api/status.ts';
@@ -12,7 +10,7 @@ export type Action =
   | { readonly kind: 'create'; readonly object: KubernetesObject }
   /** Applies a child of the resource, or (`owned` is false) a Secret that outlives the resource. */
   | { readonly kind: 'apply'; readonly object: KubernetesObject; readonly owned: boolean }
-  /** Applies children for cert-manager. If that fails, the pass goes on: a cluster must not depend on it. */
+  /** Applies cert-manager objects. If that fails, the pass continues: a cluster must not depend on cert-manager. */
   | { readonly kind: 'request-certificate'; readonly objects: readonly KubernetesObject[] }
   | { readonly kind: 'delete-child'; readonly childKind: string; readonly name: string; readonly uid: string }
   /** Changes annotations only, for which no pod restarts. */

@@ -1,11 +1,11 @@
-/** Whether a certificate is valid now, and when it expires, in the words of the condition that tells of it. */
+/** Evaluates the validity period of a certificate, for peer and S3 certificates alike. */
 import { firstCertificate } from '../../node/tls/peer-certificates.ts';
 import { type Finding, no, yes } from './conditions.ts';
 
-/** Share of a certificate's lifetime. cert-manager renews when a third is left, so with less than this left renewal does not work. */
+/** Fraction of a certificate's lifetime. cert-manager renews when a third is left, so less than this means that renewal is failing. */
 const EXPIRES_SOON = 1 / 6;
 
-/** For the first certificate of a text that was judged; its status is true where it can be used. `title` names it. */
+/** Checks the leaf of a validated chain. The status is true if it is usable. `title` names it in messages. */
 export function checkValidity(certificate: string, at: { readonly nowMs: number; readonly title: string }): Finding {
   const { validFromDate, validToDate } = firstCertificate(certificate);
   const [fromMs, untilMs] = [validFromDate.getTime(), validToDate.getTime()];
@@ -13,7 +13,7 @@ export function checkValidity(certificate: string, at: { readonly nowMs: number;
   if (fromMs > at.nowMs)
     return no(
       'CertificateInvalid',
-      `${at.title} is not valid before ${instant(fromMs)}: compare the clocks of who issued it and of this cluster`,
+      `${at.title} is not valid before ${instant(fromMs)}: check for clock skew between the issuer and this cluster`,
     );
   const isSoon = untilMs - at.nowMs < (untilMs - fromMs) * EXPIRES_SOON;
   const until = `it is valid until ${instant(untilMs)}`;

@@ -1,15 +1,16 @@
 /**
- * The resource's conditions, by the rules of kstatus: Reconciling=True is work under way, Stalled=True needs a person, else Ready counts.
+ * The resource's conditions, following kstatus: Reconciling=True is a change in progress, Stalled=True requires an administrator, and
+ * otherwise Ready reports the state.
  *
- * A condition keeps its transition time while its status stays, so a cluster in which nothing happens has a status that never changes.
+ * A condition keeps its transition time while its status is unchanged, so the status of an idle cluster is never rewritten.
  */
 import { CONDITION_TYPES, type ConditionType, type Reason } from '../api/reasons.ts';
 import type { Condition } from '../api/status.ts';
 
-/** What a condition says, without generation and time. */
+/** A condition without generation and transition time. */
 export type Finding = { readonly status: boolean | 'Unknown'; readonly reason: Reason; readonly message: string };
 
-/** What a pass found out, by the condition that shows it. Conditions that are absent follow from members and sets. */
+/** The findings of a pass, by condition type. Absent conditions are derived from members and sets. */
 export type Findings = { readonly [Type in ConditionType]?: Finding };
 
 export const yes = (reason: Reason, message = ''): Finding => ({ status: true, reason, message });

@@ -1,6 +1,4 @@
-/**
- * What a pass has found out and decided so far. Each step reads it and adds to it; in the end the status is built from it.
- */
+/** The findings and decisions of a pass so far. Each step reads and extends the draft; the status is built from it at the end. */
 import type { ConditionType } from '../api/reasons.ts';
 import type { Action, PlannedEvent } from './actions.ts';
 import type { Finding } from './conditions.ts';
@@ -9,7 +7,7 @@ import { isBootstrapped, mergeSetViews } from './health/sets.ts';
 import type { Snapshot } from './snapshot.ts';
 import type { StatusInput } from './status.ts';
 
-/** How soon the next pass comes while nothing changes, and while something does. */
+/** Requeue delays for a steady cluster and for one that is changing. */
 export const STEADY_MS = 5_000;
 export const BUSY_MS = 1_000;
 

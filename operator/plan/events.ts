@@ -28,7 +28,7 @@ export function compareStatus(before: ClusterStatus, after: ClusterStatus): Plan
     events.push({
       type: 'Normal',
       reason: 'Bootstrapped',
-      message: `${after.setsHealthy ?? 'all'} sets are healthy, and all take writes: the cluster is in service`,
+      message: `${after.setsHealthy ?? 'all'} sets are healthy and all are writable: the cluster is in service`,
     });
   }
   const stalledFor = after.conditions?.find((condition) => condition.type === 'Stalled')?.reason;

@@ -1,4 +1,4 @@
-/** Selectors over labels, as Kubernetes understands them. */
+/** Evaluates Kubernetes label selectors. */
 import type { SelectorSpec } from '../api/label-selector.ts';
 
 /** Why a selector does not match these labels; undefined if it does. */

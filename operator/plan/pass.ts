@@ -1,8 +1,8 @@
 /**
- * One pass: from a snapshot to what to do, and what to say about it. Pure; the operator carries it out and starts the next one.
+ * One reconcile pass: a pure function from a snapshot to actions, status and Events.
  *
- * What must not be decided twice (members, layout, which pod is restarted) is written to the status in one pass, and acted on in the next,
- * when it was read back. So an operator may be killed at any moment.
+ * Decisions that must not be made twice (members, layout, which pod restarts) are written to the status in one pass and acted on in the
+ * next, after they were read back. The operator may therefore be killed at any moment.
  */
 import { FINALIZER } from '../api/annotations.ts';
 import type { Pass } from './actions.ts';
@@ -22,7 +22,7 @@ import { findSecrets } from './secrets/find-secrets.ts';
 import type { Snapshot } from './snapshot.ts';
 import { buildStatus, describeKept } from './status.ts';
 
-/** The pass for a snapshot; `failure` is what kept the last one from being carried out. */
+/** The pass for a snapshot; `failure` is the error that kept the previous one from being applied. */
 export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
   const draft = beginDraft(snapshot);
   if (snapshot.cluster.deleting) removeCluster(draft);
@@ -38,7 +38,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
   };
 }
 
-/** The steps of a pass. One that has to wait, or that needs a person, returns undefined and ends the pass. */
+/** The steps of a pass. A step that must wait, or requires an administrator, returns undefined and ends the pass. */
 function runCluster(draft: Draft): void {
   if (draft.snapshot.cluster.finalizers.includes(FINALIZER)) draft.actions.push({ kind: 'remove-finalizer' });
 
@@ -69,7 +69,7 @@ function runCluster(draft: Draft): void {
 function removeCluster(draft: Draft): void {
   const { actions, waitingFor } = planDeletion(draft.snapshot);
   draft.actions.push(...actions);
-  const waiting = waitingFor.length === 0 ? 'removing children' : `waiting for pods to end: ${waitingFor.join(', ')}`;
+  const waiting = waitingFor.length === 0 ? 'deleting child objects' : `waiting for pods to terminate: ${waitingFor.join(', ')}`;
   draft.findings.Reconciling = yes('Deleting', `${describeKept(draft.snapshot.cluster.status.clusterId)}; ${waiting}`);
   draft.requeueAfterMs = BUSY_MS;
 }

@@ -1,7 +1,7 @@
 /**
- * Everything that one pass of the operator knows: a value that does not change, so that planning is a pure function of it.
+ * The immutable input of one pass, so that planning is a pure function.
  *
- * operator/observe makes it from the objects of the API server and the answers of the nodes.
+ * operator/observe builds it from the objects on the API server and the responses of the nodes.
  */
 import type { ConfigView, HealView, InfoView } from '../../node/admin/schemas.ts';
 import type { ClusterStatus } from '../api/status.ts';
@@ -23,7 +23,7 @@ export type ObservedCluster = {
   readonly status: ClusterStatus;
 };
 
-/** What is looked at when a node is chosen. */
+/** The properties of a node that member selection considers. */
 export type Candidate = {
   readonly name: string;
   readonly address: string;
@@ -49,12 +49,12 @@ export type ObservedPod = {
   readonly pool: string;
   /** Revision of the template that it was made from. */
   readonly revision: string;
-  /** What it runs with (desired/revision.ts); empty if an operator of 0.1.0 made it. */
+  /** Hashes of its restart fields (desired/revision.ts); empty if operator 0.1.0 created it. */
   readonly restartFields: string;
   readonly ready: boolean;
   /** When it became ready; undefined while it is not. */
   readonly readySinceMs: number | undefined;
-  /** Whether its container runs. If not, deleting the pod takes nothing away. */
+  /** Whether its container is running. If not, deleting the pod does not reduce availability. */
   readonly running: boolean;
   /** The end of its grace period, if it was deleted. */
   readonly deletedAtMs: number | undefined;
@@ -63,7 +63,7 @@ export type ObservedPod = {
   readonly adminPort: number;
   /** Why its container does not run, such as ImagePullBackOff; empty while it runs. */
   readonly trouble: string;
-  /** Since when the scheduler finds no place for it; undefined if it has one. */
+  /** Since when it has been unschedulable; undefined if it is scheduled. */
   readonly unschedulableSinceMs?: number | undefined;
   /** What its container logged when it ended last; empty if it never did. */
   readonly terminationMessage: string;
@@ -82,7 +82,7 @@ export type ObservedSecret = {
   readonly data: Readonly<Record<string, string>>;
 };
 
-/** What is looked at when children are applied and removed. */
+/** The properties of a child that applying and deleting consider. */
 export type ObservedChild = {
   readonly kind: string;
   readonly name: string;
@@ -105,7 +105,7 @@ export type SetView = {
     readonly drive: number;
     readonly state: string;
     readonly reason?: string | undefined;
-    /** What the drive lacks. Nodes know it of their own drives only. */
+    /** The drive's redundancy state. A node reports it for its own drives only. */
     readonly heal?: string | undefined;
   }[];
 };
@@ -115,9 +115,9 @@ export type NodeView = {
   readonly nodeId: number;
   readonly atMs: number;
   readonly sets: readonly SetView[];
-  /** How many keys it remembers that drives of other nodes missed; undefined if it does not say. */
+  /** Number of hints that it holds for writes that other nodes' drives missed; undefined if not reported. */
   readonly hintsHeld?: number | undefined;
-  /** Its links to other nodes; undefined if it does not say. */
+  /** Its links to other nodes; undefined if not reported. */
   readonly peers?: readonly { readonly nodeId: number; readonly connected: boolean; readonly encrypted: boolean }[] | undefined;
 };
 
@@ -157,7 +157,7 @@ export type Snapshot = {
   readonly platform?: Platform;
   /** What the nodes' configuration holds now. `peerTlsLost`: it names a certificate that is missing or can't be read. */
   readonly applied?: (ClusterSecrets & { readonly peerTlsLost?: boolean }) | undefined;
-  /** The cluster that it is for. Another one than that of the identity when the resource was just told to adopt drives. */
+  /** The cluster that this configuration is for. Differs from the identity's right after spec.adopt was set. */
   readonly appliedClusterId?: string | undefined;
   /** Hash of each node's configuration as it was applied last, by node name. */
   readonly appliedHashes?: ReadonlyMap<string, string> | undefined;

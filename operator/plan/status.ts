@@ -1,6 +1,4 @@
-/**
- * The status of a cluster, built as a whole from what one pass saw and decided. apply/status.ts writes it when it changed.
- */
+/** Builds the complete status of a cluster from the observations and decisions of one pass. apply/status.ts writes it if it changed. */
 import type { ClusterSpec } from '../api/cluster.ts';
 import type { ConditionType } from '../api/reasons.ts';
 import type { ClusterStatus, LayoutStatus, MemberStatus, RolloutStatus } from '../api/status.ts';
@@ -78,12 +76,12 @@ export function buildStatus(input: StatusInput): ClusterStatus {
   };
 }
 
-/** Every condition: what the pass found, else what members and sets say. */
+/** Every condition: the finding of the pass, or else one derived from members and sets. */
 function findConditions(input: StatusInput, members: readonly MemberStatus[]): Readonly<Record<ConditionType, Finding>> {
   const { findings, clusterId } = input;
-  const stalled = findings.Stalled ?? whatNeedsAPerson(findings) ?? no('NotStalled');
-  // Said in advance: a namespace that is deleted takes the status with it.
-  const kept = clusterId === undefined ? '' : `when this resource goes, ${describeKept(clusterId)}`;
+  const stalled = findings.Stalled ?? findStall(findings) ?? no('NotStalled');
+  // Reported in advance, because deleting a namespace also deletes the status.
+  const kept = clusterId === undefined ? '' : `if this resource is deleted, ${describeKept(clusterId)}`;
   return {
     Ready: readiness(input),
     Reconciling: reconciling(input, { members, stalled: stalled.status === true }),
@@ -100,46 +98,48 @@ function findConditions(input: StatusInput, members: readonly MemberStatus[]): R
   };
 }
 
-/** Whether the layout can spare a node at all; a restart that waits says more. */
+/** Whether the layout tolerates a node restart at all. A blocked rollout overrides this with details. */
 function upgradeSafety({ layout, spec }: StatusInput): Finding {
   const why = layout === undefined || spec === undefined ? undefined : cannotSpareNode(layout, keepOf(spec.update));
   return why === undefined ? yes('Safe') : no('LayoutCannotSpareNode', `rolling restarts wait for approval: ${why}`);
 }
 
-/** The first finding that only a person can change, as Stalled repeats it. */
-function whatNeedsAPerson({ SpecValid, CredentialsValid, CertificatesValid, ConfigApplied }: Findings): Finding | undefined {
+/** The first finding that requires an administrator. Stalled repeats it. */
+function findStall({ SpecValid, CredentialsValid, CertificatesValid, ConfigApplied }: Findings): Finding | undefined {
   const refused = ConfigApplied?.reason === 'ConfigRefused' ? ConfigApplied : undefined;
   const failed = [SpecValid, CredentialsValid, CertificatesValid, refused].find((finding) => finding?.status === false);
   return failed === undefined ? undefined : yes(failed.reason, failed.message);
 }
 
 function readiness(input: StatusInput): Finding {
-  if (input.cluster.deleting) return no('Deleting', 'pods go, data stays');
+  if (input.cluster.deleting) return no('Deleting', 'pods are being deleted; data is retained');
   const { sets } = input;
-  const away = sets.filter((set) => set.state === 'ReadOnly' || set.state === 'Offline');
+  const unavailable = sets.filter((set) => set.state === 'ReadOnly' || set.state === 'Offline');
   if (!input.bootstrapped) {
-    if (sets.length === 0) return no('Bootstrapping', 'no member was chosen yet');
-    const patience = input.spec?.update.progressDeadlineSeconds;
+    if (sets.length === 0) return no('Bootstrapping', 'no members are selected yet');
+    const deadline = input.spec?.update.progressDeadlineSeconds;
     const outlook =
-      away.length > 0 || patience === undefined ? '' : `; it begins without them once no member has come up for ${patience} s`;
+      unavailable.length > 0 || deadline === undefined
+        ? ''
+        : `; the cluster enters service without them once no member has become ready for ${deadline} s`;
     return no('Bootstrapping', `${nameSets(sets.filter((set) => set.state !== 'Healthy')).slice(0, 900)}${outlook}`);
   }
-  if (away.length > 0) return no('SetsUnavailable', nameSets(away));
+  if (unavailable.length > 0) return no('SetsUnavailable', nameSets(unavailable));
   const unknown = sets.filter((set) => set.state === 'Unknown');
   if (unknown.length > 0 || sets.length === 0) return { status: 'Unknown', reason: 'SetsUnknown', message: nameSets(unknown) };
-  return yes('Serving', `${sets.length} of ${sets.length} sets can be read and written`);
+  return yes('Serving', `${sets.length} of ${sets.length} sets are readable and writable`);
 }
 
 function reconciling(input: StatusInput, from: { readonly members: readonly MemberStatus[]; readonly stalled: boolean }): Finding {
   const { findings } = input;
-  if (input.spec?.paused === true) return no('Paused', 'spec.paused is true: nothing but the status is written');
+  if (input.spec?.paused === true) return no('Paused', 'spec.paused is true: only the status is updated');
   if (from.stalled) return no('UpToDate', 'see Stalled');
   if (findings.Reconciling !== undefined) return findings.Reconciling;
   if (findings.NodesEligible?.status === false) return yes('NodesNotEligible', findings.NodesEligible.message);
   if (findings.ConfigApplied?.status === false) return yes('Progressing', findings.ConfigApplied.message);
   if (!input.bootstrapped) {
     const starting = from.members.filter((member) => member.state !== 'Serving');
-    return yes('Progressing', starting.length === 0 ? 'waiting until every set is Healthy once' : nameMembers(starting));
+    return yes('Progressing', starting.length === 0 ? 'waiting for every set to become Healthy' : nameMembers(starting));
   }
   return no('UpToDate');
 }
@@ -147,9 +147,10 @@ function reconciling(input: StatusInput, from: { readonly members: readonly Memb
 function degradation(input: StatusInput, members: readonly MemberStatus[]): Finding {
   const wrong = input.sets.filter((set) => set.state !== 'Healthy');
   if (wrong.length > 0 && input.bootstrapped) return yes('SetsDegraded', nameSets(wrong));
-  const away = members.filter((member) => !isServing(member));
-  if (away.length > 0 && input.bootstrapped) return yes('MembersNotServing', nameMembers(away));
-  if (!input.bootstrapped) return { status: 'Unknown', reason: 'NotInService', message: 'no set was Healthy yet, or not all at once' };
+  const unavailable = members.filter((member) => !isServing(member));
+  if (unavailable.length > 0 && input.bootstrapped) return yes('MembersNotServing', nameMembers(unavailable));
+  if (!input.bootstrapped)
+    return { status: 'Unknown', reason: 'NotInService', message: 'the sets have not all been Healthy at the same time yet' };
   return no('AllHealthy');
 }
 
@@ -177,7 +178,9 @@ function countSets(sets: readonly SetHealth[]): NonNullable<ClusterStatus['setCo
 }
 
 function nameSets(sets: readonly SetHealth[]): string {
-  return sets.map((set) => `set ${set.id} is ${set.state} (${set.voting} of ${set.data + set.parity} vote): ${set.reason}`).join('; ');
+  return sets
+    .map((set) => `set ${set.id} is ${set.state} (${set.voting} of ${set.data + set.parity} slots available): ${set.reason}`)
+    .join('; ');
 }
 
 function nameMembers(members: readonly MemberStatus[]): string {
@@ -186,6 +189,6 @@ function nameMembers(members: readonly MemberStatus[]): string {
 
 /** What a deleted resource leaves, and how to get it back. */
 export function describeKept(clusterId: string | undefined): string {
-  const how = clusterId === undefined ? '' : `: a resource with adopt: ${clusterId} serves the data again`;
+  const how = clusterId === undefined ? '' : `: set spec.adopt to ${clusterId} in a new resource to serve it again`;
   return `the drives keep their data${how}`;
 }

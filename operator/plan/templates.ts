@@ -6,8 +6,8 @@ import type { LastTemplate } from '../desired/revision.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /**
- * By pool. Operators of 0.1.0 did not write down what pods run with. Their template is known to be that of the resource only
- * if the resource was not changed since they looked at it.
+ * By pool. Operator 0.1.0 did not record restart fields, so its template is known to match the resource only if the resource has not
+ * changed since that operator observed it.
  */
 export function lastTemplates(resource: OpenLakeCluster, { cluster, children }: Snapshot): ReadonlyMap<string, LastTemplate> {
   const isUntouched = cluster.generation === cluster.status.observedGeneration;

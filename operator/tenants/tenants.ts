@@ -11,7 +11,7 @@ import type { Condition } from '../api/status.ts';
 import { UserSchema, type UserSpec, type UserStatus } from '../api/user.ts';
 import { hashOf } from '../desired/hash.ts';
 import { configSecretName } from '../desired/names.ts';
-import { S3_AUTHORITY_FILE } from '../desired/s3-tls.ts';
+import { S3_CA_FILE } from '../desired/s3-tls.ts';
 import { type Change, type Informer, startInformer } from '../kube/informer.ts';
 import { createQueue, type WorkResult } from '../kube/queue.ts';
 import { type Resource, resources } from '../kube/resources.ts';
@@ -167,7 +167,7 @@ export function startTenants(options: TenantOptions): Tenants {
       const inside = caches.namespaces.get(namespace);
       const cluster = inside?.clusters.get(name) as OpenLakeCluster | undefined;
       const config = cluster === undefined ? undefined : inside?.secrets.get(configSecretName(cluster));
-      const seen = digest(cluster, config?.data?.[S3_AUTHORITY_FILE]);
+      const seen = digest(cluster, config?.data?.[S3_CA_FILE]);
       if (clusters.get(key) === seen) return;
       clusters.set(key, seen);
       addSweep(key);

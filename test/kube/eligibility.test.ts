@@ -34,7 +34,7 @@ const nodes: readonly {
   },
   { labels: { 'nvidia.com/gpu.present': gpu ?? '', tier: 'storage' }, says: /^has no RDMA: none of the labels/ },
   { labels: { ...good, 'network.nvidia.com/operator.mofed.wait': 'true' }, allocatable, says: /network driver is not ready/ },
-  { labels: good, says: /^has no rdma\/hca_shared_devices_a to give/ },
+  { labels: good, says: /^has no allocatable rdma\/hca_shared_devices_a/ },
   { labels: { ...good, tier: 'compute' }, allocatable, says: /^label tier is compute, not storage/ },
   { labels: { ...good, rack: 'r9' }, allocatable, says: /^label rack is r9, which NotIn r9 does not match/ },
   { labels: good, allocatable, change: { spec: { unschedulable: true } }, says: /^is cordoned/ },

@@ -36,5 +36,5 @@ test('a folder that is not on the node', async () => {
   await cluster.startOperator();
   await cluster.apply(spec('Strict'));
   const status = await cluster.waitFor('the missing folder', everyMemberSays('/mnt/openlake is not a directory'));
-  assert.match(status.members?.[0]?.message ?? '', /^pod .* does not run: FailedMount: /);
+  assert.match(status.members?.[0]?.message ?? '', /^pod .* is not running: FailedMount: /);
 });

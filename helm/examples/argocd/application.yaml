@@ -1,5 +1,5 @@
-# The operator by Argo CD from a checkout of this repository. Server-side apply, since the CRD is too large for an annotation;
-# the sync wave puts the operator before the clusters that need its CRD.
+# Installs the operator with Argo CD from this repository. Server-side apply is required because the CRD is too large for the last-applied
+# annotation. The sync wave installs the operator before the clusters that need its CRD.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
@@ -28,9 +28,9 @@ spec:
       - CreateNamespace=true
       - ServerSideApply=true
 ---
-# The clusters: plain resources in a folder of your own. Children carry no tracking label, so none of them is out of sync.
-# The API server makes the comparison, as Argo CD knows nothing of the defaults that it fills in.
-# Pruning is refused: taking a file out of git must not take a cluster down.
+# The clusters: plain resources in your own repository. Child objects have no tracking label, so they never show as out of sync. Server-side
+# diff accounts for the defaults that the API server fills in. Pruning is disabled, so that removing a file from Git cannot delete a
+# cluster.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:

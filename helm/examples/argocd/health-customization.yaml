@@ -1,4 +1,4 @@
-# Teaches Argo CD the health of clusters, buckets and users: a strategic merge patch of its ConfigMap. The script equals health.lua.
+# Argo CD health checks for clusters, buckets and users, as a strategic merge patch of argocd-cm. The script equals health.lua.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/part-of: argocd
 data:
   resource.customizations.health.openlake.dev_OpenLakeCluster: &health |
-    -- Argo CD's health of an OpenLakeCluster, by kstatus: nothing counts before the operator has seen the newest generation.
+    -- Argo CD health check, following kstatus: conditions count only after the operator has observed the latest generation.
     local health = { status = "Progressing", message = "Waiting for the operator" }
     if obj.spec ~= nil and obj.spec.paused == true then
       return { status = "Suspended", message = "spec.paused is set" }

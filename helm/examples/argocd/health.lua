@@ -1,4 +1,4 @@
--- Argo CD's health of an OpenLakeCluster, by kstatus: nothing counts before the operator has seen the newest generation.
+-- Argo CD health check, following kstatus: conditions count only after the operator has observed the latest generation.
 local health = { status = "Progressing", message = "Waiting for the operator" }
 if obj.spec ~= nil and obj.spec.paused == true then
   return { status = "Suspended", message = "spec.paused is set" }

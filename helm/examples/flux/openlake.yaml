@@ -1,5 +1,5 @@
-# The operator and the clusters by Flux. Its health checks follow kstatus, which the status of an OpenLakeCluster does too:
-# `wait: true` passes when every cluster is Ready and fails at once when one is Stalled.
+# Installs the operator and the clusters with Flux. The status of an OpenLakeCluster follows kstatus, so `wait: true` succeeds when every
+# cluster is Ready and fails immediately when one is Stalled.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata:
@@ -43,7 +43,7 @@ spec:
   ref:
     branch: main
 ---
-# Never pruned: taking a file out of git must not take a cluster down.
+# Pruning is disabled, so that removing a file from Git cannot delete a cluster.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata:

@@ -1,6 +1,6 @@
-# Alerts on storage nodes and on the operator: rule groups as Prometheus itself reads them. The chart wraps them in a PrometheusRule and puts
-# values for RUNBOOK_URL and OPERATOR_NAMESPACE. Metrics of the operator name the cluster in exported_namespace and name; those of nodes
-# carry the labels that templates/podmonitor-nodes.yaml gives them.
+# Alerts for storage nodes and the operator, as Prometheus rule groups. The chart wraps them in a PrometheusRule and substitutes RUNBOOK_URL
+# and OPERATOR_NAMESPACE. Operator metrics identify a cluster by exported_namespace and name; node metrics carry the labels from
+# templates/podmonitor-nodes.yaml.
 groups:
   - name: openlake-clusters
     rules:
@@ -10,7 +10,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: {{ $value }} erasure sets take no writes"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: {{ $value }} erasure sets have no write quorum"
           runbook_url: RUNBOOK_URL#a-set-takes-no-writes
       - alert: OpenLakeObjectsAtRisk
         expr: sum by (exported_namespace, name) (openlake_operator_sets_at_risk) > 0
@@ -18,7 +18,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: in {{ $value }} erasure sets one more lost drive may lose objects"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: {{ $value }} erasure sets may lose data if one more drive fails"
           runbook_url: RUNBOOK_URL#objects-are-at-risk
       - alert: OpenLakeSetsNotHealthy
         expr: |
@@ -28,7 +28,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: {{ $value }} erasure sets lack a drive"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: {{ $value }} erasure sets are degraded"
           runbook_url: RUNBOOK_URL#a-set-is-below-full-redundancy
       - alert: OpenLakeSetsUnknown
         expr: sum by (exported_namespace, name) (openlake_operator_sets{state="unknown"}) > 0
@@ -36,7 +36,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: the health of {{ $value }} erasure sets is not known"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: the health of {{ $value }} erasure sets is unknown"
           runbook_url: RUNBOOK_URL#the-health-of-sets-is-not-known
       - alert: OpenLakeClusterStalled
         expr: max by (exported_namespace, name, reason) (openlake_operator_condition{type="Stalled", status="True"}) == 1
@@ -44,7 +44,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }} waits for a person: {{ $labels.reason }}"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }} is stalled and requires intervention: {{ $labels.reason }}"
           runbook_url: RUNBOOK_URL#the-operator-waits-for-a-person
       - alert: OpenLakeCertificateExpiresSoon
         expr: max by (exported_namespace, name) (openlake_operator_condition{type="CertificatesValid", reason="CertificateExpiresSoon"}) == 1
@@ -52,7 +52,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: nobody renewed a certificate"
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: a certificate expires soon and has not been renewed"
           runbook_url: RUNBOOK_URL#a-certificate-expires
 
   - name: openlake-nodes
@@ -63,7 +63,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: no other node reaches member {{ $labels.peer }}"
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: member {{ $labels.peer }} is unreachable from all other nodes"
           runbook_url: RUNBOOK_URL#a-node-is-away
       - alert: OpenLakeNodeNotScraped
         expr: up{openlake_cluster!=""} == 0
@@ -71,7 +71,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Prometheus gets no metrics from {{ $labels.node_name }}: no alert on its drives can fire"
+          summary: "Prometheus cannot scrape {{ $labels.node_name }}, so alerts for its drives cannot fire"
           runbook_url: RUNBOOK_URL#a-node-is-away
       - alert: OpenLakeDriveFailed
         expr: openlake_drive_healthy == 0 unless on (instance, drive) openlake_drive_rebuild_segments_left > 0
@@ -79,7 +79,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} (set {{ $labels.set }}) does not serve, or has faults"
+          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} (set {{ $labels.set }}) has failed or reports errors"
           runbook_url: RUNBOOK_URL#a-drive-failed
       - alert: OpenLakeDriveSlow
         expr: |
@@ -89,7 +89,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: one {{ $labels.operation }} in a hundred takes more than half a second"
+          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: p99 {{ $labels.operation }} latency is above 500 ms"
           runbook_url: RUNBOOK_URL#requests-are-slow
       - alert: OpenLakeDriveNearlyFull
         expr: openlake_drive_bytes{kind="used"} / ignoring (kind) openlake_drive_bytes{kind="capacity"} > 0.85
@@ -105,7 +105,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} takes no new data until some is deleted"
+          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} is full and rejects new data"
           runbook_url: RUNBOOK_URL#drives-are-full
       - alert: OpenLakeHealingStuck
         expr: |
@@ -116,7 +116,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }} is {{ $labels.state }}, and its healing does not get on"
+          summary: "Healing of drive {{ $labels.drive }} of {{ $labels.node_name }} is stalled (state {{ $labels.state }})"
           runbook_url: RUNBOOK_URL#healing-does-not-get-on
       - alert: OpenLakeObjectsBeyondRepair
         expr: openlake_heal_irreparable_objects > 0
@@ -124,16 +124,16 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: too few sound shards are left of {{ $value }} objects"
+          summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: {{ $value }} objects are unrecoverable, with too few intact shards"
           runbook_url: RUNBOOK_URL#objects-are-beyond-repair
       - alert: OpenLakeCertificateExpired
-        # Older nodes say 0 where there is no certificate.
+        # Older nodes report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "The certificate that {{ $labels.node_name }} shows to other nodes has expired"
+          summary: "The mTLS certificate of {{ $labels.node_name }} has expired"
           runbook_url: RUNBOOK_URL#a-certificate-expires
       - alert: OpenLakeS3CertificateExpired
         expr: openlake_s3_certificate_not_after_seconds < time()
@@ -141,10 +141,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The certificate that {{ $labels.node_name }} shows to S3 clients has expired"
+          summary: "The S3 certificate of {{ $labels.node_name }} has expired"
           runbook_url: RUNBOOK_URL#a-certificate-expires
       - alert: OpenLakeClockSkew
-        # How far each clock is from Prometheus' own, beside the median of its cluster.
+        # The offset of each clock from that of Prometheus, relative to the median offset in its cluster.
         expr: |
           abs((openlake_clock_seconds - timestamp(openlake_clock_seconds))
             - on (namespace, openlake_cluster) group_left ()
@@ -153,10 +153,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The clock of {{ $labels.node_name }} is {{ $value | humanizeDuration }} from those of the other nodes"
+          summary: "The clock of {{ $labels.node_name }} differs from the other nodes by {{ $value | humanizeDuration }}"
           runbook_url: RUNBOOK_URL#a-clock-is-wrong
       - alert: OpenLakeRequestsSlow
-        # Of operations without a body, whose time says nothing of the size of objects.
+        # Only operations without a body, whose latency does not depend on object size.
         expr: |
           sum by (namespace, openlake_cluster, node_name) (rate(openlake_s3_request_seconds_total{operation=~"HeadObject|DeleteObject"}[10m]))
             / sum by (namespace, openlake_cluster, node_name) (rate(openlake_s3_requests_total{operation=~"HeadObject|DeleteObject"}[10m])) > 0.5
@@ -164,7 +164,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Requests without a body take {{ $value | humanizeDuration }} on average at {{ $labels.node_name }}"
+          summary: "Mean HeadObject and DeleteObject latency on {{ $labels.node_name }} is {{ $value | humanizeDuration }}"
           runbook_url: RUNBOOK_URL#requests-are-slow
       - alert: OpenLakeRequestsFail
         expr: |
@@ -185,7 +185,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "No operator is at work in OPERATOR_NAMESPACE: clusters serve, but nothing looks after them"
+          summary: "No operator holds the Lease in OPERATOR_NAMESPACE: clusters keep serving, but are not reconciled"
           runbook_url: RUNBOOK_URL#the-operator-does-not-work
       - alert: OpenLakeReconcileFails
         expr: |
@@ -195,5 +195,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the passes of the operator in {{ $labels.namespace }} fail"
+          summary: "{{ $value | humanizePercentage }} of the operator's reconciliations in {{ $labels.namespace }} fail"
           runbook_url: RUNBOOK_URL#the-operator-does-not-work

@@ -1,4 +1,4 @@
-# The dashboard of one cluster: panels in reading order. templates/dashboard.yaml makes Grafana's JSON of it.
+# The dashboard of one cluster, with panels in reading order. templates/dashboard.yaml converts it to Grafana's JSON.
 variables:
   - name: namespace
     query: label_values(openlake_info, namespace)
@@ -16,7 +16,7 @@ panels:
     unit: short
     queries:
       - expr: count(openlake_info{namespace="$namespace", openlake_cluster="$cluster"})
-        legend: answering
+        legend: scraped
       - expr: sum(openlake_ready{namespace="$namespace", openlake_cluster="$cluster"})
         legend: ready
   - title: Requests by operation
@@ -29,33 +29,42 @@ panels:
     queries:
       - expr: sum by (operation) (rate(openlake_s3_request_errors_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: "{{operation}}"
-  - title: Bodies
+  - title: Throughput
     unit: Bps
     queries:
       - expr: sum(rate(openlake_s3_request_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: written
       - expr: sum(rate(openlake_s3_response_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: read
-  - title: Mean time of a request, by operation
+  - title: Mean request latency by operation
     unit: s
     queries:
       - expr: |
           sum by (operation) (rate(openlake_s3_request_seconds_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
             / sum by (operation) (rate(openlake_s3_requests_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: "{{operation}}"
-  - title: Time of requests, 99th percentile
+  - title: Request latency, p99
     unit: s
     queries:
       - expr: |
           histogram_quantile(0.99, sum by (operation, le)
             (rate(openlake_s3_request_duration_seconds_bucket{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])))
         legend: "{{operation}}"
-  - title: Requests that waited for a node for over a second
+  - title: Slow requests (over 1 s on the server)
     unit: reqps
     queries:
       - expr: sum by (node_name) (rate(openlake_s3_slow_requests_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])) > 0
         legend: "{{node_name}}"
-  - title: Space on all drives
+  - title: Degraded reads
+    unit: ops
+    queries:
+      - expr: sum(rate(openlake_hedged_reads_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: hedged reads
+      - expr: sum(rate(openlake_reconstructed_blocks_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: reconstructed blocks
+      - expr: sum(rate(openlake_read_repairs_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: read repairs
+  - title: Capacity and usage
     unit: bytes
     queries:
       - expr: sum by (kind) (openlake_drive_bytes{namespace="$namespace", openlake_cluster="$cluster"})
@@ -67,40 +76,40 @@ panels:
           topk(5, openlake_drive_bytes{kind="used", namespace="$namespace", openlake_cluster="$cluster"}
             / ignoring (kind) openlake_drive_bytes{kind="capacity", namespace="$namespace", openlake_cluster="$cluster"})
         legend: "{{node_name}} drive {{drive}}"
-  - title: Slowest drives, 99th percentile
+  - title: Slowest drives, p99 latency
     unit: s
     queries:
       - expr: |
           topk(5, histogram_quantile(0.99, sum by (node_name, drive, operation, le)
             (rate(openlake_drive_latency_seconds_bucket{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))))
         legend: "{{node_name}} drive {{drive}} {{operation}}"
-  - title: Drives that are not whole
+  - title: Drives that are healing or unhealthy
     unit: short
     queries:
       - expr: sum by (state) (openlake_drive_heal_state{state!="whole", namespace="$namespace", openlake_cluster="$cluster"})
         legend: "{{state}}"
       - expr: sum(openlake_drive_healthy{namespace="$namespace", openlake_cluster="$cluster"} == bool 0)
         legend: failed or suspect
-  - title: Left to heal
+  - title: Healing backlog
     unit: bytes
     queries:
       - expr: sum by (node_name) (openlake_heal_left_bytes{namespace="$namespace", openlake_cluster="$cluster"}) > 0
         legend: "{{node_name}}"
-  - title: Healing and scrub
+  - title: Healing and scrub throughput
     unit: Bps
     queries:
       - expr: sum(rate(openlake_heal_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: healed
       - expr: sum(rate(openlake_scrub_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: scrubbed
-  - title: Memory of the data plane, share of its budget
+  - title: Data plane memory, fraction of budget
     unit: percentunit
     queries:
       - expr: |
           sum by (node_name) (openlake_memory_bytes{namespace="$namespace", openlake_cluster="$cluster"})
             / sum by (node_name) (openlake_memory_limit_bytes{namespace="$namespace", openlake_cluster="$cluster"})
         legend: "{{node_name}}"
-  - title: Processors in use
+  - title: CPU usage (cores)
     unit: short
     queries:
       - expr: sum by (node_name) (rate(openlake_cpu_seconds_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))

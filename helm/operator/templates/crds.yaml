@@ -1,4 +1,4 @@
-{{- /* A template, as Helm never upgrades what is in a chart's crds/ folder. `npm run generate` copies files/crds from crds/. */ -}}
+{{- /* A template, because Helm never upgrades a chart's crds/ directory. `npm run generate` copies files/crds from crds/. */ -}}
 {{- if .Values.crds.enabled }}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" }}
 {{- $text := $.Files.Get $path }}

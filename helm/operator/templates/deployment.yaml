@@ -23,7 +23,7 @@ spec:
       {{- end }}
     spec:
       serviceAccountName: {{ include "operator.serviceAccount" . }}
-      # Leaves the Lease in order, so that the other replica takes over at once.
+      # Enough time to release the Lease, so that the other replica takes over immediately.
       terminationGracePeriodSeconds: 15
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
@@ -67,7 +67,7 @@ spec:
           ports:
             - name: http
               containerPort: 8081
-          # Alive: the process answers. Ready: it has read the state of the cluster, leader or not.
+          # Live: the process responds. Ready: its caches have synced, whether or not it is the leader.
           livenessProbe:
             httpGet:
               path: /healthz

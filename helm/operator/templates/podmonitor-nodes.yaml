@@ -20,7 +20,7 @@ spec:
     - port: admin
       path: /metrics
       interval: {{ .Values.podMonitor.interval }}
-      # Alerts and dashboard know nodes by these labels.
+      # Alerts and the dashboard identify nodes by these labels.
       relabelings:
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance]
           targetLabel: openlake_cluster

@@ -8,5 +8,5 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 value: {{ int .Values.storagePriorityClass.value }}
-description: Storage pods of OpenLake, which all jobs of the cluster read and write through.
+description: OpenLake storage pods, which jobs depend on and must not preempt.
 {{- end }}

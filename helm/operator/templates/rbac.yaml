@@ -56,7 +56,7 @@ roleRef:
 subjects:
   {{- toYaml (list $subject) | nindent 2 }}
 ---
-# Nodes and priority classes belong to no namespace; reading them is all that is asked of the cluster as a whole.
+# Cluster-scoped permissions. All are read-only.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

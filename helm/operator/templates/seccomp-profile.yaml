@@ -54,7 +54,7 @@ spec:
         - name: copy
           image: {{ include "operator.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          # Renamed into its place, so that no container starts with half of it; then it waits for its end.
+          # The rename is atomic, so no container starts with a partial profile. The process then waits until it is terminated.
           command:
             - node
             - -e

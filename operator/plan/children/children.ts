@@ -8,7 +8,7 @@ import { isLost } from '../health/machine.ts';
 import type { MemberFacts } from '../health/members.ts';
 import type { ObservedChild } from '../snapshot.ts';
 
-/** The order in which children are removed. What makes pods goes first, or it would replace those that end. */
+/** Deletion order. Workload controllers go first, or they would replace the terminating pods. */
 const REMOVAL_ORDER = ['DaemonSet', 'Deployment', 'PodDisruptionBudget', 'Service', 'ServiceAccount', 'Secret'] as const;
 
 /** Applies all desired children except those `held` back, then removes what is there and not desired. */

@@ -1,8 +1,8 @@
 /**
- * Tells kubelets that the configuration of their storage pods changed.
+ * Makes kubelets refresh the configuration of their storage pods immediately.
  *
- * A kubelet updates the files of a changed Secret when it next looks at the pod: every 60 to 90 s, or at once if the pod's object changes.
- * So an annotation on the pod names the configuration that the Secret holds. Changing it restarts nothing.
+ * A kubelet updates a Secret volume at its next pod sync: every 60 to 90 s, or as soon as the Pod object changes. An annotation on the pod
+ * therefore identifies the configuration in the Secret. Changing it restarts nothing.
  */
 import { CONFIG_NEWS } from '../../api/annotations.ts';
 import { hashOf } from '../../desired/hash.ts';
@@ -17,7 +17,7 @@ const AGAIN = 'again';
 const HASH_LENGTH = 16;
 
 /** One action for each running pod whose node does not use the newest configuration yet, and whose kubelet may not know of it. */
-export function tellKubelets(members: readonly MemberFacts[], from: { readonly nowMs: number; readonly newest: NewestConfig }): Action[] {
+export function notifyKubelets(members: readonly MemberFacts[], from: { readonly nowMs: number; readonly newest: NewestConfig }): Action[] {
   return members.flatMap((facts): Action[] => {
     const { member, pod, answer } = facts;
     const { configHashes, laterConfig } = from.newest;

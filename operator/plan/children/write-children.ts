@@ -5,14 +5,14 @@ import { sumOfHashes } from '../health/newest-config.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { identitySecret } from '../secrets/identity.ts';
 import { childActions, heldTemplates } from './children.ts';
-import { tellKubelets } from './config-news.ts';
+import { notifyKubelets } from './config-news.ts';
 
 export function writeChildren(draft: Draft, { identity, members, layout, children }: PlacedCluster): void {
   const { snapshot, actions, status } = draft;
-  const remembered = { members, layout, bootstrapped: status.bootstrapped };
+  const recorded = { members, layout, bootstrapped: status.bootstrapped };
   status.config = { hash: sumOfHashes([...children.configHashes.values()]), bytes: bytesOf(children.config.stringData) };
-  actions.push({ kind: 'apply', object: identitySecret(snapshot.cluster, { ...identity, remembered }), owned: false });
+  actions.push({ kind: 'apply', object: identitySecret(snapshot.cluster, { ...identity, recorded }), owned: false });
   actions.push(...childActions(children, snapshot.children, heldTemplates(children, snapshot.children, status)));
-  // After the configuration's Secret: a kubelet that looks at once must find the new one.
-  actions.push(...tellKubelets(status.members, { nowMs: snapshot.nowMs, newest: children }));
+  // After the configuration Secret, so that a kubelet that syncs immediately finds the new content.
+  actions.push(...notifyKubelets(status.members, { nowMs: snapshot.nowMs, newest: children }));
 }

@@ -1,11 +1,11 @@
 /**
- * The RDMA device that pods ask for, against what their nodes have to give.
+ * Handles pods that request an RDMA device which their node cannot provide.
  *
- * A pod that asks for more than there is never starts: its device plugin reports none, or jobs have them all. After some minutes it is made
- * anew without the device. As a pool has one template for all its pods, that one leaves the device out until the new pod is there.
+ * Such a pod never starts: the device plugin advertises none, or jobs hold them all. After a timeout the pod is recreated without the
+ * device. A pool has one template, so the template omits the device until the new pod exists.
  *
- * A pod that runs without a device keeps running when there is one again: a job may take that first, and then the pod had no place. It asks
- * for the device again when it restarts for another reason.
+ * A pod without a device keeps running when one becomes available, because a job could take it first and leave the pod unschedulable. It
+ * requests the device again at its next restart.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { MemberStatus } from '../../api/status.ts';
@@ -18,14 +18,14 @@ export type RdmaDevices = {
   readonly asked: Readonly<Record<string, string>>;
   /** Pools whose template leaves it out for now. */
   readonly leftOut: readonly string[];
-  /** Names of pods that wait for one in vain, and are made anew. */
+  /** Names of pods that timed out waiting for a device and are recreated. */
   readonly waiting: readonly string[];
 };
 
-/** After a reboot, pods are scheduled before device plugins have said what there is. */
-const PATIENCE_MS = 180_000;
+/** After a reboot, pods are scheduled before device plugins have advertised their devices. */
+const DEVICE_TIMEOUT_MS = 180_000;
 
-/** What new pods ask for, and which pods wait for it in vain. Where RDMA is required, nodes don't start without a device. */
+/** What new pods request, and which pods timed out. If RDMA is required, nodes do not start without a device. */
 export function planDevices(
   asked: RdmaDevices['asked'],
   from: { readonly resource: OpenLakeCluster; readonly members: readonly MemberStatus[]; readonly snapshot: Snapshot },
@@ -47,7 +47,7 @@ export function planDevices(
       continue;
     }
     const isLacking = !node.resources.includes(device) || pod.trouble.includes(`Insufficient ${device}`);
-    const isLate = snapshot.nowMs - (pod.unschedulableSinceMs ?? snapshot.nowMs) >= PATIENCE_MS;
+    const isLate = snapshot.nowMs - (pod.unschedulableSinceMs ?? snapshot.nowMs) >= DEVICE_TIMEOUT_MS;
     if (pod.devices?.includes(device) !== true || !isLacking || !isLate) continue;
     leftOut.add(pool);
     waiting.push(pod.name);

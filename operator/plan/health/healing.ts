@@ -1,7 +1,7 @@
 /**
- * How far the healing of drives is, for the status.
+ * Healing progress for the status.
  *
- * Numbers are rounded to two digits. Exact ones change every second, and the whole status would be written as often.
+ * Numbers are rounded to two significant digits: exact ones change every second and would cause as many status writes.
  */
 import type { HealView } from '../../../node/admin/schemas.ts';
 import type { MemberStatus } from '../../api/status.ts';
@@ -26,10 +26,10 @@ export function progressOf(heal: HealView | undefined): Progress | undefined {
   };
 }
 
-/** Such as `1 drive heals: 37000 objects done, about 60000 left`. */
+/** Such as `1 drive healing: 37000 objects done, about 60000 left`. */
 export function describeProgress({ drives, objectsDone, objectsLeft, minutesLeft }: Progress): string {
-  const subject = drives === 1 ? '1 drive heals' : `${drives} drives heal`;
-  const left = objectsLeft === undefined ? 'what is left is not known yet' : `about ${objectsLeft} left`;
+  const subject = drives === 1 ? '1 drive healing' : `${drives} drives healing`;
+  const left = objectsLeft === undefined ? 'remainder unknown' : `about ${objectsLeft} left`;
   return `${subject}: ${objectsDone} objects done, ${left}${minutesLeft === undefined ? '' : `, about ${minutesLeft} min`}`;
 }
 

@@ -91,35 +91,35 @@ function describeTaints({ taints = [] }: ObservedNode): string {
 
 /** Why a running pod does not answer. In a crash loop it runs for some seconds each time, so its last termination message counts too. */
 function describeSilence({ ready, terminationMessage }: ObservedPod, answer: ObservedAnswer | undefined): string {
-  const silence = answer?.error ?? 'it was not asked yet';
-  return ready || terminationMessage === '' ? silence : `ended before, with: ${terminationMessage}; started again: ${silence}`;
+  const silence = answer?.error ?? 'not queried yet';
+  return ready || terminationMessage === '' ? silence : `last terminated with: ${terminationMessage}; after the restart: ${silence}`;
 }
 
 function memberState({ member, pod, node, answer, refusal, drives, serving, healing }: MemberFacts): MemberState {
   // This comes first: what else is known of such a node is outdated, or follows from it.
   if (node?.ready === false) {
-    const goesOn = answer?.info?.ready === true ? '; its storage pod serves, but no Service leads there' : '';
-    return { state: 'Unreachable', reason: 'NodeNotReady', message: `node ${member.nodeName} is not ready${goesOn}` };
+    const stillServing = answer?.info?.ready === true ? '; its storage pod is serving, but no Service routes to it' : '';
+    return { state: 'Unreachable', reason: 'NodeNotReady', message: `node ${member.nodeName} is not ready${stillServing}` };
   }
   if (pod === undefined) {
     if (node === undefined) return { state: 'Unreachable', reason: 'NoPod', message: `node ${member.nodeName} does not exist` };
     const why = refusal === undefined ? describeTaints(node) : `: ${refusal}`;
     return { state: 'Joining', reason: 'NoPod', message: `there is no pod on node ${member.nodeName} yet${why}` };
   }
-  if (pod.deletedAtMs !== undefined) return { state: 'Starting', reason: 'NotReady', message: `pod ${pod.name} is ending` };
+  if (pod.deletedAtMs !== undefined) return { state: 'Starting', reason: 'NotReady', message: `pod ${pod.name} is terminating` };
   if (pod.phase === 'Failed') return { state: 'Failed', reason: 'PodFailed', message: `pod ${pod.name} failed: ${pod.trouble}` };
   if (!pod.running) {
     const failed = /BackOff|Err|Invalid|Crash/.test(pod.trouble);
-    const message = `pod ${pod.name} does not run${pod.trouble === '' ? '' : `: ${pod.trouble}`}`;
+    const message = `pod ${pod.name} is not running${pod.trouble === '' ? '' : `: ${pod.trouble}`}`;
     return { state: failed ? 'Failed' : 'Starting', reason: 'PodNotRunning', message };
   }
   if (answer?.info === undefined) {
     return { state: pod.ready ? 'Unreachable' : 'Starting', reason: 'NoAnswer', message: describeSilence(pod, answer) };
   }
-  if (!answer.info.ready) return { state: 'Starting', reason: 'NotReady', message: `pod ${pod.name} does not serve yet` };
+  if (!answer.info.ready) return { state: 'Starting', reason: 'NotReady', message: `pod ${pod.name} is not serving yet` };
   if (serving !== drives) {
-    const away = answer.info.drives.filter((drive) => drive.setId !== null && !isServing(drive));
-    const message = away.map((drive) => `drive ${drive.index} (${drive.path}): ${drive.reason}`).join('; ');
+    const failed = answer.info.drives.filter((drive) => drive.setId !== null && !isServing(drive));
+    const message = failed.map((drive) => `drive ${drive.index} (${drive.path}): ${drive.reason}`).join('; ');
     return { state: 'CatchingUp', reason: 'DrivesFailed', message };
   }
   if (!pod.ready) return { state: 'Starting', reason: 'NotReady', message: `pod ${pod.name} is not ready yet` };

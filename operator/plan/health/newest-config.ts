@@ -36,9 +36,9 @@ export function checkConfig(members: readonly MemberFacts[], newest: NewestConfi
     }
   }
   if (refusals.length > 0) return no('ConfigRefused', refusals.join('; '));
-  if (waiting.length > 0) return no('ConfigPending', `members that do not use the newest configuration yet: ${waiting.join(', ')}`);
+  if (waiting.length > 0) return no('ConfigPending', `members that have not applied the latest configuration yet: ${waiting.join(', ')}`);
   if (older.length === 0) return undefined;
-  return no('ConfigNotUnderstood', `members of a release that does not know ${[...ignored].join(', ')}: ${older.join(', ')}`);
+  return no('ConfigNotUnderstood', `members whose release does not support ${[...ignored].join(', ')}: ${older.join(', ')}`);
 }
 
 /** One hash for the configurations of all members, in the order of members. */

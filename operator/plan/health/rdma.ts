@@ -1,4 +1,4 @@
-/** What a node says of S3 over RDMA, in a few words. */
+/** Summarizes a node's report on S3 over RDMA. */
 import type { RdmaView } from '../../../node/admin/schemas.ts';
 
 /** Its devices, such as `mlx5_0 (verbs)`, or why it has none. Answers of nodes are not checked, and those of other releases may lack a part. */

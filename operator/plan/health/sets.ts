@@ -18,12 +18,13 @@ export type SetHealth = {
   readonly writeQuorum: number;
   readonly readQuorum: number;
   readonly state: SetState;
+  /** Slots that count toward the quorums: their drive works and their node is reachable. */
   readonly voting: number;
   /** Which slots do not serve, or why the state is Unknown. */
   readonly reason: string;
-  /** How many slots serve, by node id. */
+  /** Number of voting slots, by node ID. */
   readonly serving: Readonly<Record<number, number>>;
-  /** How many of these lack nothing, as their own nodes say. */
+  /** Number of those that are fully redundant (nothing to heal), as their nodes report. A key of `openlake status --json`. */
   readonly whole: Readonly<Record<number, number>>;
   /** The nodes that agree on this state. */
   readonly agreeing: readonly number[];
@@ -49,14 +50,16 @@ export function mergeSetViews(
     ({ set }) => set.id,
   );
   const hints = recent.reduce((sum, view) => sum + (view.hintsHeld ?? 0), 0);
-  // Nodes do not say for which slots they keep hints. A slot that serves gets them within seconds, so the rest are for sets with a slot
-  // away.
-  const away = new Set([...viewsBySet].flatMap(([id, views]) => (views.some(({ set }) => set.voting < set.slots.length) ? [id] : [])));
+  // Nodes do not report which slots their hints are for. A serving slot receives its hints within seconds, so the remaining ones are for
+  // sets with an unavailable slot.
+  const incomplete = new Set(
+    [...viewsBySet].flatMap(([id, views]) => (views.some(({ set }) => set.voting < set.slots.length) ? [id] : [])),
+  );
   return layout.sets.map((set) =>
     healthOf(set, {
       views: viewsBySet.get(set.id) ?? [],
       needed: Math.min(2, seen.nodes),
-      hints: away.size === 0 || away.has(set.id) ? hints : 0,
+      hints: incomplete.size === 0 || incomplete.has(set.id) ? hints : 0,
     }),
   );
 }
@@ -74,8 +77,8 @@ function healthOf(
   );
   const [voting, agreeing] = groups[0] ?? [0, []];
   if (agreeing.length < needed) {
-    const seen = views.map((view) => `node ${view.nodeId} sees ${view.set.voting} voting`).join(', ');
-    const reason = views.length === 0 ? 'no node answers' : `${views.length} nodes answer, no ${needed} agree: ${seen}`;
+    const seen = views.map((view) => `node ${view.nodeId} reports ${view.set.voting} slots available`).join(', ');
+    const reason = views.length === 0 ? 'no node responds' : `${views.length} nodes respond, no ${needed} agree: ${seen}`;
     return { ...base, state: 'Unknown', voting, reason, serving: {}, whole: {}, agreeing: [], minShards: 0, healing: reason };
   }
   const slots = agreeing[0]?.set.slots ?? [];
@@ -112,18 +115,18 @@ function redundancyOf(set: {
   readonly hints: number;
 }): Pick<SetHealth, 'whole' | 'minShards' | 'healing'> {
   const own = new Map(set.views.map(({ nodeId, set: view }) => [nodeId, view]));
-  const notWhole: string[] = [];
-  const whole: Record<number, number> = {};
+  const gaps: string[] = [];
+  const redundant: Record<number, number> = {};
   let filled = 0;
   for (const { slot, nodeId, state } of set.slots) {
     const heal = own.get(nodeId)?.slots.find((candidate) => candidate.slot === slot)?.heal;
-    if (state !== 'Serving') notWhole.push(`slot ${slot} is ${state}`);
-    else if (heal === 'Whole') whole[nodeId] = (whole[nodeId] ?? 0) + 1;
-    else notWhole.push(`slot ${slot} is ${heal ?? 'not known to be whole'}`);
+    if (state !== 'Serving') gaps.push(`slot ${slot} is ${state}`);
+    else if (heal === 'Whole') redundant[nodeId] = (redundant[nodeId] ?? 0) + 1;
+    else gaps.push(`slot ${slot} is ${heal ?? 'not known to be fully redundant'}`);
     if (state === 'Serving' && heal !== 'Blank' && heal !== 'Dirty') filled += 1;
   }
-  const healing = [...notWhole, ...(set.hints === 0 ? [] : [`${set.hints} keys that slots missed are not healed yet`])].join('; ');
-  return { whole, minShards: healing === '' ? filled : Math.min(quorums(set.coding).write, filled), healing };
+  const healing = [...gaps, ...(set.hints === 0 ? [] : [`${set.hints} missed writes are not healed yet`])].join('; ');
+  return { whole: redundant, minShards: healing === '' ? filled : Math.min(quorums(set.coding).write, filled), healing };
 }
 
 /**
@@ -149,7 +152,7 @@ function withFailedDrives(views: readonly NodeView[]): NodeView[] {
   return views.map((view) => ({ ...view, sets: view.sets.map(correct) }));
 }
 
-/** Healthy: all slots vote. Degraded: reads and writes go on. ReadOnly: only reads go on. Offline: neither. */
+/** Healthy: all slots are available. Degraded: write quorum. ReadOnly: read quorum only. Offline: no quorum. */
 export function setState(coding: Coding, voting: number): SetState {
   const { size, write, read } = quorums(coding);
   if (voting >= size) return 'Healthy';
@@ -158,15 +161,15 @@ export function setState(coding: Coding, voting: number): SetState {
 }
 
 /**
- * Whether a new cluster can go into service without the members that never started: every set takes writes, and no pod became ready for
- * `patienceMs`.
+ * Whether a new cluster can enter service without the members that never started: every set has write quorum, and no pod has become ready
+ * for `deadlineMs`.
  */
 export function isUsable(
   sets: readonly SetHealth[],
-  from: { readonly nowMs: number; readonly patienceMs: number; readonly readySinceMs: readonly number[] },
+  from: { readonly nowMs: number; readonly deadlineMs: number; readonly readySinceMs: readonly number[] },
 ): boolean {
   const takesWrites = sets.length > 0 && sets.every(({ state }) => state === 'Healthy' || state === 'Degraded');
-  return takesWrites && from.nowMs - Math.max(...from.readySinceMs) >= from.patienceMs;
+  return takesWrites && from.nowMs - Math.max(...from.readySinceMs) >= from.deadlineMs;
 }
 
 /** Whether every set was Healthy at the same time once. Stays true from then on. */

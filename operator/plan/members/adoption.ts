@@ -1,5 +1,6 @@
 /**
- * Drives that hold the data of an earlier cluster: which cluster that is, and which node was which member if no Secret remembers it.
+ * Adoption of drives from an earlier cluster: detects which cluster owns them, and whether member IDs can be recovered without the identity
+ * Secret.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { identitySecretName } from '../../desired/names.ts';
@@ -8,7 +9,7 @@ import type { MemberFacts } from '../health/members.ts';
 import type { ObservedNode } from '../snapshot.ts';
 import { whyNotEligible } from './choose-members.ts';
 
-/** What a node says when it refuses a drive (native/drive/src/device/ownership.rs). */
+/** Matches the message with which a node rejects a drive (native/drive/src/device/ownership.rs). */
 const OWNER = /belongs to cluster ([0-9a-f]{32})/;
 
 /** What to do about drives with the data of another cluster; undefined if no node reports one. */
@@ -23,7 +24,7 @@ export function checkDriveOwners(members: readonly MemberFacts[], clusterId: str
   if (owners.length === 0) return undefined;
   const texts = owners.map(([owner, nodes]) => {
     const names = nodes.map(({ nodeName }) => nodeName).join(', ');
-    return `drives on ${names} hold the data of cluster ${owner}: set spec.adopt to ${owner} to serve it, or wipe them to begin anew`;
+    return `drives on ${names} hold the data of cluster ${owner}: set spec.adopt to ${owner} to serve it, or wipe them to start empty`;
   });
   return no('DrivesHoldData', texts.join('; '));
 }
@@ -41,8 +42,8 @@ export function whyAmbiguous(cluster: OpenLakeCluster, nodes: readonly ObservedN
     if (matching.length <= pool.nodes.count) continue;
     const secret = identitySecretName({ name: cluster.metadata.name });
     return (
-      `without the old Secret ${secret} nobody knows which ${pool.nodes.count} of ${matching.length} nodes were the members of pool ${pool.name}: ` +
-      'name them in nodes.names, in the order of their ids'
+      `without the old Secret ${secret}, it is unknown which ${pool.nodes.count} of ${matching.length} nodes were the members of pool ${pool.name}: ` +
+      'list them in nodes.names, in the order of their IDs'
     );
   }
   return undefined;

@@ -1,4 +1,4 @@
-/** Whether the nodes of members are still as they were when they were chosen, and belong to no other cluster. */
+/** Checks that the nodes of members still exist, are still eligible, and belong to no other cluster. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { type Finding, no } from '../conditions.ts';
@@ -18,7 +18,7 @@ export function checkMembers(
     // Whether a node is cordoned, tainted or not ready shows in the member's state.
     const reason = node === undefined || pool === undefined ? undefined : whyNotEligible({ ...node, unfit: undefined, taints: [] }, pool);
     if (node === undefined) gone.push(`member ${id}: node ${nodeName} does not exist`);
-    else if (reason !== undefined) lost.push(`member ${id} stays although node ${nodeName} ${reason}`);
+    else if (reason !== undefined) lost.push(`member ${id} is retained although node ${nodeName} ${reason}`);
   }
   if (gone.length > 0) return no('NodeGone', [...gone, ...lost].join('; '));
   return lost.length > 0 ? no('LabelsLost', lost.join('; ')) : undefined;

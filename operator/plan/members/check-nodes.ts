@@ -1,4 +1,4 @@
-/** The step that compares a running cluster with what was decided and applied. What it finds is reported and stops nothing. */
+/** The step that compares a running cluster with the applied state. Its findings are reported and block nothing. */
 import type { Draft } from '../draft.ts';
 import { checkConfig } from '../health/newest-config.ts';
 import { checkDriveOwners } from './adoption.ts';

@@ -1,7 +1,7 @@
 /**
- * Which nodes become members of a pool. Decided once for each pool and written to the status, which counts from then on.
+ * Selects the member nodes of a pool. The selection is made once and recorded in the status, which is authoritative from then on.
  *
- * Every node that is not chosen gets a reason, which the status shows.
+ * The status shows a reason for every rejected node.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
@@ -94,7 +94,8 @@ export function whyNotEligible(
   options: { readonly tolerations: readonly Toleration[] } = { tolerations: [] },
 ): string | undefined {
   const { names, gpu, rdma, selector } = pool.nodes;
-  if (names !== undefined) return names.includes(node.name) ? (node.unfit ?? keptAway(node, options.tolerations)) : 'is not in nodes.names';
+  if (names !== undefined)
+    return names.includes(node.name) ? (node.unfit ?? whyTainted(node, options.tolerations)) : 'is not in nodes.names';
   const mismatch = describeMismatch(node.labels, selector);
   if (mismatch !== undefined) return mismatch;
   if (gpu === 'Require' && !hasGpu(node))
@@ -102,11 +103,11 @@ export function whyNotEligible(
   if (rdma === 'Require' && !hasRdma(node)) return `has no RDMA: none of the labels ${RDMA_LABELS.join(', ')} and no rdma/ resource`;
   if (rdma !== 'Ignore' && node.labels[OFED_WAIT] === 'true') return `its network driver is not ready: ${OFED_WAIT}=true`;
   const lacking = pool.nodes.resources?.find((name) => !node.resources.includes(name));
-  if (lacking !== undefined) return `has no ${lacking} to give`;
-  return node.unfit ?? keptAway(node, options.tolerations);
+  if (lacking !== undefined) return `has no allocatable ${lacking}`;
+  return node.unfit ?? whyTainted(node, options.tolerations);
 }
 
-function keptAway(node: Candidate, tolerations: readonly Toleration[]): string | undefined {
+function whyTainted(node: Candidate, tolerations: readonly Toleration[]): string | undefined {
   const taint = untoleratedTaint(node.taints ?? [], tolerations);
   return taint === undefined ? undefined : `has the taint ${taintText(taint)}, which pod.tolerations does not tolerate`;
 }
@@ -123,15 +124,15 @@ function zoneOf(node: Candidate, pool: PoolSpec): string {
   return node.labels[pool.nodes.topologyKey] ?? '';
 }
 
-/** In the order of nodes.names, or else one of each zone in turn. Nodes with RDMA come first where the pool prefers them. */
+/** In the order of nodes.names, or else round-robin across zones. Nodes with RDMA come first if the pool prefers them. */
 function spread(eligible: readonly Candidate[], pool: PoolSpec): Candidate[] {
   const { names, rdma } = pool.nodes;
   if (names !== undefined) return eligible.toSorted((left, right) => names.indexOf(left.name) - names.indexOf(right.name));
   const rank = (node: Candidate): number => (rdma === 'Prefer' && !hasRdma(node) ? 1 : 0);
   const sorted = eligible.toSorted((left, right) => rank(left) - rank(right) || compareNames(left.name, right.name));
   const zones = Map.groupBy(sorted, (node) => zoneOf(node, pool));
-  const turns = [...zones.values()].flatMap((nodes) => nodes.map((node, turn) => ({ node, turn })));
-  return turns.toSorted((left, right) => rank(left.node) - rank(right.node) || left.turn - right.turn).map(({ node }) => node);
+  const rounds = [...zones.values()].flatMap((nodes) => nodes.map((node, round) => ({ node, round })));
+  return rounds.toSorted((left, right) => rank(left.node) - rank(right.node) || left.round - right.round).map(({ node }) => node);
 }
 
 /** Sorts gpu-2 before gpu-10. */

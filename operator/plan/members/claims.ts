@@ -1,9 +1,9 @@
 /**
- * Two clusters that chose the same node at the same moment. Operators of different namespaces choose among the same nodes.
+ * Resolves the race in which operators of different namespaces select the same node for two clusters.
  *
- * An operator writes the members of a cluster into its status first, and then looks at the members of all other clusters. So of two that
- * chose the same node at least one sees the other, and makes no pod until this is settled: the cluster with the smaller uid keeps its
- * members, unless the other one has pods already.
+ * An operator first writes a cluster's members to its status, then reads the members of all other clusters. At least one of the two
+ * therefore sees the conflict, and creates no pod until it is resolved: the cluster with the smaller UID keeps its members, unless the
+ * other one already has pods.
  */
 import type { MemberStatus } from '../../api/status.ts';
 import type { Snapshot } from '../snapshot.ts';
@@ -12,7 +12,7 @@ import { takenNodes } from './check-members.ts';
 /** What to do about it; undefined if no other cluster has a node of ours. */
 export type Dispute = { readonly kind: 'yield' | 'wait'; readonly message: string } | undefined;
 
-/** For a cluster whose members stand in its status, and that has no pods yet. */
+/** For a cluster whose members are recorded in its status, and that has no pods yet. */
 export function settleClaims(members: readonly MemberStatus[], { cluster, nodes, others }: Snapshot): Dispute {
   const taken = takenNodes(members, nodes);
   if (taken.length === 0) return undefined;
@@ -22,6 +22,6 @@ export function settleClaims(members: readonly MemberStatus[], { cluster, nodes,
   const mustYield = rivals.some((rival) => rival.hasPods || rival.uid < cluster.uid);
   const nodeNames = taken.map(({ nodeName }) => nodeName).join(', ');
   return mustYield
-    ? { kind: 'yield', message: `${names} chose ${nodeNames} too; other nodes are looked for` }
-    : { kind: 'wait', message: `${names} chose ${nodeNames} too, and has to look for others` };
+    ? { kind: 'yield', message: `${names} also selected ${nodeNames}; selecting other nodes` }
+    : { kind: 'wait', message: `${names} also selected ${nodeNames}; waiting for it to select other nodes` };
 }

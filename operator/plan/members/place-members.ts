@@ -1,8 +1,8 @@
 /**
- * The step that decides on which nodes a cluster lives, and plans its children there.
+ * The step that places a cluster on nodes and plans its children.
  *
- * Members and layout are decided once, since the drives hold data by them. They come from the status; if it was lost, from the identity
- * Secret; for a new cluster they are chosen now and written to the status. Pods follow in the next pass, when that was read back.
+ * Members and layout are decided once, because data placement depends on them. They come from the status or, if that was lost, from the
+ * identity Secret. For a new cluster they are selected now and written to the status; pods follow in the next pass, after it was read back.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
@@ -14,7 +14,7 @@ import { BUSY_MS, type Draft } from '../draft.ts';
 import { planDevices, type RdmaDevices } from '../health/devices.ts';
 import { gatherMembers } from '../health/members.ts';
 import type { KnownSecrets } from '../secrets/find-secrets.ts';
-import type { Identity, Remembered } from '../secrets/identity.ts';
+import type { Identity, Recorded } from '../secrets/identity.ts';
 import { hasPods } from '../snapshot.ts';
 import { lastTemplates } from '../templates.ts';
 import { whyAmbiguous } from './adoption.ts';
@@ -30,7 +30,7 @@ type ClusterInput = KnownSecrets & {
   readonly masterKeys: readonly string[];
 };
 
-/** A cluster whose members and layout stand in its status, with the children that it should have now. */
+/** A cluster whose members and layout are recorded in its status, with its desired children. */
 export type PlacedCluster = {
   readonly resource: OpenLakeCluster;
   readonly identity: Identity;
@@ -43,7 +43,7 @@ export type PlacedCluster = {
 /** The cluster on its nodes; undefined while these are still to be chosen, or can't be used. */
 export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster | undefined {
   const { resource, identity } = input;
-  const { isRecorded, ...known } = recallMembers(draft, identity);
+  const { isRecorded, ...known } = recordedMembers(draft, identity);
   if (isRecorded ? isDisputed(draft, known.members) : !isFree(draft, { resource, identity, members: known.members })) return undefined;
   const devices = chooseDevices(draft, { resource, known });
   const result = planChildren(draft, { ...input, known, devices });
@@ -62,11 +62,11 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
 }
 
 /** What was decided for this cluster before, with the addresses that its nodes have today. */
-function recallMembers(draft: Draft, { clusterId, remembered }: Identity): Remembered & { readonly isRecorded: boolean } {
+function recordedMembers(draft: Draft, { clusterId, recorded }: Identity): Recorded & { readonly isRecorded: boolean } {
   const { cluster, nodes } = draft.snapshot;
   const { members, layout } = cluster.status;
   const isRecorded = members !== undefined && layout !== undefined && cluster.status.clusterId === clusterId;
-  const known = isRecorded ? { members, layout } : remembered;
+  const known = isRecorded ? { members, layout } : recorded;
   return {
     isRecorded,
     members: known.members.map((member) => {
@@ -75,7 +75,7 @@ function recallMembers(draft: Draft, { clusterId, remembered }: Identity): Remem
     }),
     layout: known.layout,
     // If the status was lost, the identity Secret still knows that the cluster was in service.
-    bootstrapped: draft.status.bootstrapped || (!isRecorded && remembered.bootstrapped),
+    bootstrapped: draft.status.bootstrapped || (!isRecorded && recorded.bootstrapped),
   };
 }
 
@@ -106,7 +106,7 @@ function isFree(
   return false;
 }
 
-function chooseDevices({ snapshot }: Draft, from: { readonly resource: OpenLakeCluster; readonly known: Remembered }): RdmaDevices {
+function chooseDevices({ snapshot }: Draft, from: { readonly resource: OpenLakeCluster; readonly known: Recorded }): RdmaDevices {
   const { resource, known } = from;
   const { members } = known;
   const chosen = chooseRdma(resource.spec, { members, nodes: snapshot.nodes, recorded: snapshot.cluster.status.rdma });
@@ -114,10 +114,7 @@ function chooseDevices({ snapshot }: Draft, from: { readonly resource: OpenLakeC
   return planDevices(asked, { resource, members, snapshot });
 }
 
-function planChildren(
-  { snapshot }: Draft,
-  input: ClusterInput & { readonly known: Remembered; readonly devices: RdmaDevices },
-): ClusterPlan {
+function planChildren({ snapshot }: Draft, input: ClusterInput & { readonly known: Recorded; readonly devices: RdmaDevices }): ClusterPlan {
   const { resource, identity, credentials, kms, peerTls, s3Tls, masterKeys, known, devices } = input;
   return planCluster({
     cluster: resource,
@@ -147,6 +144,6 @@ function reportChosen(
   const names = members.map(({ id, nodeName }) => `${id}: ${nodeName}`).join(', ');
   draft.events.push({ type: 'Normal', reason: 'MembersChosen', message: `members of cluster ${chosen.identity.clusterId} are ${names}` });
   for (const message of warnings) draft.events.push({ type: 'Warning', reason: 'LayoutWarning', message });
-  draft.findings.Reconciling = yes('Progressing', 'members were chosen; pods follow');
+  draft.findings.Reconciling = yes('Progressing', 'members are selected; creating pods next');
   draft.requeueAfterMs = 0;
 }

@@ -1,8 +1,7 @@
 /**
- * From a resource to its members, layout and children, or the reason why it can't have them.
+ * Computes the members, layout and children of a resource, or the reason why that is impossible.
  *
- * Both the operator and `openlake up` plan a cluster with it. Members and layout that were decided before are an input and stay as they
- * are.
+ * Used by both the operator and `openlake up`. Recorded members and layout are an input and never change.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
@@ -86,8 +85,8 @@ export function planCluster(input: PlanInput): ClusterPlan {
   const bytes = bytesOf(children.config.stringData);
   if (recorded.layout === undefined && bytes > MAXIMUM_CONFIG_BYTES) {
     const message =
-      `the configuration of ${membership.members.length} nodes and ${layout.layout.sets.length} sets has ${bytes} bytes, and one Secret has room ` +
-      `for ${MAXIMUM_CONFIG_BYTES}: larger sets (erasure.setSize) or fewer drives a node make it smaller`;
+      `the configuration of ${membership.members.length} nodes and ${layout.layout.sets.length} sets has ${bytes} bytes, but the limit for a Secret ` +
+      `is ${MAXIMUM_CONFIG_BYTES}: use larger sets (erasure.setSize) or fewer drives per node`;
     return { kind: 'blocked', reason: 'LayoutImpossible', message, rejected: [] };
   }
   return { kind: 'apply', members: membership.members, layout: layout.layout, children, warnings: layout.warnings };

@@ -1,6 +1,6 @@
 /**
- * Which RDMA device the pods of a pool ask for. Chosen together with the members and recorded, as a device plugin may report no devices for
- * a while, and that must not start a rolling restart.
+ * Selects the RDMA device resource that a pool's pods request. It is recorded with the members, because a device plugin may temporarily
+ * advertise no devices, and that must not trigger a rolling restart.
  */
 import type { ClusterSpec } from '../../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../../api/status.ts';

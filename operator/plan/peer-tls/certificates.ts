@@ -1,8 +1,8 @@
 /**
- * The certificates for links between nodes that the resource asks for, from the Secrets that it names, or what is wrong with them.
+ * Reads and validates the mTLS certificates from the Secrets that the resource references.
  *
- * Every pass checks them, before any node gets them. So a renewed certificate reaches the nodes by itself, and one that cannot be used
- * never does. No message shows a key.
+ * Every pass validates them before any node receives them, so a renewed certificate is distributed automatically and an unusable one never
+ * is. Messages never contain a key.
  */
 
 import { peerName } from '../../../node/config/peer-tls.ts';
@@ -21,7 +21,7 @@ export type CertificatesPlan =
 
 const CERTIFICATE = 'tls.crt';
 const KEY = 'tls.key';
-const AUTHORITY = 'ca.crt';
+const CA_KEY = 'ca.crt';
 
 /** What the resource asks for. Certificates must also be for `appliedName`, the name that nodes ask for until the new one is applied. */
 export function planCertificates(
@@ -31,11 +31,11 @@ export function planCertificates(
   const { namespace } = cluster.metadata;
   const { mode, secretRef, caSecretRef, name = defaultPeerName(cluster) } = cluster.spec.tls.peer;
   if (mode === 'Disabled' || secretRef === undefined) return { kind: 'off', finding: yes('CertificatesNotAsked') };
-  const authorityRef = caSecretRef ?? { name: secretRef.name, key: AUTHORITY };
+  const caRef = caSecretRef ?? { name: secretRef.name, key: CA_KEY };
   const places = {
     certificate: { name: secretRef.name, key: CERTIFICATE },
     key: { name: secretRef.name, key: KEY },
-    authority: authorityRef,
+    authority: caRef,
   };
   for (const place of Object.values(places)) {
     if (from.secrets.every((secret) => secret.name !== place.name))
@@ -53,7 +53,7 @@ export function planCertificates(
   const titles = {
     certificate: CERTIFICATE,
     key: KEY,
-    authority: caSecretRef === undefined ? AUTHORITY : `${caSecretRef.name}/${caSecretRef.key}`,
+    authority: caSecretRef === undefined ? CA_KEY : `${caSecretRef.name}/${caSecretRef.key}`,
   };
   const mistakes = judgeCertificates(parts, { names, titles });
   if (mistakes.length > 0) {
@@ -63,7 +63,7 @@ export function planCertificates(
     const changing =
       from.appliedName === undefined || from.appliedName === name
         ? ''
-        : `; until all nodes are told of ${name}, it must be for ${from.appliedName} too`;
+        : `; until all nodes use the name ${name}, it must also be valid for ${from.appliedName}`;
     return wrong('CertificateInvalid', `${messages.join('; ')}${changing}`);
   }
   const known = rewriteCertificates(parts);
@@ -72,10 +72,10 @@ export function planCertificates(
   return finding.status === true ? { kind: 'known', finding, parts: known, name } : { kind: 'wrong', finding };
 }
 
-/** Some issuers, such as those by ACME, do not put the authority's certificate into the Secret. */
+/** Some issuers, such as ACME issuers, do not put the CA certificate into the Secret. */
 function hint(place: { readonly key: string }, caSecretRef: object | undefined): string {
-  return place.key === AUTHORITY && caSecretRef === undefined
-    ? ': expected the certificate of the authority there, or in a Secret that spec.tls.peer.caSecretRef names'
+  return place.key === CA_KEY && caSecretRef === undefined
+    ? ': expected the CA certificate there, or in the Secret of spec.tls.peer.caSecretRef'
     : '';
 }
 

@@ -1,7 +1,4 @@
-/**
- * The step for TLS between nodes: checks the certificates that the resource names, and brings the nodes one step closer to what it asks
- * for.
- */
+/** The step for mTLS between nodes: validates the certificates and applies the next step toward the spec. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { certificateEnd } from '../certificate-validity.ts';
 import { yes } from '../conditions.ts';
@@ -22,7 +19,7 @@ export function changePeerTls(draft: Draft, resource: OpenLakeCluster): PeerTlsP
   const certificates = planCertificates(resource, { secrets, nowMs, memberIds, appliedName: settings?.name });
   findings.CertificatesValid = certificates.finding;
   findings.PeersEncrypted = checkLinks(status.members, settings);
-  // A cluster that asks for TLS never starts without it, and nodes that may have it are not made to go without.
+  // A cluster that specifies TLS never starts without it, and nodes that may be using TLS are never downgraded.
   if (certificates.kind === 'wrong' && (isNew || isLost)) return undefined;
   const plan = planPeerTls({
     nowMs,

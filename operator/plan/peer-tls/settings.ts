@@ -1,16 +1,15 @@
 /**
- * The TLS settings to apply to the nodes now: the next step from those applied last to what the resource asks for.
+ * Computes the mTLS settings to apply now: the next step from the applied settings toward the spec.
  *
- * Nodes read a changed configuration one after the other, so for a while neighbours differ by one step. In every step both ends of a link
- * still understand each other:
+ * Nodes load a changed configuration at different times, so peers may differ by one step. Every step keeps both ends of a link compatible:
  *
- * - off -> accept -> require, and back. Nodes require TLS when all use the last configuration and all links are encrypted. No node goes
- *   without TLS while another may still require it.
- * - A renewed certificate of the same authority is shown at once.
- * - A new authority is trusted beside the old one, then its certificate is shown, then the old authority goes.
- * - Another name is asked for when all nodes show a certificate that is for both names.
+ * - off -> accept -> require, and back. Nodes require TLS once all have applied the last configuration and all links are encrypted. No node
+ *   disables TLS while another may still require it.
+ * - A renewed certificate from the same CA is presented immediately.
+ * - CA rotation: nodes trust both CAs, then present the new certificate, then drop the old CA.
+ * - A new name is verified once all nodes present a certificate that is valid for both names.
  *
- * What was applied last is read from the nodes' own Secret, so an operator that restarts goes on where the last one stopped.
+ * The applied settings are read from the nodes' configuration Secret, so a restarted operator resumes at the same step.
  */
 import { certificatesOf, firstCertificate, issuersOf } from '../../../node/tls/peer-certificates.ts';
 import type { ConditionType } from '../../api/reasons.ts';
@@ -45,14 +44,14 @@ export type PeerTlsPlan = {
 };
 
 /** Requests between nodes end within seconds, so after this time no replaced connection carries any. */
-const CALM_MS = 30_000;
+const SETTLE_MS = 30_000;
 
 export function planPeerTls(input: PeerTlsInput): PeerTlsPlan {
   const { mode, applied, certificates } = input;
   const wanted = certificates.kind === 'known' ? { ...certificates.parts, name: certificates.name } : undefined;
   // A node that accepts TLS understands both those that require it and those that have none.
   if (applied === 'lost')
-    return wanted === undefined ? keep(undefined) : change({ ...wanted, mode: 'accept' }, 'nodes are told of TLS anew');
+    return wanted === undefined ? keep(undefined) : change({ ...wanted, mode: 'accept' }, 'reapplying the TLS configuration');
   if (mode === 'Disabled') return switchOff(applied, input);
   if (applied === undefined) {
     if (wanted === undefined) return keep(undefined);
@@ -60,11 +59,12 @@ export function planPeerTls(input: PeerTlsInput): PeerTlsPlan {
     if (input.isNew) return change({ ...wanted, mode: mode === 'Require' ? 'require' : 'accept' }, 'nodes start with TLS');
     // If TLS was switched off just now, a node may still use it with other certificates.
     const wait = whyNotInUse(input);
-    if (wait !== undefined) return keep(undefined, `nodes accept TLS when none has it any more as it was before: ${wait}`);
-    return change({ ...wanted, mode: 'accept' }, 'nodes are told to accept TLS');
+    if (wait !== undefined)
+      return keep(undefined, `waiting to enable TLS until all nodes have dropped their previous TLS settings: ${wait}`);
+    return change({ ...wanted, mode: 'accept' }, 'configuring nodes to accept TLS');
   }
   if (mode === 'Accept' && applied.mode === 'require')
-    return change({ ...applied, mode: 'accept' }, 'nodes are told to accept links without TLS too');
+    return change({ ...applied, mode: 'accept' }, 'configuring nodes to also accept links without TLS');
   if (wanted === undefined) return keep(applied);
   return changeCertificates(applied, { wanted, input }) ?? requireTls(applied, input);
 }
@@ -72,19 +72,19 @@ export function planPeerTls(input: PeerTlsInput): PeerTlsPlan {
 function switchOff(applied: PeerTlsSettings | undefined, input: PeerTlsInput): PeerTlsPlan {
   if (applied === undefined) return keep(undefined);
   if (applied.mode === 'require')
-    return change({ ...applied, mode: 'accept' }, 'nodes are told to accept links without TLS, before they go without');
+    return change({ ...applied, mode: 'accept' }, 'configuring nodes to accept links without TLS, before disabling TLS');
   // A node that just read the configuration before the last one reports that within seconds.
-  const wait = whyNotInUse(input) ?? whyNotCalm(input, ['ConfigApplied']);
+  const wait = whyNotInUse(input) ?? whyNotSettled(input, ['ConfigApplied']);
   return wait === undefined
-    ? change(undefined, 'nodes are told to go without TLS')
-    : keep(applied, `nodes go without TLS when all accept that: ${wait}`);
+    ? change(undefined, 'disabling TLS on the nodes')
+    : keep(applied, `waiting to disable TLS until all nodes accept links without it: ${wait}`);
 }
 
 function requireTls(applied: PeerTlsSettings, input: PeerTlsInput): PeerTlsPlan {
   if (input.mode !== 'Require' || applied.mode === 'require') return keep(applied);
-  const wait = whyNotInUse(input) ?? whyNotEncrypted(input.members) ?? whyNotCalm(input);
-  if (wait === undefined) return change({ ...applied, mode: 'require' }, 'all links are encrypted: nodes are told to require TLS');
-  return keep(applied, `nodes accept TLS, and require it when all links are encrypted: ${wait}`);
+  const wait = whyNotInUse(input) ?? whyNotEncrypted(input.members) ?? whyNotSettled(input);
+  if (wait === undefined) return change({ ...applied, mode: 'require' }, 'all links are encrypted: configuring nodes to require TLS');
+  return keep(applied, `waiting to require TLS until all links are encrypted: ${wait}`);
 }
 
 /** The next step towards other certificates; undefined where they are as wanted. */
@@ -93,72 +93,73 @@ function changeCertificates(
   from: { readonly wanted: Omit<PeerTlsSettings, 'mode'>; readonly input: PeerTlsInput },
 ): PeerTlsPlan | undefined {
   const { wanted, input } = from;
-  const [before, after] = [authoritiesOf(applied.authority), authoritiesOf(wanted.authority)];
+  const [before, after] = [byFingerprint(applied.authority), byFingerprint(wanted.authority)];
   const added = [...after].filter(([print]) => !before.has(print)).map(([, pem]) => pem);
   if (added.length > 0) {
     const authority = [applied.authority.trimEnd(), ...added, ''].join('\n');
-    return change({ ...applied, authority }, 'nodes are told to trust the new authority beside the old one');
+    return change({ ...applied, authority }, 'configuring nodes to trust both the old and the new CA');
   }
   const isChanging = [...before.keys()].some((print) => !after.has(print));
   if (applied.certificate !== wanted.certificate || applied.key !== wanted.key) {
     // An expired certificate opens no link, so there is nothing to wait for.
     const hasExpired = firstCertificate(applied.certificate).validToDate.getTime() <= input.nowMs;
-    const wait = isBySameAuthority(applied, wanted) || hasExpired ? undefined : whyNotInUse(input);
-    if (wait !== undefined) return keep(applied, `nodes show the new certificate when all trust its authority: ${wait}`);
-    return change({ ...applied, certificate: wanted.certificate, key: wanted.key }, 'nodes are told to show the new certificate');
+    const wait = hasSameIssuer(applied, wanted) || hasExpired ? undefined : whyNotInUse(input);
+    if (wait !== undefined) return keep(applied, `waiting to present the new certificate until all nodes trust its CA: ${wait}`);
+    return change({ ...applied, certificate: wanted.certificate, key: wanted.key }, 'configuring nodes to present the new certificate');
   }
   if (applied.name !== wanted.name) {
     const wait = whyNotInUse(input);
-    if (wait !== undefined) return keep(applied, `nodes ask for the name ${wanted.name} when all show a certificate for it: ${wait}`);
-    return change({ ...applied, name: wanted.name }, `nodes are told to ask for the name ${wanted.name}`);
+    if (wait !== undefined)
+      return keep(applied, `waiting to verify the name ${wanted.name} until all nodes present a certificate for it: ${wait}`);
+    return change({ ...applied, name: wanted.name }, `configuring nodes to verify the name ${wanted.name}`);
   }
   if (!isChanging) return undefined;
-  const wait = whyNotInUse(input) ?? whyNotCalm(input);
-  if (wait !== undefined) return keep(applied, `the old authority goes when no link is by its certificate any more: ${wait}`);
-  return change({ ...applied, authority: wanted.authority }, 'nodes are told to trust the new authority alone');
+  const wait = whyNotInUse(input) ?? whyNotSettled(input);
+  if (wait !== undefined) return keep(applied, `waiting to remove the old CA until no link uses its certificate: ${wait}`);
+  return change({ ...applied, authority: wanted.authority }, 'configuring nodes to trust only the new CA');
 }
 
 /** Why not every running node is known to use the applied configuration. A node that does not run reads it when it starts. */
 function whyNotInUse({ members, appliedHashes, status }: PeerTlsInput): string | undefined {
   const hashes = members.map(({ member }) => appliedHashes?.get(member.nodeName) ?? '');
   // The last pass wrote it, and our copy of the Secret is older than that.
-  if (sumOfHashes(hashes) !== status.config?.hash) return 'the newest configuration was not read back yet';
+  if (sumOfHashes(hashes) !== status.config?.hash) return 'the latest configuration has not been read back yet';
   const late = members.filter(({ pod, answer }, index) => {
     if (pod === undefined || !pod.running) return false;
     return answer?.config === undefined || answer.config.refusal !== '' || answer.config.hash !== hashes[index];
   });
-  return late.length === 0 ? undefined : `the newest configuration is not known to be in use on ${nameMembers(late)}`;
+  return late.length === 0 ? undefined : `the latest configuration is not confirmed on ${nameMembers(late)}`;
 }
 
 /** Why not every node is known to reach every other one over TLS. */
 function whyNotEncrypted(members: readonly MemberFacts[]): string | undefined {
   const ids = members.map(({ member }) => member.id);
   const silent = members.filter(({ answer }) => answer?.view?.peers === undefined);
-  if (silent.length > 0) return `no word about its links from ${nameMembers(silent)}`;
+  if (silent.length > 0) return `no link status from ${nameMembers(silent)}`;
   const open = members.flatMap(({ member, answer }) => {
     const reached = answer?.view?.peers?.filter((peer) => peer.connected && peer.encrypted).map((peer) => peer.nodeId) ?? [];
     return ids.filter((id) => id !== member.id && !reached.includes(id)).map((id) => `${member.id} to ${id}`);
   });
   return open.length === 0
     ? undefined
-    : `not yet from member ${open.slice(0, 5).join(', ')}${open.length > 5 ? ` and ${open.length - 5} more` : ''}`;
+    : `not encrypted from member ${open.slice(0, 5).join(', ')}${open.length > 5 ? ` and ${open.length - 5} more` : ''}`;
 }
 
 /** Why connections from before the last step may still be open: one of these conditions has not been true for long enough. */
-function whyNotCalm(
+function whyNotSettled(
   { nowMs, status }: PeerTlsInput,
   types: readonly ConditionType[] = ['ConfigApplied', 'PeersEncrypted'],
 ): string | undefined {
   for (const type of types) {
     const found = status.conditions?.find((condition) => condition.type === type);
     const sinceMs = found?.status === 'True' ? Date.parse(found.lastTransitionTime) : nowMs;
-    if (nowMs - sinceMs < CALM_MS) return `what was before has ${CALM_MS / 1000} s to end`;
+    if (nowMs - sinceMs < SETTLE_MS) return `allowing ${SETTLE_MS / 1000} s for earlier connections to close`;
   }
   return undefined;
 }
 
-/** Whether nodes trust the new certificate already, as an authority of the certificate in use issued it too. */
-function isBySameAuthority(applied: PeerTlsSettings, wanted: Omit<PeerTlsSettings, 'mode'>): boolean {
+/** Whether nodes already trust the new certificate, because the CA of the current one issued it. */
+function hasSameIssuer(applied: PeerTlsSettings, wanted: Omit<PeerTlsSettings, 'mode'>): boolean {
   const prints = issuersOf(applied).map((issuer) => issuer.fingerprint256);
   return issuersOf({ certificate: wanted.certificate, authority: applied.authority }).some((issuer) =>
     prints.includes(issuer.fingerprint256),
@@ -166,7 +167,7 @@ function isBySameAuthority(applied: PeerTlsSettings, wanted: Omit<PeerTlsSetting
 }
 
 /** Certificates by fingerprint. */
-function authoritiesOf(text: string): ReadonlyMap<string, string> {
+function byFingerprint(text: string): ReadonlyMap<string, string> {
   return new Map(certificatesOf(text).map((certificate) => [certificate.fingerprint256, certificate.toString().trimEnd()]));
 }
 

@@ -1,7 +1,7 @@
 /**
- * The first step of a pass: is the resource one that can be carried out now?
+ * The first step of a pass: validates the resource and checks that it can be applied now.
  *
- * The API server checked it when it was written, but by the rules of the release that was installed then.
+ * The API server validated it on admission, but with the rules of the release that was installed then.
  */
 import { describeProblem } from '../../../node/config/check.ts';
 import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
@@ -25,11 +25,11 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
     draft.findings.SpecValid = no('Invalid', validation.problems.map(describeProblem).join('; '));
     return undefined;
   }
-  // Two generations of pods on one drive would be in each other's way.
+  // Two generations of pods would contend for the same drives.
   const earlier = cluster.status.members === undefined && applied === undefined ? livingPods(draft.snapshot) : [];
   if (earlier.length > 0) {
     const names = earlier.map((pod) => pod.name).join(', ');
-    draft.findings.Reconciling = yes('Progressing', `waiting for pods of an earlier resource of this name to end: ${names}`);
+    draft.findings.Reconciling = yes('Progressing', `waiting for the pods of a previous resource of this name to terminate: ${names}`);
     draft.requeueAfterMs = BUSY_MS;
     return undefined;
   }
@@ -39,12 +39,12 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   return pools.kind === 'stop' ? undefined : pools.cluster;
 }
 
-/** Takes a new cluster into service without members that never start: writes go on without them, and nobody has come up for a while. */
+/** Puts a new cluster into service without members that never start, if it has write quorum and the progress deadline has passed. */
 export function stopWaitingForMembers(draft: Draft, { spec }: OpenLakeCluster): void {
   const { bootstrapped, members, sets, nowMs } = draft.status;
   // Drives that come later join as replaced ones do.
   if (bootstrapped || spec.pools.some((pool) => !pool.drives.adoptBlank)) return;
   const readySinceMs = members.flatMap(({ pod }) => pod?.readySinceMs ?? []);
-  const patienceMs = spec.update.progressDeadlineSeconds * 1000;
-  draft.status.bootstrapped = isUsable(sets, { nowMs, patienceMs, readySinceMs });
+  const deadlineMs = spec.update.progressDeadlineSeconds * 1000;
+  draft.status.bootstrapped = isUsable(sets, { nowMs, deadlineMs, readySinceMs });
 }

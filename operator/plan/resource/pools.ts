@@ -1,4 +1,4 @@
-/** Which pools of the resource take part: those of the recorded layout, as this release can neither add nor remove any. */
+/** Selects the active pools: those of the recorded layout, because this release can neither add nor remove pools. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { type Finding, no } from '../conditions.ts';
@@ -14,7 +14,7 @@ export function checkPools(cluster: OpenLakeCluster, status: ClusterStatus): Poo
   if (known === undefined) return { kind: 'go', cluster, finding: undefined };
   const gone = known.filter((name) => !cluster.spec.pools.some((pool) => pool.name === name));
   if (gone.length > 0) {
-    const message = `pool ${gone.join(', ')} left the spec but holds data; it keeps running, and nothing is changed until it is back`;
+    const message = `pool ${gone.join(', ')} was removed from the spec but holds data; it keeps running, and no changes are applied until it is restored`;
     return { kind: 'stop', finding: no('PoolNotDrained', message) };
   }
   const added = cluster.spec.pools.filter((pool) => !known.includes(pool.name));

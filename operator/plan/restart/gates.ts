@@ -1,23 +1,23 @@
 /**
- * May this member's pod be deleted now? Each gate asks one question, and the first that is shut is the reason to wait.
+ * Decides whether a member's pod may be deleted now. The first closed gate gives the reason to wait.
  *
  * | Gate | Open when |
  * |---|---|
- * | authority | the resource is neither paused nor deleted, and this operator certainly still leads |
+ * | mayAct | the resource is neither paused nor deleted, and this operator certainly still holds the Lease |
  * | agreement | nodes agree on the state of the member's sets |
- * | previousBack | the member that was restarted last serves again with all its drives, and has done so for a while |
- * | spareShards | every version can still be read: one that was written while a slot was away may have only W shards |
- * | quorum | every set keeps its write quorum (or read quorum, by `update.availability`) without this member and all that are away |
+ * | previousBack | the previously restarted member has been serving with all its drives for `update.minReadySeconds` |
+ * | spareShards | every version remains readable: one that was written while a slot was down may have only W shards |
+ * | quorum | every set keeps its write quorum (or read quorum, by `update.availability`) without this and all unavailable members |
  *
- * They look at the member's own sets only, so what is broken elsewhere holds back nobody. A pod whose container does not run takes
- * nothing away when it goes: for it, authority is enough.
+ * Gates consider only the member's own sets, so failures elsewhere block nothing. Deleting a pod whose container is not running does not
+ * reduce availability, so it needs only mayAct.
  */
 import type { ClusterSpec } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { LayoutStatus } from '../../api/status.ts';
 import { keepOf } from '../../api/update.ts';
 import { neededSlots } from '../../desired/sharing.ts';
-import { type Remainder, setsWithout, whyAway } from '../health/away.ts';
+import { type Remainder, setsWithout, whyUnavailable } from '../health/availability.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
 import type { MemberFacts } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
@@ -28,7 +28,7 @@ export type GateInput = {
   readonly paused: boolean;
   readonly deleting: boolean;
   readonly update: ClusterSpec['update'];
-  /** A person accepted what the layout cannot spare. */
+  /** An administrator approved a restart that the layout does not tolerate. */
   readonly approved: boolean;
   readonly layout: LayoutStatus;
   readonly sets: readonly SetHealth[];
@@ -45,37 +45,37 @@ export type Previous = {
   readonly drives: number | undefined;
 };
 
-export type Verdict = { readonly allowed: true } | { readonly allowed: false; readonly reason: Reason; readonly message: string };
+export type GateResult = { readonly allowed: true } | { readonly allowed: false; readonly reason: Reason; readonly message: string };
 
 /** With what stays of the member's sets when it goes. */
 type SetsInput = GateInput & { readonly remainders: readonly Remainder[] };
 
-type Gate = (target: MemberFacts, input: SetsInput) => Verdict;
+type Gate = (target: MemberFacts, input: SetsInput) => GateResult;
 
 /** Above the Lease's period (2 s), below the time in which another could have taken it. */
 const MAXIMUM_LEASE_AGE_MS = 5_000;
 
-const open: Verdict = { allowed: true };
-const shut = (reason: Reason, message: string): Verdict => ({ allowed: false, reason, message });
+const open: GateResult = { allowed: true };
+const shut = (reason: Reason, message: string): GateResult => ({ allowed: false, reason, message });
 
 /** The first gate that is shut, or open. */
-export function mayRestart(target: MemberFacts, input: GateInput): Verdict {
-  const gates: readonly Gate[] = target.pod?.running === false ? [authority] : [authority, agreement, previousBack, spareShards, quorum];
+export function mayRestart(target: MemberFacts, input: GateInput): GateResult {
+  const gates: readonly Gate[] = target.pod?.running === false ? [mayAct] : [mayAct, agreement, previousBack, spareShards, quorum];
   const { nowMs, update } = input;
-  const away = new Map<number, string>();
+  const unavailable = new Map<number, string>();
   for (const facts of input.members) {
-    const why = whyAway(facts, { nowMs, minReadySeconds: update.minReadySeconds });
-    if (why !== undefined) away.set(facts.member.id, why);
+    const why = whyUnavailable(facts, { nowMs, minReadySeconds: update.minReadySeconds });
+    if (why !== undefined) unavailable.set(facts.member.id, why);
   }
-  const withSets = { ...input, remainders: setsWithout(target, { ...input, away }) };
+  const withSets = { ...input, remainders: setsWithout(target, { ...input, unavailable }) };
   for (const gate of gates) {
-    const verdict = gate(target, withSets);
-    if (!verdict.allowed) return verdict;
+    const result = gate(target, withSets);
+    if (!result.allowed) return result;
   }
   return open;
 }
 
-function authority(_target: MemberFacts, input: GateInput): Verdict {
+function mayAct(_target: MemberFacts, input: GateInput): GateResult {
   if (input.paused) return shut('RolloutPaused', 'spec.paused is true');
   if (input.deleting) return shut('RolloutPaused', 'the resource is being deleted');
   if (input.leaseAgeMs > MAXIMUM_LEASE_AGE_MS)
@@ -83,13 +83,13 @@ function authority(_target: MemberFacts, input: GateInput): Verdict {
   return open;
 }
 
-function agreement(_target: MemberFacts, input: SetsInput): Verdict {
+function agreement(_target: MemberFacts, input: SetsInput): GateResult {
   const unknown = input.remainders.find(({ health }) => health === undefined || health.state === 'Unknown');
   if (unknown === undefined) return open;
-  return shut('ViewsDisagree', `set ${unknown.id}: ${unknown.health?.reason ?? 'nobody was asked'}`);
+  return shut('ViewsDisagree', 'no node was queried');
 }
 
-function previousBack(target: MemberFacts, input: GateInput): Verdict {
+function previousBack(target: MemberFacts, input: GateInput): GateResult {
   const { previous } = input;
   const facts = input.members.find(({ member }) => member.id === previous?.id);
   if (previous === undefined || facts === undefined || facts.member.id === target.member.id) return open;
@@ -97,7 +97,7 @@ function previousBack(target: MemberFacts, input: GateInput): Verdict {
   return why === undefined ? open : shut('PreviousNotBack', `member ${previous.id} (${facts.member.nodeName}) ${why}`);
 }
 
-/** What a restarted member still lacks; undefined once it serves as before, or if its machine is lost or being taken away. */
+/** Why a restarted member is not back yet; undefined once it serves as before, or if its machine is lost or being drained. */
 export function whyNotBack(
   facts: MemberFacts,
   from: { readonly nowMs: number; readonly update: ClusterSpec['update']; readonly previous: Previous },
@@ -105,28 +105,28 @@ export function whyNotBack(
   const { pod, serving, drives } = facts;
   if (isLost(facts) || whyLeaving(facts.node) !== undefined) return undefined;
   if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'is not ready';
-  if (serving === undefined || serving < (from.previous.drives ?? drives)) return 'does not serve with all its drives yet';
+  if (serving === undefined || serving < (from.previous.drives ?? drives)) return 'is not serving with all its drives yet';
   const neededMs = from.update.minReadySeconds * 1000 * (from.previous.isFirst ? 2 : 1);
   const readyMs = from.nowMs - (pod.readySinceMs ?? from.nowMs);
   return readyMs < neededMs ? `has not been ready for ${neededMs / 1000} s yet` : undefined;
 }
 
-/** An approved rollout passes where the layout itself can't spare a node, and only while nothing else is away. */
-function quorum(target: MemberFacts, input: SetsInput): Verdict {
+/** An approved rollout passes where the layout itself can't spare a node, and only while nothing else is unavailable. */
+function quorum(target: MemberFacts, input: SetsInput): GateResult {
   for (const { id, coding, size, own, left, missing } of input.remainders) {
     const needed = neededSlots(coding, keepOf(input.update));
     if (left >= needed) continue;
     const never = size - own < needed;
     if (never && input.approved && missing.length === 0) continue;
-    const others = missing.length === 0 ? '' : `; away besides: ${missing.join(', ')}`;
-    const message = `set ${id}: without ${target.member.nodeName} ${left} of ${size} slots stay, ${needed} must${others}`;
+    const others = missing.length === 0 ? '' : `; also unavailable: ${missing.join(', ')}`;
+    const message = `set ${id}: without ${target.member.nodeName}, ${left} of ${size} slots remain and ${needed} are required${others}`;
     return never ? shut('LayoutCannotSpareNode', message) : shut('SetsWouldLoseWrites', message);
   }
   return open;
 }
 
 /** Until all slots of a set are known to lack nothing, any version may be one that only W slots hold. */
-function spareShards(target: MemberFacts, input: SetsInput): Verdict {
+function spareShards(target: MemberFacts, input: SetsInput): GateResult {
   for (const { id, health, coding, own, size, missing } of input.remainders) {
     const fewest = health?.minShards ?? 0;
     const takes = health === undefined ? own : (health.serving[target.member.id] ?? 0);
@@ -134,7 +134,7 @@ function spareShards(target: MemberFacts, input: SetsInput): Verdict {
     const never = size - own < coding.data;
     if (never && input.approved && missing.length === 0) continue;
     const message =
-      `set ${id}: a version may have ${fewest} shards, ${takes} of them on ${target.member.nodeName}, and needs ${coding.data}` +
+      `set ${id}: an object may have only ${fewest} shards, ${takes} of them on ${target.member.nodeName}, and needs ${coding.data}` +
       (health === undefined || health.healing === '' ? '' : ` (${health.healing})`);
     return never ? shut('LayoutCannotSpareNode', message) : shut('TooFewSpareShards', message);
   }

@@ -1,4 +1,4 @@
-/** The step for restarts: whether pods wait for one, which is next, and what status says about it. */
+/** The restart step: whether pods need a restart, which one is next, and how the status reports it. */
 import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION } from '../../api/annotations.ts';
 import type { RolloutStatus } from '../../api/status.ts';
 import { no, yes } from '../conditions.ts';
@@ -7,7 +7,7 @@ import type { PlacedCluster } from '../members/place-members.ts';
 import { lastTemplates } from '../templates.ts';
 import { planRollout, type Restart } from './rollout.ts';
 
-/** Another member may go as soon as the last one is back, so that is looked at more often. */
+/** The next member may restart as soon as the previous one is back, so a rollout is polled more often. */
 const ROLLING_MS = 200;
 
 /** The pod to restart now, if there is one. */
@@ -42,7 +42,7 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   if (stuck !== undefined) findings.Stalled = yes('RolloutStuck', stuck);
   if (active) findings.Reconciling = yes('RollingRestart', describeRollout(rollout));
   if (rollout?.blockedReason === 'LayoutCannotSpareNode') {
-    const how = `set annotation ${APPROVE_ROLLOUT}=${rollout.id} on the resource to restart all the same`;
+    const how = `set annotation ${APPROVE_ROLLOUT}=${rollout.id} on the resource to restart anyway`;
     findings.UpgradeSafe = no('LayoutCannotSpareNode', `${rollout.blockedMessage ?? ''}; ${how}`);
   }
   const isBusy = active || !status.bootstrapped || findings.ConfigApplied !== undefined || findings.Reconciling !== undefined;
@@ -51,7 +51,7 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
   return restart;
 }
 
-/** Deletes the pod of the member, whose DaemonSet makes another one from the newest template. */
+/** Deletes the member's pod. Its DaemonSet recreates it from the latest template. */
 export function restartPod(draft: Draft, { pod, message }: Restart): void {
   draft.actions.push({ kind: 'delete-pod', name: pod.name, uid: pod.uid });
   draft.events.push({ type: 'Normal', reason: 'RestartingPod', message });

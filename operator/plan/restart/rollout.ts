@@ -5,7 +5,7 @@
  * knows which one to wait for. Pods that don't run go first, then members from the highest id to the lowest, as far as the gates
  * (gates.ts) let them. The first is the canary. If a member is not back at the deadline, no other one is restarted.
  *
- * A member whose machine is lost is neither restarted nor waited for. Its pod is still outdated when the machine is back, and goes then.
+ * A member whose machine is lost is neither restarted nor waited for. Its outdated pod is restarted when the machine returns.
  */
 import type { ClusterSpec } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
@@ -61,15 +61,15 @@ export function planRollout(input: RolloutInput): RolloutPlan {
   const base = startOrContinue(stale, input);
   const previous = previousOf(base);
   const current = members.find((facts) => facts.member.id === previous?.id);
-  const isAway =
+  const isRestarting =
     previous !== undefined &&
     current !== undefined &&
     !isStale(current, input) &&
     whyNotBack(current, { ...input, previous }) !== undefined;
-  if (stale.length === 0 && !isAway) {
+  if (stale.length === 0 && !isRestarting) {
     return { rollout: finish(base), restart: undefined, stuck: undefined, active: false };
   }
-  const stuck = isAway ? whyOverdue(current, input) : undefined;
+  const stuck = isRestarting ? whyOverdue(current, input) : undefined;
   const { target, blocked } = findNext(stale, { base, previous, input });
   if (target === undefined) return { rollout: base, restart: undefined, stuck, active: true };
   if (blocked !== undefined) {
@@ -112,7 +112,7 @@ function keysOf(answer: MemberFacts['answer']): string[] {
   return (answer?.config?.restartKeys ?? []).filter((key) => !/^(limits|log)\b/.test(key));
 }
 
-/** What changed for the pods to restart, by name of field. A pod of 0.1.0 does not say what it runs with; its template may. */
+/** Names of the changed fields that cause the restart. A pod from operator 0.1.0 does not record its fields; its template may. */
 function causeOf(stale: readonly MemberFacts[], { templates, lastTemplates }: RolloutInput): string {
   const names = stale.flatMap(({ member, pod, answer }) => {
     const last = lastTemplates.get(member.pool);
@@ -140,7 +140,7 @@ function markCurrent(target: MemberFacts, from: { readonly base: RolloutStatus; 
   };
 }
 
-/** The recorded rollout goes on while the templates are the same. A new one still waits for the member that is being restarted. */
+/** The recorded rollout continues while the templates are unchanged. A new one still waits for the member that is restarting. */
 function startOrContinue(stale: readonly MemberFacts[], input: RolloutInput): RolloutStatus {
   const { recorded } = input;
   const goal = hashOf(Object.fromEntries(Object.entries(input.templates).map(([pool, { revision }]) => [pool, revision]))).slice(0, 12);
@@ -169,7 +169,7 @@ function finish(rollout: RolloutStatus): RolloutStatus {
   return { ...rest, done: rest.total };
 }
 
-/** Pods that don't run go first, as nothing is lost by it. Nodes that are being taken away come last: a restart may not end there soon. */
+/** Pods that are not running go first, at no cost to availability. Nodes that are being drained go last: a restart may hang there. */
 function rank({ pod, node }: MemberFacts): number {
   if (pod?.running === false) return 0;
   if (whyLeaving(node) !== undefined) return 3;
@@ -204,12 +204,12 @@ function hasPod(facts: MemberFacts): facts is WithPod {
 function whyBlocked(target: MemberFacts, { base, previous, input }: RolloutContext): Blocked | undefined {
   const approved = input.approval === base.id;
   if (input.update.type === 'OnApproval' && !approved && target.pod?.running !== false) {
-    return { reason: 'WaitingForApproval', message: `waits for annotation openlake.dev/approve-rollout=${base.id}` };
+    return { reason: 'WaitingForApproval', message: `waiting for annotation openlake.dev/approve-rollout=${base.id}` };
   }
   const { nowMs, leaseAgeMs, paused, deleting, update, layout, sets, members } = input;
   const gates: GateInput = { nowMs, leaseAgeMs, paused, deleting, update, approved, layout, sets, members, previous };
-  const verdict = mayRestart(target, gates);
-  return verdict.allowed ? undefined : verdict;
+  const result = mayRestart(target, gates);
+  return result.allowed ? undefined : result;
 }
 
 function whyOverdue(facts: MemberFacts, input: RolloutInput): string | undefined {
@@ -218,5 +218,5 @@ function whyOverdue(facts: MemberFacts, input: RolloutInput): string | undefined
   if (!(waitedMs > input.update.progressDeadlineSeconds * 1000)) return undefined;
   const { id, nodeName } = facts.member;
   const trouble = facts.pod?.trouble ?? '';
-  return `member ${id} (${nodeName}) is not back ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
+  return `member ${id} (${nodeName}) is not ready ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
 }

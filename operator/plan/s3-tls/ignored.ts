@@ -1,4 +1,4 @@
-/** Whether a node is of a release that knows nothing of TLS with S3 clients. Those of the first one name no later keys at all. */
+/** Whether a node runs a release without S3 TLS. Nodes of 0.1.0 report no later keys at all. */
 import type { MemberFacts } from '../health/members.ts';
 
 export function ignoresS3Tls(answer: MemberFacts['answer']): boolean {

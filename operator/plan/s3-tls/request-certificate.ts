@@ -1,23 +1,23 @@
 /**
- * Has cert-manager make the certificate for S3 clients where the resource names no Secret with one.
+ * Requests the S3 certificate from cert-manager if the resource references no Secret.
  *
- * A resource that does not say whether it wants TLS gets it only if the cluster is new and cert-manager is there. That is decided once and
- * written to the status: installing cert-manager later changes no cluster.
+ * A resource that does not specify TLS gets it only if the cluster is new and cert-manager is installed. That decision is recorded in the
+ * status, so installing cert-manager later changes no cluster.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { certificateRequest, REQUEST_LABEL } from '../../desired/s3-certificate.ts';
-import { type S3TlsWish, s3SecretName } from '../../desired/s3-wish.ts';
+import { type DesiredS3Tls, s3SecretName } from '../../desired/s3-tls-mode.ts';
 import type { Draft } from '../draft.ts';
 import type { Snapshot } from '../snapshot.ts';
 import type { S3CertificatePlan } from './find-certificate.ts';
 import { ignoresS3Tls } from './ignored.ts';
 
-/** Whether cert-manager is asked although the resource does not say so; undefined where it is not. */
+/** `CertManager` if TLS is enabled by default for this cluster; otherwise undefined. */
 export function decideSource({ snapshot, status }: Draft, { spec }: OpenLakeCluster): ClusterStatus['s3Certificate'] {
   const { cluster, applied, platform, pods, secrets } = snapshot;
   if (cluster.status.s3Certificate !== undefined) {
-    // Nodes of a release before TLS would be told in vain, for as long as the cluster lives.
+    // Nodes of a release without S3 TLS would ignore the setting for the cluster's entire lifetime.
     const isInVain = !status.bootstrapped && status.members.some(({ answer }) => ignoresS3Tls(answer));
     return isInVain ? undefined : cluster.status.s3Certificate;
   }
@@ -31,39 +31,39 @@ export function decideSource({ snapshot, status }: Draft, { spec }: OpenLakeClus
 }
 
 /**
- * Asks for the certificate while there is none, it is for other names, or nobody renews it. Returns what is known of it: that it is awaited
- * is no mistake of the resource.
+ * Requests the certificate while it is missing, covers other names, or is not being renewed. Returns its state; a pending certificate is
+ * not an error.
  */
 export function requestCertificate(
   { snapshot, actions, status }: Draft,
   from: {
     readonly resource: OpenLakeCluster;
-    readonly wish: Extract<S3TlsWish, { kind: 'on' }>;
+    readonly desired: Extract<DesiredS3Tls, { kind: 'on' }>;
     readonly found: S3CertificatePlan;
   },
 ): S3CertificatePlan {
-  const { resource, wish, found } = from;
+  const { resource, desired, found } = from;
   const { cluster, platform, secrets } = snapshot;
-  const title = `Secret ${cluster.namespace}/${wish.secretName}`;
-  const secret = secrets.find(({ name }) => name === wish.secretName);
+  const title = `Secret ${cluster.namespace}/${desired.secretName}`;
+  const secret = secrets.find(({ name }) => name === desired.secretName);
   if (secret !== undefined && !isMadeByRequest(secrets, cluster.name)) {
-    const message = `${title} exists and is not from a request of this resource: rename or remove it, or name it in spec.tls.s3.secretRef`;
+    const message = `${title} exists and was not requested by this resource: rename or delete it, or reference it in spec.tls.s3.secretRef`;
     return { kind: 'wrong', finding: { status: false, reason: 'CertificateInvalid', message } };
   }
   if (platform?.hasCertManager !== true) {
     if (secret !== undefined) return found;
-    const message = 'spec.tls.s3.secretRef names no Secret with a certificate, and cert-manager, which could make one, is not installed';
+    const message = 'spec.tls.s3.secretRef is not set, and cert-manager, which could issue a certificate, is not installed';
     return { kind: 'wrong', finding: { status: false, reason: 'CertificateMissing', message } };
   }
   const members = status.members.map(({ member }) => member);
   // Members are chosen in the first pass. Where nothing waits for the certificate, it is asked for once, with their names.
-  if (members.length > 0 || !wish.isDefault) {
+  if (members.length > 0 || !desired.isDefault) {
     const { hash, objects } = certificateRequest(resource, members);
     const isSettled = secret?.labels[REQUEST_LABEL] === hash && found.finding.reason === 'CertificatesFound';
     if (!isSettled) actions.push({ kind: 'request-certificate', objects });
   }
   if (secret !== undefined) return found;
-  const message = `waiting for cert-manager to make ${title}: kubectl -n ${cluster.namespace} describe certificate ${cluster.name}-s3`;
+  const message = `waiting for cert-manager to issue ${title}: kubectl -n ${cluster.namespace} describe certificate ${cluster.name}-s3`;
   return { kind: 'wrong', finding: { status: 'Unknown', reason: 'CertificateRequested', message } };
 }
 

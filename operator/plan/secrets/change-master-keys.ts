@@ -1,8 +1,8 @@
 /**
- * The step for encryption at rest: sees to the Secrets with master keys, and tells nodes of them.
+ * The step for encryption at rest: manages the master key Secrets and distributes the keys to the nodes.
  *
- * A node that reads an object needs the key that another one wrote it with. So a key is used only when all nodes have it, and a cluster gets
- * its first one when all nodes are of a release that knows such keys.
+ * Any node may read an object that another node encrypted. A key is therefore used only once all nodes have it, and a cluster gets its
+ * first key only once all nodes run a release that supports encryption.
  */
 import { type MasterKey, masterKeysOf, writeMasterKey } from '../../../node/config/master-keys.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -11,7 +11,7 @@ import type { Draft } from '../draft.ts';
 import type { MemberFacts } from '../health/members.ts';
 import { planStoredKeys } from './master-keys.ts';
 
-/** The master keys for the configuration of all nodes; undefined while a person has to restore one. */
+/** The master keys for the nodes' configuration; undefined until an administrator restores a lost one. */
 export function changeMasterKeys(
   draft: Draft,
   from: { readonly resource: OpenLakeCluster; readonly clusterId: string },
@@ -21,7 +21,7 @@ export function changeMasterKeys(
   const wanted = from.resource.spec.encryption.masterKey;
   const { cluster, secrets, nowMs, generated } = snapshot;
   const { clusterId } = from;
-  // Nodes of a resource that was just told to adopt have the keys of its first, empty cluster, perhaps by the ids of the adopted one's.
+  // Right after spec.adopt is set, nodes still have the keys of the resource's first, empty cluster, possibly under the same IDs.
   const isSameCluster = (snapshot.appliedClusterId ?? clusterId) === clusterId;
   const stored = planStoredKeys({
     cluster,
@@ -40,7 +40,7 @@ export function changeMasterKeys(
   if (stored.missing.length > 0) {
     for (const object of stored.missing) draft.actions.push({ kind: 'create', object });
     const names = stored.missing.map(({ metadata }) => metadata.name).join(', ');
-    events.push({ type: 'Normal', reason: 'SecretsGenerated', message: `wrote master keys for encryption at rest: ${names}` });
+    events.push({ type: 'Normal', reason: 'SecretsGenerated', message: `stored master keys for encryption at rest: ${names}` });
     draft.requeueAfterMs = 0;
   }
   const chosen = orderKeys(stored.keys, { applied, wanted, members: status.members });
@@ -62,7 +62,7 @@ export function orderKeys(
   const isInUse = known.some((ids) => ids !== undefined && ids.length > 0);
   const isUnderstood = known.every((ids) => ids !== undefined);
   const areOlder = running.some(({ answer }) => answer?.config !== undefined && answer.config.masterKeys === undefined);
-  // Nodes that were told of keys keep them, whether they answer or not.
+  // Keys that were already applied stay, whether or not the nodes respond.
   if (!isInUse && (applied.length === 0 ? !isUnderstood : areOlder)) return { keys: [] };
   const last = applied[0]?.id;
   const next = wanted ?? last ?? keys[0]?.id;
@@ -72,5 +72,5 @@ export function orderKeys(
   const ordered = [...keys.filter(({ id }) => id === first), ...keys.filter(({ id }) => id !== first)];
   if (!waits) return { keys: ordered };
   const names = late.map(({ member }) => `member ${member.id} (${member.nodeName})`).join(', ');
-  return { keys: ordered, waitsFor: `new objects get master key ${next} when all nodes have it: not known of ${names}` };
+  return { keys: ordered, waitsFor: `waiting to use master key ${next} until all nodes have it: not confirmed on ${names}` };
 }

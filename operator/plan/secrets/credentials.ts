@@ -1,7 +1,7 @@
 /**
- * Root keys: from the Secrets that the resource names, or from NAME-root, which is generated when there is none.
+ * Root credentials: from the Secrets that the resource references, or from the generated NAME-root.
  *
- * Every pass reads them, so a changed Secret reaches the nodes' configuration by itself.
+ * Every pass reads them, so a changed Secret reaches the nodes automatically.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
@@ -46,7 +46,7 @@ export function planCredentials(cluster: OpenLakeCluster, snapshot: Snapshot): C
       return { kind: 'blocked', reason: 'SecretInvalid', message: `Secret ${namespace}/${secretRef.name}: ${problem}` };
     }
     if (credentials.some((other) => other.accessKey === accessKey)) {
-      const message = `Secret ${namespace}/${secretRef.name}: key ${secretRef.accessKeyKey} has the access key of another root`;
+      const message = `Secret ${namespace}/${secretRef.name}: key ${secretRef.accessKeyKey} duplicates the access key of the other root Secret`;
       return { kind: 'blocked', reason: 'SecretInvalid', message };
     }
     credentials.push({ accessKey, secretKey });

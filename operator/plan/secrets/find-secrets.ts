@@ -1,7 +1,7 @@
 /**
- * The step that brings together what a cluster is known by: its identity and its root keys.
+ * The step that loads a cluster's identity, root credentials and KMS settings.
  *
- * Secrets that are missing are created in one pass and used in the next, when they were read back: what the API server holds counts.
+ * Missing Secrets are created in one pass and used in the next, after they were read back: the API server is the source of truth.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
@@ -29,7 +29,11 @@ export function findSecrets(draft: Draft, resource: OpenLakeCluster): KnownSecre
     return undefined;
   }
   if (identity.kind === 'create' || credentials.kind === 'create') {
-    draft.events.push({ type: 'Normal', reason: 'SecretsGenerated', message: 'generated the secrets that the resource does not name' });
+    draft.events.push({
+      type: 'Normal',
+      reason: 'SecretsGenerated',
+      message: 'generated the Secrets that the resource does not reference',
+    });
     draft.requeueAfterMs = 0;
     return undefined;
   }

@@ -11,8 +11,8 @@ import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import { identitySecretName, MANAGER } from '../../desired/names.ts';
 import type { ObservedCluster, ObservedSecret, Snapshot } from '../snapshot.ts';
 
-/** What the Secret remembers of a cluster for the case that its status is lost. */
-export type Remembered = {
+/** The copy of members and layout in the Secret, for the case that the status is lost. */
+export type Recorded = {
   readonly members: readonly MemberStatus[];
   readonly layout: LayoutStatus | undefined;
   readonly bootstrapped: boolean;
@@ -22,7 +22,7 @@ export type Identity = {
   readonly clusterId: string;
   readonly peerSecrets: readonly string[];
   readonly adminToken: string;
-  readonly remembered: Remembered;
+  readonly recorded: Recorded;
 };
 
 export type IdentityPlan =
@@ -30,7 +30,7 @@ export type IdentityPlan =
   | { readonly kind: 'create'; readonly identity: Identity }
   | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string };
 
-const nothing: Remembered = { members: [], layout: undefined, bootstrapped: false };
+const nothing: Recorded = { members: [], layout: undefined, bootstrapped: false };
 
 /** The identity of the cluster, one to create, or why it must not have one. */
 export function planIdentity(snapshot: Snapshot, adopt: string | undefined): IdentityPlan {
@@ -42,7 +42,7 @@ export function planIdentity(snapshot: Snapshot, adopt: string | undefined): Ide
       return {
         kind: 'blocked',
         reason: 'AdoptInUse',
-        message: `spec.adopt = "${adopt}": ${rival.namespace}/${rival.name} serves this cluster already`,
+        message: `spec.adopt = "${adopt}": ${rival.namespace}/${rival.name} already serves this cluster`,
       };
     }
   }
@@ -53,7 +53,7 @@ export function planIdentity(snapshot: Snapshot, adopt: string | undefined): Ide
   // cluster of this one, or keep its nodes from talking to each other.
   const { peerSecrets, adminToken } = snapshot.applied ?? snapshot.generated;
   const id = adopt ?? cluster.status.clusterId ?? snapshot.generated.clusterId;
-  return { kind: 'create', identity: { clusterId: id, peerSecrets, adminToken, remembered: nothing } };
+  return { kind: 'create', identity: { clusterId: id, peerSecrets, adminToken, recorded: nothing } };
 }
 
 function checkOwn(
@@ -64,13 +64,13 @@ function checkOwn(
   const identity = readIdentity(own);
   const { clusterId } = identity;
   // Members are written into it before their first pod starts, so without members there is no data.
-  const isOurs = own.data['ownerUid'] === cluster.uid || identity.remembered.members.length === 0;
+  const isOurs = own.data['ownerUid'] === cluster.uid || identity.recorded.members.length === 0;
   if (adopt !== undefined && adopt !== clusterId) {
     // Nothing was stored under an id that was never in service, so a resource that found drives with data may still adopt them.
-    if (isOurs && cluster.status.bootstrapped !== true && !identity.remembered.bootstrapped) {
+    if (isOurs && cluster.status.bootstrapped !== true && !identity.recorded.bootstrapped) {
       return {
         kind: 'known',
-        identity: source === undefined ? { ...identity, clusterId: adopt, remembered: nothing } : readIdentity(source),
+        identity: source === undefined ? { ...identity, clusterId: adopt, recorded: nothing } : readIdentity(source),
       };
     }
     return {
@@ -83,7 +83,7 @@ function checkOwn(
     return {
       kind: 'blocked',
       reason: 'DrivesHoldData',
-      message: `an earlier resource of this name left drives with data: set spec.adopt to ${clusterId} to serve it, or remove Secret ${own.name} to begin anew`,
+      message: `a previous resource of this name left drives with data: set spec.adopt to ${clusterId} to serve it, or delete Secret ${own.name} to create a new cluster`,
     };
   }
   return { kind: 'known', identity };
@@ -92,8 +92,8 @@ function checkOwn(
 function readIdentity(secret: ObservedSecret): Identity {
   const { clusterId = '', peerSecret = '', adminToken = '' } = secret.data;
   const text = secret.data['cluster.json'];
-  const remembered = text === undefined ? nothing : { ...nothing, ...(JSON.parse(text) as Partial<Remembered>) };
-  return { clusterId, peerSecrets: peerSecret.split(',').filter((part) => part !== ''), adminToken, remembered };
+  const recorded = text === undefined ? nothing : { ...nothing, ...(JSON.parse(text) as Partial<Recorded>) };
+  return { clusterId, peerSecrets: peerSecret.split(',').filter((part) => part !== ''), adminToken, recorded };
 }
 
 /** The Secret that keeps an identity. It has no owner, so that the garbage collector leaves it when the resource is deleted. */
@@ -107,9 +107,9 @@ export function identitySecret(
   readonly type: 'Opaque';
   readonly stringData: Record<string, string>;
 } {
-  const { clusterId, peerSecrets, adminToken, remembered } = identity;
+  const { clusterId, peerSecrets, adminToken, recorded } = identity;
   // Only what is decided once, without the state that each member is in.
-  const members = remembered.members.map(({ id, pool, nodeName, address, zone }) => ({ id, pool, nodeName, address, zone }));
+  const members = recorded.members.map(({ id, pool, nodeName, address, zone }) => ({ id, pool, nodeName, address, zone }));
   return {
     apiVersion: 'v1',
     kind: 'Secret',
@@ -129,7 +129,7 @@ export function identitySecret(
       peerSecret: peerSecrets.join(','),
       adminToken,
       ownerUid: cluster.uid,
-      ...(members.length === 0 ? {} : { 'cluster.json': JSON.stringify({ ...remembered, members }) }),
+      ...(members.length === 0 ? {} : { 'cluster.json': JSON.stringify({ ...recorded, members }) }),
     },
   };
 }

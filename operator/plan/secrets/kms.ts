@@ -1,4 +1,4 @@
-/** The settings for a key management service, with its token and authorities from the Secrets that the resource names. */
+/** The KMS settings, with the token and CA bundle from the Secrets that the resource references. */
 import type { KmsConfig } from '../../../node/config/schema.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
@@ -20,9 +20,9 @@ export function planKms({ spec, metadata }: OpenLakeCluster, { secrets }: Pick<S
     if (!secrets.some(({ name }) => name === reference.name))
       return { kind: 'blocked', reason: 'SecretMissing', message: `${place} does not exist` };
     const text = read(reference);
-    const isRight = reference === tokenSecretRef ? /^[!-~]{1,4096}$/ : /^-----BEGIN CERTIFICATE-----/;
-    const expected = reference === tokenSecretRef ? 'a token of Vault' : 'a certificate as PEM';
-    if (text === undefined || !isRight.test(text))
+    const form = reference === tokenSecretRef ? /^[!-~]{1,4096}$/ : /^-----BEGIN CERTIFICATE-----/;
+    const expected = reference === tokenSecretRef ? 'a Vault token' : 'a PEM certificate';
+    if (text === undefined || !form.test(text))
       return { kind: 'blocked', reason: 'SecretInvalid', message: `${place}: key ${reference.key} is not ${expected}` };
   }
   const ca = caSecretRef === undefined ? undefined : read(caSecretRef);

@@ -1,9 +1,8 @@
 /**
  * The master keys of encryption at rest, each in a Secret of its own.
  *
- * Objects can't be read without the key that was in use when they were written. So these Secrets have no owner and are immutable: the
- * operator creates them, and never writes one again. The identity Secret is no place for them, as an older operator would remove from it what
- * it doesn't know.
+ * An object is unreadable without the key that encrypted it. These Secrets therefore have no owner and are immutable: the operator creates
+ * them and never updates them. They are separate from the identity Secret, from which an older operator would remove unknown fields.
  */
 import { type MasterKey, masterKeysOf, readMasterKey, writeMasterKey } from '../../../node/config/master-keys.ts';
 import { MASTER_KEY_LABEL } from '../../api/annotations.ts';
@@ -27,7 +26,7 @@ export type MasterKeySecret = {
 export type StoredKeys =
   | {
       readonly kind: 'known';
-      /** Those that may be used, the newest one first. A new key may be when it was read back. */
+      /** The usable keys, newest first. A new key becomes usable after it was read back. */
       readonly keys: readonly MasterKey[];
       /** To create. */
       readonly missing: readonly MasterKeySecret[];
@@ -40,7 +39,7 @@ export type StoredKeysInput = {
   /** Whether an earlier resource made the cluster. Its keys may be in a backup that is not restored yet. */
   readonly isAdopted: boolean;
   readonly secrets: readonly ObservedSecret[];
-  /** What the nodes of this cluster were told last. */
+  /** The keys in the configuration that was last applied to this cluster's nodes. */
   readonly applied: readonly MasterKey[];
   /** The id that the resource names. */
   readonly wanted: string | undefined;
@@ -49,45 +48,46 @@ export type StoredKeysInput = {
   readonly nowMs: number;
 };
 
-/** The keys of a cluster, and the Secrets that it lacks. No key is given up: nodes keep what they have until a lost one is back. */
+/** The keys of a cluster, and the Secrets to create. No key is ever dropped: nodes keep their keys until a lost one is restored. */
 export function planStoredKeys(input: StoredKeysInput): StoredKeys {
-  const { cluster, clusterId, applied, wanted } = input;
-  const found: { readonly key: MasterKey; readonly secret: ObservedSecret }[] = [];
-  for (const secret of input.secrets.filter(({ labels }) => labels[MASTER_KEY_LABEL] === clusterId)) {
-    const key = readMasterKey(secret.data[KEY_FIELD] ?? '');
-    const place = `Secret ${cluster.namespace}/${secret.name}: key ${KEY_FIELD}`;
+  const stored = readStoredKeys(input);
+  if ('kind' in stored) return stored;
+  // A deleted Secret is recreated from the key that the nodes have.
+  const deleted = input.applied.filter(({ id }) => !has(stored, id));
+  const keys = [...stored, ...deleted];
+  const message = whyLost(keys, input);
+  if (message !== undefined) return { kind: 'blocked', reason: 'MasterKeyLost', message };
+  const restored = deleted.map((key) => masterKeySecret(key, { ...input, ending: key.id }));
+  return { kind: 'known', keys, missing: [...restored, ...newSecrets(keys, input)] };
+}
+
+/** The keys in the cluster's Secrets, newest first, unless one is malformed or conflicts with another key of its ID. */
+function readStoredKeys({ cluster, clusterId, secrets, applied }: StoredKeysInput): MasterKey[] | Extract<StoredKeys, { kind: 'blocked' }> {
+  const found: { readonly key: MasterKey; readonly createdAt: string }[] = [];
+  for (const { name, data } of secrets.filter(({ labels }) => labels[MASTER_KEY_LABEL] === clusterId)) {
+    const key = readMasterKey(data[KEY_FIELD] ?? '');
+    const place = `Secret ${cluster.namespace}/${name}: key ${KEY_FIELD}`;
     if ('problem' in key) return { kind: 'blocked', reason: 'SecretInvalid', message: `${place} ${key.problem}: expected ID:KEY` };
-    const rival = [...found.map((other) => other.key), ...applied].find(
-      ({ id, secret: bytes }) => id === key.id && !bytes.equals(key.secret),
-    );
-    if (rival !== undefined) {
-      const message = `${place} is another key ${key.id} than the one in use: restore that one, or give this one an id of its own`;
+    const known = found.map((other) => other.key);
+    if ([...known, ...applied].some(({ id, secret }) => id === key.id && !secret.equals(key.secret))) {
+      const message = `${place} differs from the key ${key.id} that is in use: restore that key, or give this one a different ID`;
       return { kind: 'blocked', reason: 'MasterKeyLost', message };
     }
-    if (!found.some((other) => other.key.id === key.id)) found.push({ key, secret });
+    if (!has(known, key.id)) found.push({ key, createdAt: data[TIME_FIELD] ?? '' });
   }
-  const keys = found
-    .toSorted((left, right) => compare(right.secret.data[TIME_FIELD] ?? '', left.secret.data[TIME_FIELD] ?? ''))
-    .map(({ key }) => key);
-  // A Secret that was removed comes back with the key that nodes have.
-  const lost = applied.filter(({ id }) => !has(keys, id));
-  // A resource that was told to adopt other drives knows the keys of its first, empty cluster.
-  const recorded = cluster.status.clusterId === clusterId ? (cluster.status.masterKeys ?? []) : [];
-  const gone = recorded.filter((id) => !has([...keys, ...lost], id));
-  if (gone.length > 0) {
-    const message = `master key ${gone.join(', ')} is in no Secret with the label ${MASTER_KEY_LABEL}=${clusterId}: restore it from a backup`;
-    return { kind: 'blocked', reason: 'MasterKeyLost', message };
+  return found.toSorted((left, right) => compare(right.createdAt, left.createdAt)).map(({ key }) => key);
+}
+
+/** Which key that stored objects may need is not among `keys`; undefined if none is missing. */
+function whyLost(keys: readonly MasterKey[], { cluster, clusterId, isAdopted, wanted }: StoredKeysInput): string | undefined {
+  const advice = `is in no Secret with the label ${MASTER_KEY_LABEL}=${clusterId}: restore it from a backup`;
+  if (cluster.status.clusterId === clusterId) {
+    const lost = (cluster.status.masterKeys ?? []).filter((id) => !has(keys, id));
+    return lost.length === 0 ? undefined : `master key ${lost.join(', ')} ${advice}`;
   }
-  const known = [...keys, ...lost];
-  // Objects on the drives may need a key of this id. With a second one, old and new objects could never both be read.
-  if (input.isAdopted && cluster.status.clusterId !== clusterId && wanted !== undefined && !has(known, wanted)) {
-    const message =
-      `spec.encryption.masterKey = "${wanted}": this key is in no Secret with the label ${MASTER_KEY_LABEL}=${clusterId}: restore it from ` +
-      'a backup; if the drives never had it, adopt them without this field';
-    return { kind: 'blocked', reason: 'MasterKeyLost', message };
-  }
-  const missing = lost.map((key) => masterKeySecret(key, { ...input, ending: key.id }));
-  return { kind: 'known', keys: known, missing: [...missing, ...newSecrets(known, input)] };
+  // The status describes another cluster, if any. Adopted objects may need a key of this ID, so a second one must not be generated.
+  if (!isAdopted || wanted === undefined || has(keys, wanted)) return undefined;
+  return `spec.encryption.masterKey = "${wanted}": this key ${advice}; if the drives never had it, adopt them without this field`;
 }
 
 /** The Secret of a new key, if one is needed. Its name is the same in every pass, so that an old copy of the Secrets makes no second key. */

@@ -71,8 +71,8 @@ test('an object of the same name that is not ours is left alone', async () => {
     await assert.rejects(applyActions([{ kind: 'apply', object: child(), owned: true }], { ...context, lookup }), ChildNotOurs);
   }
   for (const [change, message] of [
-    [{ name: 'pond' }, /Service ns\/lake exists and is not this resource's/],
-    [{}, /Service lake of an earlier resource of this name is not gone yet/],
+    [{ name: 'pond' }, /Service ns\/lake exists and is not owned by this resource/],
+    [{}, /Service lake of a previous resource of this name is not deleted yet/],
   ] as const) {
     kube.store.put(
       { collection: services, name: 'lake' },

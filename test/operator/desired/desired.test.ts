@@ -223,8 +223,8 @@ function warnings(count: number, erasure: object): readonly string[] {
 test('what a layout costs is said before anything is created', () => {
   assert.deepEqual(warnings(4, { setSize: 4, parity: 2 }), []);
   assert.deepEqual(warnings(2, { setSize: 2, parity: 1 }), [
-    'pool p0: writes stop while any one node is away (1+1)',
-    'pool p0: with one parity shard a write made while a drive is away has no spare shard until healed',
+    'pool p0: writes stop while any one node is down (1+1)',
+    'pool p0: with one parity shard, an object written while a drive is down has no redundancy until it is healed',
   ]);
 });
 
@@ -238,7 +238,7 @@ test('a pool without a sensible default says what to write', () => {
     kind: 'blocked',
     reason: 'LayoutImpossible',
     message:
-      'pool p0: 2 nodes x 1 drives have no default coding that keeps writes on without one node: it needs erasure.setSize (2) and erasure.parity, both written when the resource is created',
+      'pool p0: 2 nodes x 1 drives have no default erasure coding that keeps write quorum with one node down: create the resource with erasure.setSize (2) and erasure.parity',
     rejected: [],
   });
 });
@@ -280,5 +280,5 @@ test('a cluster whose configuration no Secret can hold is refused before its nod
   );
   const refused = planCluster(samplePlanInput(cluster, sampleCandidates(128)));
   assert.ok(refused.kind === 'blocked');
-  assert.match(refused.message, /128 nodes and 2048 sets has \d{7} bytes, and one Secret has room for 1032192: larger sets/);
+  assert.match(refused.message, /128 nodes and 2048 sets has \d{7} bytes, but the limit for a Secret is 1032192: use larger sets/);
 });

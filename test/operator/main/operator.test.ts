@@ -40,7 +40,7 @@ test('a deleted resource is gone at once, and an Event says what is left and how
   await eventually(() => events().some((event) => event.reason === 'DataKept'));
   assert.equal(
     events().find((event) => event.reason === 'DataKept')?.message,
-    `the drives keep their data: a resource with adopt: ${id} serves the data again`,
+    `the drives keep their data: set spec.adopt to ${id} in a new resource to serve it again`,
   );
 });
 
@@ -160,7 +160,7 @@ test('an operator waits for a definition that has all that it writes, and says w
   const older = structuredClone(definedSchema()) as { properties: { status: { properties: Record<string, unknown> } } };
   delete older.properties.status.properties['rollout'];
   kube.serveDefinition(older);
-  await eventually(() => said('is older than this operator, it lacks status.rollout: upgrade it first'));
+  await eventually(() => said('is older than this operator and lacks status.rollout: upgrade it first'));
   assert.deepEqual(children(kube), []);
   kube.serveDefinition({ ...definedSchema(), newer: {} });
   await eventually(() => isDone(kube));

@@ -106,13 +106,13 @@ test('a new key is made by its name, and is for new objects when all nodes have 
   assert.equal(condition(told.status, 'Reconciling'), 'True ChangingMasterKey');
   const both = ['generated', '2027'];
   snapshot = after(snapshot, told, [both, both, ['generated'], both]);
-  assert.match(message(planPass(snapshot).status, 'Reconciling'), /not known of member 2 \(node-2\)$/);
+  assert.match(message(planPass(snapshot).status, 'Reconciling'), /not confirmed on member 2 \(node-2\)$/);
   assert.deepEqual(idsIn(filesOf(planPass(snapshot))), both);
 
   snapshot = after(snapshot, planPass(snapshot), same(both));
   const used = planPass(snapshot);
   assert.deepEqual(idsIn(filesOf(used)), ['2027', 'generated']);
-  assert.equal(message(used.status, 'ConfigApplied').startsWith('members that do not use the newest'), true);
+  assert.equal(message(used.status, 'ConfigApplied').startsWith('members that have not applied the latest'), true);
   snapshot = after(snapshot, used, same(['2027', 'generated']));
   assert.equal(condition(planPass(snapshot).status, 'Reconciling'), 'False UpToDate');
   // Without the field, the key in use stays.
@@ -147,7 +147,10 @@ test('nothing is written while a key is lost, or another one has its id', () => 
   const replaced = { ...secret, data: { masterKey: makeMasterKey('generated') } };
   const other = planPass({ ...snapshot, secrets: [...others, replaced] });
   assert.deepEqual(kinds(other), []);
-  assert.match(message(other.status, 'CredentialsValid'), /^Secret ns\/sample-master-key-cccccccc: key masterKey is another key generated/);
+  assert.match(
+    message(other.status, 'CredentialsValid'),
+    /^Secret ns\/sample-master-key-cccccccc: key masterKey differs from the key generated/,
+  );
 
   const cut = { ...secret, data: { masterKey: 'generated:c2hvcnQ=' } };
   assert.equal(condition(planPass({ ...snapshot, secrets: [...others, cut] }).status, 'CredentialsValid'), 'False SecretInvalid');
@@ -172,7 +175,7 @@ test('nodes get the address and token of a Vault, or the resource says what its 
   assert.equal(message(planPass(named).status, 'CredentialsValid'), 'Secret ns/vault does not exist');
   const given = (data: Record<string, string>): Pass =>
     planPass({ ...named, secrets: [...named.secrets, { name: 'vault', labels: {}, data }] });
-  assert.equal(message(given({}).status, 'CredentialsValid'), 'Secret ns/vault: key token is not a token of Vault');
+  assert.equal(message(given({}).status, 'CredentialsValid'), 'Secret ns/vault: key token is not a Vault token');
   const later = filesOf(given({ token: 'hvs.secret\n' }))[LATER_FILE] ?? '';
   assert.match(later, /\[encryption\.kms\]\naddress = "https:\/\/vault\.example"\nkey = "models"\ntoken = "hvs\.secret"/);
 });

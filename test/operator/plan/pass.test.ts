@@ -70,7 +70,7 @@ test('a lost member makes its set Degraded, with the reason; the latch stays', (
   const { status, events } = planPass({ ...snapshot, answers });
   assert.equal(condition(status, 'Ready'), 'True Serving');
   assert.equal(condition(status, 'Degraded'), 'True SetsDegraded');
-  assert.match(message(status, 'Degraded'), /set 0 is Degraded \(3 of 4 vote\): slot \d \(node 2, drive 0\) is Unreachable/);
+  assert.match(message(status, 'Degraded'), /set 0 is Degraded \(3 of 4 slots available\): slot \d \(node 2, drive 0\) is Unreachable/);
   assert.deepEqual(
     status.sets?.map(({ id, state, voting }) => ({ id, state, voting })),
     [{ id: 0, state: 'Degraded', voting: 3 }],
@@ -215,7 +215,7 @@ test('a layout that cannot spare a node says so from the first day', () => {
     }),
   );
   assert.equal(condition(pass.status, 'UpgradeSafe'), 'False LayoutCannotSpareNode');
-  assert.match(message(pass.status, 'UpgradeSafe'), /pool p0 \(6\+2, 2 of a set's slots on one node\): writes stop while one node is away/);
+  assert.match(message(pass.status, 'UpgradeSafe'), /pool p0 \(6\+2, 2 of a set's slots on one node\): writes stop while one node is down/);
   assert.equal(condition(pass.status, 'Ready'), 'True Serving');
   const chosen = planPass(
     runningSnapshot(({ pool }) => {

@@ -40,15 +40,15 @@ test('drives that lack something count, with all that waits for them', () => {
   assert.equal(words(drive(0, 'Whole', { objectsTotal: 5 })), undefined);
   assert.equal(
     words(drive(0, 'Healing', { objectsTotal: 37_456, hintsWaiting: 59_513 }), drive(1, 'Whole', { objectsTotal: 1_000_000 })),
-    '1 drive heals: 37000 objects done, about 60000 left',
+    '1 drive healing: 37000 objects done, about 60000 left',
   );
-  assert.equal(words(drive(0, 'Blank'), drive(1, 'Dirty')), '2 drives heal: 0 objects done, what is left is not known yet');
+  assert.equal(words(drive(0, 'Blank'), drive(1, 'Dirty')), '2 drives healing: 0 objects done, remainder unknown');
 });
 
 test('time is told only where every drive that heals has a pace', () => {
   const filled = drive(0, 'Dirty', { objectsTotal: 900, objectsLeft: 5_000, secondsLeft: 605 });
-  assert.equal(words(filled), '1 drive heals: 900 objects done, about 5000 left, about 11 min');
-  assert.equal(words(filled, drive(1, 'Healing', { hintsWaiting: 10 })), '2 drives heal: 900 objects done, about 5000 left');
+  assert.equal(words(filled), '1 drive healing: 900 objects done, about 5000 left, about 11 min');
+  assert.equal(words(filled, drive(1, 'Healing', { hintsWaiting: 10 })), '2 drives healing: 900 objects done, about 5000 left');
 });
 
 const member = (healing?: MemberStatus['healing']): MemberStatus => ({

@@ -78,7 +78,11 @@ test('a pod that nobody admits is no mystery', () => {
 test('in a crash loop the last words come first, also while the container is up for a moment', () => {
   const terminationMessage = 'Cannot use /etc/openlake/node-0.toml: 1 problem';
   const looping = samplePod('node-0', { ready: false, readySinceMs: undefined, terminationMessage });
-  assert.deepEqual(silent(looping), ['Starting', 'NoAnswer', `ended before, with: ${terminationMessage}; started again: ${refused.error}`]);
+  assert.deepEqual(silent(looping), [
+    'Starting',
+    'NoAnswer',
+    `last terminated with: ${terminationMessage}; after the restart: ${refused.error}`,
+  ]);
   // For a pod that is ready, an old termination message explains nothing.
   assert.deepEqual(silent(samplePod('node-0', { terminationMessage })), ['Unreachable', 'NoAnswer', refused.error]);
 });

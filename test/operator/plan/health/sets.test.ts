@@ -32,7 +32,7 @@ test('states follow the quorums', () => {
 test('a state needs two nodes that agree', () => {
   assert.equal(merged([view(0, 4), view(1, 4)]).state, 'Healthy');
   assert.equal(merged([view(0, 4)]).state, 'Unknown');
-  assert.equal(merged([]).reason, 'no node answers');
+  assert.equal(merged([]).reason, 'no node responds');
   assert.equal(merged([view(0, 4), view(1, 3)]).state, 'Unknown');
   assert.match(merged([view(0, 4), view(1, 3)]).reason, /no 2 agree: node 0 sees 4 voting, node 1 sees 3 voting/);
   assert.equal(merged([view(0, 4), view(1, 3), view(2, 3)]).state, 'Degraded');
@@ -55,7 +55,7 @@ test('a version may have W shards until all slots are whole and no hint is left,
   const all = merged(nodes.map((node) => healView(node)));
   assert.deepEqual([all.minShards, all.healing], [4, '']);
   const hinted = merged(nodes.map((node) => healView(node, { hintsHeld: node === 2 ? 7 : 0 })));
-  assert.deepEqual([hinted.minShards, hinted.healing], [3, '7 keys that slots missed are not healed yet']);
+  assert.deepEqual([hinted.minShards, hinted.healing], [3, '7 missed writes are not healed yet']);
   const catchingUp = merged(nodes.map((node) => healView(node, { heal: node === 1 ? 'Healing' : 'Whole' })));
   assert.deepEqual([catchingUp.minShards, catchingUp.healing], [3, 'slot 1 is Healing']);
   // A replaced drive counts as empty until it is filled.

@@ -24,12 +24,15 @@ test('a deleted resource that somebody keeps loses what makes pods, then the pod
   assert.deepEqual(kinds(planPass(deleting)), ['delete-child', 'delete-child']);
   const waiting = planPass({ ...deleting, children: children.slice(2) });
   assert.deepEqual(kinds(waiting), []);
-  assert.match(message(waiting.status, 'Reconciling'), /waiting for pods to end: pod-node-0/);
+  assert.match(message(waiting.status, 'Reconciling'), /waiting for pods to terminate: pod-node-0/);
   // If the kubelet is lost, its pod never ends, and the rest is removed without it.
   const lost = running.pods.map((pod) => ({ ...pod, deletedAtMs: NOW_MS - 120_000 }));
   const last = planPass({ ...deleting, children: children.slice(2), pods: lost });
   assert.deepEqual(kinds(last), ['delete-child', 'delete-child', 'remove-finalizer']);
-  assert.match(message(last.status, 'Reconciling'), /^the drives keep their data: a resource with adopt: c{32} serves the data again/);
+  assert.match(
+    message(last.status, 'Reconciling'),
+    /^the drives keep their data: set spec.adopt to c{32} in a new resource to serve it again/,
+  );
 });
 
 test('the next resource of a name waits until the pods of the last one have ended', () => {
@@ -38,7 +41,7 @@ test('the next resource of a name waits until the pods of the last one have ende
   const next = { ...freshSnapshot(), pods: [pod] };
   const pass = planPass(next);
   assert.deepEqual(kinds(pass), []);
-  assert.equal(message(pass.status, 'Reconciling'), 'waiting for pods of an earlier resource of this name to end: pod-node-0');
+  assert.equal(message(pass.status, 'Reconciling'), 'waiting for the pods of a previous resource of this name to terminate: pod-node-0');
   assert.notDeepEqual(kinds(planPass({ ...next, pods: [{ ...pod, deletedAtMs: NOW_MS - 120_000 }] })), []);
 });
 
@@ -87,7 +90,7 @@ test('over drives of an earlier cluster without its Secret, the resource names t
   const { status } = planPass(snapshot);
   assert.equal(
     message(status, 'SpecValid'),
-    `drives on node-0, node-1, node-2, node-3 hold the data of cluster ${old}: set spec.adopt to ${old} to serve it, or wipe them to begin anew`,
+    `drives on node-0, node-1, node-2, node-3 hold the data of cluster ${old}: set spec.adopt to ${old} to serve it, or wipe them to start empty`,
   );
   assert.deepEqual(
     (['Ready', 'Stalled', 'Degraded'] as const).map((type) => condition(status, type)),
@@ -120,7 +123,7 @@ test('who was which member is not guessed: without the Secret all must be there,
   const nodes = sampleNodes(5).map((node) => (node.name === 'node-1' ? { ...node, ready: false, unfit: 'is not Ready' } : node));
   const refused = judge(nodes);
   assert.equal(refused.members, undefined);
-  assert.match(message(refused, 'NodesEligible'), /nobody knows which 4 of 5 nodes were the members of pool p0: name them in nodes.names/);
+  assert.match(message(refused, 'NodesEligible'), /it is unknown which 4 of 5 nodes were the members of pool p0: list them in nodes.names/);
   assert.equal(judge(nodes.slice(0, 4)).members, undefined);
   const names = ['node-2', 'node-0', 'node-4', 'node-3'];
   assert.deepEqual(

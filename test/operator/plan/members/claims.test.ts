@@ -86,5 +86,5 @@ test('the one that has to look for others says who has its nodes', () => {
   const { status } = planPass(look(own, other));
   assert.equal(status.members, undefined);
   assert.equal(condition(status, 'Reconciling'), 'True Progressing');
-  assert.match(message(status, 'Reconciling'), /^a\/sample chose node-0, node-1, node-2, node-3 too; other nodes are looked for$/);
+  assert.match(message(status, 'Reconciling'), /^a\/sample also selected node-0, node-1, node-2, node-3; selecting other nodes$/);
 });

@@ -71,7 +71,7 @@ test('every mistake names the Secret, its key and what was expected', () => {
     [{ data: { 'tls.key': undefined } }, 'wrong CertificateInvalid: Secret default/lake-tls: key tls.key is missing'],
     [
       { data: { 'ca.crt': '' } },
-      'wrong CertificateInvalid: Secret default/lake-tls: key ca.crt is missing: expected the certificate of the authority there, or in a Secret that spec.tls.peer.caSecretRef names',
+      'wrong CertificateInvalid: Secret default/lake-tls: key ca.crt is missing: expected the CA certificate there, or in the Secret of spec.tls.peer.caSecretRef',
     ],
     [{ data: { 'tls.crt': 'nothing' } }, 'key tls.crt: expected a certificate in PEM, then those between it and the authority'],
     [
@@ -95,11 +95,11 @@ test('every mistake names the Secret, its key and what was expected', () => {
     ],
     [
       { nowMs: Date.UTC(2019, 0, 1) },
-      'wrong CertificateInvalid: Secret default/lake-tls: the certificate in key tls.crt is not valid before 2020-01-01T00:00:00Z: compare the clocks',
+      'wrong CertificateInvalid: Secret default/lake-tls: the certificate in key tls.crt is not valid before 2020-01-01T00:00:00Z: check for clock skew',
     ],
     [
       { appliedName: 'old.example' },
-      'the name old.example; its subject alternative names: DNS:sample-nodes.default.svc; until all nodes are told of sample-nodes.default.svc, it must be for old.example too',
+      'the name old.example; its subject alternative names: DNS:sample-nodes.default.svc; until all nodes use the name sample-nodes.default.svc, it must also be valid for old.example',
     ],
   ];
   for (const [given, text] of cases) {

@@ -75,7 +75,7 @@ test('a running cluster comes to require TLS by itself, and no pod is restarted 
     const inside = /^\/etc\/openlake\/(tls-[0-9a-f]{16}(-ca)?\.(crt|key))$/.exec(file ?? '')?.[1] ?? '';
     assert.match(filesOf(accept)[inside] ?? '', /^-----BEGIN/, inside);
   }
-  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: nodes are told to accept TLS');
+  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: configuring nodes to accept TLS');
   assert.equal(condition(accept.status, 'PeersEncrypted').split(':')[0], 'False TlsDisabled');
   assert.deepEqual(accept.status.certificates, [{ name: 'lake-tls', notAfter: '2099-01-01T00:00:00Z' }]);
   assert.ok(accept.events.some((event) => event.reason === 'PeerTlsChanged'));
@@ -83,11 +83,8 @@ test('a running cluster comes to require TLS by itself, and no pod is restarted 
   snapshot = carried(snapshot, accept);
   const waiting = planPass(snapshot);
   assert.equal(tableOf(waiting)?.mode, 'accept');
-  assert.match(
-    condition(waiting.status, 'Reconciling'),
-    /^True SwitchingTls: nodes accept TLS, and require it when all links are encrypted/,
-  );
-  assert.match(condition(waiting.status, 'PeersEncrypted'), /^True LinksEncrypted: nodes accept links without TLS too/);
+  assert.match(condition(waiting.status, 'Reconciling'), /^True SwitchingTls: waiting to require TLS until all links are encrypted/);
+  assert.match(condition(waiting.status, 'PeersEncrypted'), /^True LinksEncrypted: nodes also accept links without TLS/);
   snapshot = carried(snapshot, waiting, 60_000);
 
   const require = planPass(snapshot);

@@ -249,23 +249,27 @@ test('another authority is trusted first, then used, then the old one goes', () 
 test('each step says what it waits for', () => {
   const world = new World();
   world.mode = 'Require';
-  assert.equal(world.pass().progress, 'nodes are told to accept TLS');
+  assert.equal(world.pass().progress, 'configuring nodes to accept TLS');
   for (const node of [0, 1, 2]) {
     world.write(node);
     world.take(node);
   }
-  const lead = 'nodes accept TLS, and require it when all links are encrypted: ';
-  assert.equal(world.pass().progress, `${lead}the newest configuration is not known to be in use on member 3 (node-3)`);
+  const lead = 'waiting to require TLS until all links are encrypted: ';
+  assert.equal(world.pass().progress, `${lead}the latest configuration is not confirmed on member 3 (node-3)`);
   world.toggle(3);
-  assert.equal(world.pass().progress, `${lead}no word about its links from member 3 (node-3)`);
+  assert.equal(world.pass().progress, `${lead}no link status from member 3 (node-3)`);
   world.toggle(3);
-  assert.equal(world.pass().progress, `${lead}what was before has 30 s to end`);
+  assert.equal(world.pass().progress, `${lead}allowing 30 s for earlier connections to close`);
   world.wait();
-  assert.equal(world.pass().progress, 'all links are encrypted: nodes are told to require TLS');
+  assert.equal(world.pass().progress, 'all links are encrypted: configuring nodes to require TLS');
   world.mode = 'Disabled';
-  assert.match(world.pass().progress ?? '', /^nodes are told to accept links without TLS/);
-  const back = 'nodes go without TLS when all accept that: ';
-  assert.equal(world.pass().progress, `${back}what was before has 30 s to end`, 'a node may have read in between that TLS is required');
+  assert.match(world.pass().progress ?? '', /^configuring nodes to accept links without TLS/);
+  const back = 'waiting to disable TLS until all nodes accept links without it: ';
+  assert.equal(
+    world.pass().progress,
+    `${back}allowing 30 s for earlier connections to close`,
+    'a node may have read in between that TLS is required',
+  );
 });
 
 test('a certificate that cannot be used changes nothing, and is used when it is mended', () => {

@@ -66,7 +66,7 @@ test('each gate that is shut is the reason in status', () => {
   assert.equal(reason(unready), 'SetsWouldLoseWrites');
   assert.equal(
     planPass(unready).status.rollout?.blockedMessage,
-    'set 0: without node-3 2 of 4 slots stay, 3 must; away besides: member 1, whose node has no storage pod that is ready',
+    'set 0: without node-3, 2 of 4 slots remain and 3 are required; also unavailable: member 1, whose node has no ready storage pod',
   );
   assert.equal(reason(withNewPod({ readySinceMs: NOW_MS - 29_000 })), 'SetsWouldLoseWrites');
   assert.equal(reason(withNewPod({ readySinceMs: NOW_MS - 30_000 })), undefined);
@@ -151,7 +151,7 @@ test('a set with nothing to spare on W slots restarts once all of it is whole, a
   assert.equal(reason(healing), 'TooFewSpareShards');
   assert.match(
     planPass(healing).status.rollout?.blockedMessage ?? '',
-    /a version may have 6 shards, 2 of them on node-3, and needs 5 \(slot \d is Healing; slot \d is Healing\)/,
+    /an object may have only 6 shards, 2 of them on node-3, and needs 5 \(slot \d is Healing; slot \d is Healing\)/,
   );
   const whole = { ...ready, answers: answersOf(ready.cluster.status, { away: new Set(), nowMs: NOW_MS }) };
   assert.deepEqual(deletions(whole), ['uid-node-3']);

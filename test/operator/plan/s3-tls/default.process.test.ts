@@ -86,7 +86,7 @@ test('a resource may ask for it at any time: a running cluster goes on, a new on
   assert.equal(condition(waiting.status, 'CertificatesValid'), 'Unknown CertificateRequested');
   assert.ok(passes({ ...fresh, secrets: [...fresh.secrets, issue(waiting)] }, 3).cluster.status.members);
   const without = planPass(place(fresh, false));
-  assert.match(message(without.status, 'CertificatesValid'), /names no Secret with a certificate, and cert-manager.* is not installed/);
+  assert.match(message(without.status, 'CertificatesValid'), /is not set, and cert-manager.* is not installed/);
 });
 
 test("cert-manager is not let loose on somebody's Secret, nor are nodes that know no TLS told of it", () => {
@@ -95,7 +95,7 @@ test("cert-manager is not let loose on somebody's Secret, nor are nodes that kno
   assert.equal(isRequested(taken), true);
   const foreign = { ...chosen, secrets: [...chosen.secrets, { ...issue(planPass(chosen)), labels: {} }] };
   assert.equal(isRequested(foreign), false);
-  assert.match(message(planPass(foreign).status, 'CertificatesValid'), /sample-s3-tls exists and is not from a request of this resource/);
+  assert.match(message(planPass(foreign).status, 'CertificatesValid'), /sample-s3-tls exists and was not requested by this resource/);
   const config = { hash: '', epoch: 1, restartKeys: [], refusal: '' };
   for (const older of [config, { ...config, later: { hash: '', ignored: ['s3_tls'] } }]) {
     const answers = new Map([[0, { info: undefined, view: undefined, error: undefined, config: older }]]);

@@ -94,14 +94,17 @@ test('a running cluster comes to require TLS of clients and goes back, and no po
   const accept = planPass(snapshot);
   assert.equal(tableOf(accept)?.mode, 'accept');
   checkFiles(accept);
-  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: nodes are told to serve S3 clients with TLS and without');
+  assert.equal(condition(accept.status, 'Reconciling'), 'True SwitchingTls: configuring nodes to serve S3 clients with and without TLS');
   assert.deepEqual(accept.status.certificates, [{ name: 'lake-s3', notAfter: '2099-01-01T00:00:00Z' }]);
   assert.match(accept.status.endpoints?.s3 ?? '', /^http:/);
 
   // Until every node takes TLS, none refuses what comes without.
   const waiting = planPass(carried(snapshot, accept, { read: false }));
   assert.equal(tableOf(waiting)?.mode, 'accept');
-  assert.match(condition(waiting.status, 'Reconciling'), /^True SwitchingTls: S3 clients may come with TLS and without, until .* member 0/);
+  assert.match(
+    condition(waiting.status, 'Reconciling'),
+    /^True SwitchingTls: waiting until all nodes accept S3 clients with and without TLS: .* member 0/,
+  );
   const older = planPass(carried(snapshot, accept, { read: true, ignored: ['s3_tls'] }));
   assert.equal(tableOf(older)?.mode, 'accept', 'an older node knows no such table');
 

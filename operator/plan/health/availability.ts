@@ -1,8 +1,8 @@
 /**
- * Which members are away, and what the sets of a member have left if it goes too.
+ * Which members are unavailable, and how many slots the sets of a member retain without it.
  *
- * Each set is looked at by itself, so a broken member holds back only those that share a set with it. A slot counts as available while its
- * drive serves and lacks nothing, and its node is not about to go.
+ * Each set is evaluated separately, so a failed member blocks only the members that share a set with it. A slot is available if its drive
+ * is serving and fully redundant, and its node is not about to be drained.
  */
 import type { Coding } from '../../../node/layout/quorum.ts';
 import type { LayoutStatus } from '../../api/status.ts';
@@ -10,15 +10,17 @@ import { isLost, whyLeaving } from './machine.ts';
 import type { MemberFacts } from './members.ts';
 import type { SetHealth } from './sets.ts';
 
-/** Why a member counts as away with all of its slots; undefined if it is there. */
-export function whyAway(facts: MemberFacts, from: { readonly nowMs: number; readonly minReadySeconds: number }): string | undefined {
+/** Why all slots of a member count as unavailable; undefined if the member is available. */
+export function whyUnavailable(facts: MemberFacts, from: { readonly nowMs: number; readonly minReadySeconds: number }): string | undefined {
   const { node, pod } = facts;
   if (isLost(facts)) return node === undefined ? 'does not exist' : 'is not Ready';
   const leaving = whyLeaving(node);
   if (leaving !== undefined) return leaving;
-  if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'has no storage pod that is ready';
+  if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'has no ready storage pod';
   const readyMs = from.nowMs - (pod.readySinceMs ?? from.nowMs);
-  return readyMs < from.minReadySeconds * 1000 ? `has a storage pod that is ready for less than ${from.minReadySeconds} s` : undefined;
+  return readyMs < from.minReadySeconds * 1000
+    ? `has a storage pod that has been ready for less than ${from.minReadySeconds} s`
+    : undefined;
 }
 
 /** A set without one member. */
@@ -41,8 +43,8 @@ export function setsWithout(
   from: {
     readonly layout: LayoutStatus;
     readonly sets: readonly SetHealth[];
-    /** Why members are away, by id. */
-    readonly away: ReadonlyMap<number, string>;
+    /** Why members are unavailable, by ID. */
+    readonly unavailable: ReadonlyMap<number, string>;
   },
 ): Remainder[] {
   const prefix = `${target.member.id}/`;
@@ -55,11 +57,11 @@ export function setsWithout(
     const missing: string[] = [];
     for (const [id, { length }] of slots) {
       if (id === target.member.id) continue;
-      const why = from.away.get(id);
-      const there = why === undefined ? (health?.whole[id] ?? 0) : 0;
-      left += there;
+      const why = from.unavailable.get(id);
+      const available = why === undefined ? (health?.whole[id] ?? 0) : 0;
+      left += available;
       if (why !== undefined) missing.push(`member ${id}, whose node ${why}`);
-      else if (there < length) missing.push(`${length - there} of ${length} drives of member ${id}`);
+      else if (available < length) missing.push(`${length - available} of ${length} drives of member ${id}`);
     }
     return [{ id: set.id, coding: set, health, size: set.slots.length, own, left, missing }];
   });

@@ -1,20 +1,20 @@
-/** What a resource asks for between S3 clients and nodes, and which Secret holds the certificate for it. */
+/** The desired S3 TLS mode of a resource, and the Secret that holds its certificate. */
 import type { OpenLakeCluster } from '../api/cluster.ts';
 
-export type S3TlsWish =
+export type DesiredS3Tls =
   | { readonly kind: 'off' }
   | {
       readonly kind: 'on';
       readonly isRequired: boolean;
       readonly secretName: string;
-      /** Whether the operator has cert-manager make the Secret. */
+      /** Whether the operator requests the Secret from cert-manager. */
       readonly isRequested: boolean;
-      /** Whether the resource does not say it: TLS is then an offer, for which no node waits. */
+      /** Whether TLS is enabled by default and not by the spec. No node then waits for the certificate. */
       readonly isDefault: boolean;
     };
 
-/** `isDefault` is what was decided when the cluster was new, for a resource that does not say what it wants. */
-export function s3TlsWish({ spec, metadata }: OpenLakeCluster, isDefault: boolean): S3TlsWish {
+/** `isDefault`: the decision recorded at cluster creation, for a resource that does not specify TLS. */
+export function desiredS3Tls({ spec, metadata }: OpenLakeCluster, isDefault: boolean): DesiredS3Tls {
   const { mode, secretRef, issuerRef } = spec.tls.s3;
   const isSilent = mode === 'Auto' && secretRef === undefined && issuerRef === undefined;
   if (mode === 'Disabled' || (isSilent && !isDefault)) return { kind: 'off' };
