@@ -12,7 +12,7 @@ pub mod reserve;
 pub mod stage;
 
 use crate::acceptor::contention_queue::ContentionQueue;
-use crate::capacity::Capacity;
+use crate::capacity::{Capacity, RecordParts};
 use crate::collections::table::Table;
 use crate::device::io::DriveIo;
 use crate::format::AcceptorState;
@@ -24,7 +24,7 @@ use crate::protocol::{Ballot, Key};
 use crate::repair::gaps::Gaps;
 use crate::shards::read::ShardReader;
 use crate::shards::stage::ShardStager;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -61,23 +61,17 @@ pub(crate) struct Acceptor {
 
 impl Acceptor {
     /// Nothing promised yet. `queues`: prepares of a contended key wait for each other.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, index, capacity): (&Rc<LogWriter>, &Rc<OpenIndex>, &Rc<Capacity>),
-        (reader, marks): (&Rc<ShardReader>, &Rc<Marks>),
-        queues: bool,
-    ) -> Acceptor {
+    pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>, marks: &Rc<Marks>, queues: bool) -> Acceptor {
         Acceptor {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
-            log: log.clone(),
-            index: index.clone(),
-            capacity: capacity.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
+            log: records.log.clone(),
+            index: records.index.clone(),
+            capacity: records.capacity.clone(),
             reader: reader.clone(),
-            stager: ShardStager::new(runtime, (io, health, volume), (log, capacity)),
+            stager: ShardStager::new(device, records.log, records.capacity),
             marks: marks.clone(),
             state: Cell::default(),
             durable_bound: Cell::new(0),

@@ -12,11 +12,19 @@ use crate::health::Health;
 use crate::index::OpenIndex;
 use crate::log::writer::LogWriter;
 use crate::space::{Claim, Supply};
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
+
+/// The components that every writer of records needs.
+#[derive(Clone, Copy)]
+pub(crate) struct RecordParts<'parts> {
+    pub log: &'parts Rc<LogWriter>,
+    pub index: &'parts Rc<OpenIndex>,
+    pub capacity: &'parts Rc<Capacity>,
+}
 
 /// Space as those see it who want some.
 pub(crate) struct Capacity {
@@ -42,17 +50,12 @@ pub(crate) struct Capacity {
 
 impl Capacity {
     /// No prepare waits yet. `is_eager`: always clean, never pause.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, index): (&Rc<LogWriter>, &Rc<OpenIndex>),
-        is_eager: bool,
-    ) -> Capacity {
+    pub fn new(device: DeviceParts, log: &Rc<LogWriter>, index: &Rc<OpenIndex>, is_eager: bool) -> Capacity {
         Capacity {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
             log: log.clone(),
             index: index.clone(),
             unreadable: RefCell::default(),

@@ -13,7 +13,7 @@ pub mod retained;
 pub mod write;
 
 use crate::acceptor::Acceptor;
-use crate::capacity::Capacity;
+use crate::capacity::{Capacity, RecordParts};
 use crate::checkpoint::retained::{Retained, RootBase};
 use crate::device::io::DriveIo;
 use crate::device::roots::Roots;
@@ -24,7 +24,7 @@ use crate::log::writer::LogWriter;
 use crate::marks::Marks;
 use crate::protocol::Answer;
 use crate::space::ExtentSet;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use futures_util::future::{Either, select};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
@@ -69,21 +69,15 @@ pub(crate) struct Checkpoints {
 
 impl Checkpoints {
     /// Nothing known yet.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, index, capacity): (&Rc<LogWriter>, &Rc<OpenIndex>, &Rc<Capacity>),
-        (marks, acceptor): (&Rc<Marks>, &Rc<Acceptor>),
-        roots: Roots,
-    ) -> Checkpoints {
+    pub fn new(device: DeviceParts, records: RecordParts, marks: &Rc<Marks>, acceptor: &Rc<Acceptor>, roots: Roots) -> Checkpoints {
         Checkpoints {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
-            log: log.clone(),
-            index: index.clone(),
-            capacity: capacity.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
+            log: records.log.clone(),
+            index: records.index.clone(),
+            capacity: records.capacity.clone(),
             marks: marks.clone(),
             acceptor: acceptor.clone(),
             roots,

@@ -11,8 +11,8 @@ pub mod evacuate;
 pub mod merges;
 pub mod relocate;
 
-use crate::capacity::Capacity;
 use crate::capacity::pace::{Pace, Work};
+use crate::capacity::{Capacity, RecordParts};
 use crate::device::io::DriveIo;
 use crate::health::Health;
 use crate::health::counter::Counter;
@@ -21,7 +21,7 @@ use crate::log::writer::LogWriter;
 use crate::marks::Marks;
 use crate::mutation::{Mutation, is_on};
 use crate::shards::read::ShardReader;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use futures_util::future::select;
 use openlake_io::Runtime;
 use std::pin::pin;
@@ -51,20 +51,15 @@ pub(crate) struct Cleaner {
 
 impl Cleaner {
     /// Nothing was cleaned yet.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, index, capacity): (&Rc<LogWriter>, &Rc<OpenIndex>, &Rc<Capacity>),
-        (reader, marks): (&Rc<ShardReader>, &Rc<Marks>),
-    ) -> Cleaner {
+    pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>, marks: &Rc<Marks>) -> Cleaner {
         Cleaner {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
-            log: log.clone(),
-            index: index.clone(),
-            capacity: capacity.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
+            log: records.log.clone(),
+            index: records.index.clone(),
+            capacity: records.capacity.clone(),
             reader: reader.clone(),
             marks: marks.clone(),
             moved_records: Counter::default(),

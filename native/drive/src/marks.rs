@@ -7,7 +7,7 @@ pub mod traces;
 pub mod unresolved;
 pub mod waiting;
 
-use crate::capacity::Capacity;
+use crate::capacity::{Capacity, RecordParts};
 use crate::device::io::DriveIo;
 use crate::health::Health;
 use crate::index::OpenIndex;
@@ -16,7 +16,7 @@ use crate::marks::waiting::{Backlog, SWEEP_LENGTH, WaitingMarks};
 use crate::protocol::Key;
 use crate::shards::read::ShardReader;
 use crate::versions::{Entry, ReplacedManifests};
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, VecDeque};
@@ -48,20 +48,15 @@ pub(crate) struct Marks {
 
 impl Marks {
     /// None yet.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, index, capacity): (&Rc<LogWriter>, &Rc<OpenIndex>, &Rc<Capacity>),
-        reader: &Rc<ShardReader>,
-    ) -> Marks {
+    pub fn new(device: DeviceParts, records: RecordParts, reader: &Rc<ShardReader>) -> Marks {
         Marks {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
-            log: log.clone(),
-            index: index.clone(),
-            capacity: capacity.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
+            log: records.log.clone(),
+            index: records.index.clone(),
+            capacity: records.capacity.clone(),
             reader: reader.clone(),
             waiting: RefCell::default(),
             unresolved: RefCell::default(),

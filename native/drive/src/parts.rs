@@ -7,7 +7,7 @@ pub mod memory;
 pub mod status;
 
 use crate::acceptor::Acceptor;
-use crate::capacity::Capacity;
+use crate::capacity::{Capacity, RecordParts};
 use crate::checkpoint::{Checkpoints, LOG_BYTES_BETWEEN};
 use crate::cleaner::Cleaner;
 use crate::device::io::DriveIo;
@@ -25,7 +25,7 @@ use crate::ownership::Ownership;
 use crate::queries::Queries;
 use crate::repair::queue::RepairQueue;
 use crate::shards::read::ShardReader;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::rc::Rc;
 
@@ -52,44 +52,55 @@ pub(crate) struct Parts {
     pub ownership: Rc<Ownership>,
 }
 
+/// A device whose superblock and roots have been read.
+pub(crate) struct OpenedDevice {
+    pub io: DriveIo,
+    pub roots: Roots,
+    pub storage: Storage,
+}
+
 impl Parts {
     /// A drive of which nothing is known yet but where it lies.
-    pub fn new(
-        runtime: &Runtime,
-        options: &DriveOptions,
-        tuning: &Tuning,
-        superblock: Superblock,
-        (io, roots, storage): (DriveIo, Roots, Storage),
-    ) -> Rc<Parts> {
+    pub fn new(runtime: &Runtime, options: &DriveOptions, tuning: &Tuning, superblock: Superblock, opened: OpenedDevice) -> Rc<Parts> {
         let Superblock {
             salt, geometry, identity, ..
         } = superblock;
+        let OpenedDevice { io, roots, storage } = opened;
         let drive = identity.drive;
         let seed = DriveSeed { salt, drive };
         let health = Rc::new(Health::new(io.counters().clone()));
         let io = Rc::new(io);
         let volume = Rc::new(Volume::new(runtime, &io, &health));
+        let device = DeviceParts {
+            runtime,
+            io: &io,
+            health: &health,
+            volume: &volume,
+        };
         let log = Log::new(seed, geometry.segment_bytes, LogEnd::before_first(0), AcceptorState::default());
-        let log = Rc::new(LogWriter::new(runtime, &io, &health, &volume, seed, log));
+        let log = Rc::new(LogWriter::new(device, seed, log));
         let due = CheckpointDue::new(tuning.log_bytes_between_checkpoints.unwrap_or(LOG_BYTES_BETWEEN));
         let index = Index::new(options.index_bytes);
-        let index = Rc::new(OpenIndex::new(runtime, &io, &health, &volume, salt, index, due));
-        let below = (&io, &health, &volume);
+        let index = Rc::new(OpenIndex::new(device, salt, index, due));
         let is_eager = tuning.clean_always.unwrap_or(false);
-        let capacity = Rc::new(Capacity::new(runtime, below, (&log, &index), is_eager));
+        let capacity = Rc::new(Capacity::new(device, &log, &index, is_eager));
         let repairs = Rc::new(RepairQueue::default());
-        let reader = Rc::new(ShardReader::new(runtime, below, (salt, options.cache_bytes), &repairs));
-        let rows = (&log, &index, &capacity);
-        let marks = Rc::new(Marks::new(runtime, below, rows, &reader));
+        let reader = Rc::new(ShardReader::new(device, salt, options.cache_bytes, &repairs));
+        let records = RecordParts {
+            log: &log,
+            index: &index,
+            capacity: &capacity,
+        };
+        let marks = Rc::new(Marks::new(device, records, &reader));
         let queues = !tuning.without_contention_queue.unwrap_or(false);
-        let acceptor = Rc::new(Acceptor::new(runtime, below, rows, (&reader, &marks), queues));
+        let acceptor = Rc::new(Acceptor::new(device, records, &reader, &marks, queues));
         let parts = Rc::new(Parts {
             runtime: runtime.clone(),
             storage,
             rebuilding: Rebuilding::default(),
-            queries: Queries::new((&io, &volume), &index, &reader, &acceptor),
-            cleaner: Rc::new(Cleaner::new(runtime, below, rows, (&reader, &marks))),
-            checkpoints: Rc::new(Checkpoints::new(runtime, below, rows, (&marks, &acceptor), roots)),
+            queries: Queries::new(device, &index, &reader, &acceptor),
+            cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks)),
+            checkpoints: Rc::new(Checkpoints::new(device, records, &marks, &acceptor, roots)),
             ownership: Rc::new(Ownership::new(&io, &index, &acceptor, identity)),
             io,
             health,

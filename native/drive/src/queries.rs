@@ -14,7 +14,7 @@ use crate::device::io::DriveIo;
 use crate::index::OpenIndex;
 use crate::queries::part_reads::PartReads;
 use crate::shards::read::ShardReader;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use std::rc::Rc;
 
 /// Answers from the index, with what the acceptor knows beside it.
@@ -29,15 +29,10 @@ pub(crate) struct Queries {
 
 impl Queries {
     /// Over these parts.
-    pub fn new(
-        (io, volume): (&Rc<DriveIo>, &Rc<Volume>),
-        index: &Rc<OpenIndex>,
-        reader: &Rc<ShardReader>,
-        acceptor: &Rc<Acceptor>,
-    ) -> Queries {
+    pub fn new(device: DeviceParts, index: &Rc<OpenIndex>, reader: &Rc<ShardReader>, acceptor: &Rc<Acceptor>) -> Queries {
         Queries {
-            io: io.clone(),
-            volume: volume.clone(),
+            io: device.io.clone(),
+            volume: device.volume.clone(),
             index: index.clone(),
             reader: reader.clone(),
             acceptor: acceptor.clone(),

@@ -22,6 +22,15 @@ use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::io;
 use std::rc::Rc;
 
+/// The components that every layer above the volume is built on.
+#[derive(Clone, Copy)]
+pub(crate) struct DeviceParts<'parts> {
+    pub runtime: &'parts Runtime,
+    pub io: &'parts Rc<DriveIo>,
+    pub health: &'parts Rc<Health>,
+    pub volume: &'parts Rc<Volume>,
+}
+
 /// The space of one drive, and those who hold it beside the rows.
 pub(crate) struct Volume {
     runtime: Runtime,

@@ -95,8 +95,7 @@ async fn write(runtime: &Runtime, drive: &Drive, writer: u64, most: &[Cell<u64>;
 #[test]
 fn the_process_stays_within_the_budget_of_its_drive() {
     let Some(before) = resident_bytes() else {
-        eprintln!("not run: this system has no /proc");
-        return;
+        return openlake_io::skip_test("this system has no /proc");
     };
     let folder = std::env::temp_dir().join(format!("openlake-memory-{}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("a directory for the test");

@@ -36,7 +36,7 @@ impl LoopDevice {
                 std::fs::remove_file(&file).ok();
                 let is_root = Command::new("id").arg("-u").output().is_ok_and(|id| id.stdout == b"0\n");
                 assert!(!is_root || block_bytes > 4096, "losetup failed for root: {other:?}");
-                eprintln!("not run: a loop device needs root, and one with large blocks Linux 6.15");
+                openlake_io::skip_test("a loop device needs root, and one with large blocks Linux 6.15");
                 None
             }
         }

@@ -1,7 +1,7 @@
-//! How an encrypted payload is laid out.
+//! Layout of an encrypted payload.
 //!
-//! The plaintext is cut into chunks of 64 KiB; the last one may be shorter. Each is encrypted by itself, with a tag of 16 bytes behind it, so
-//! a range is read without the bytes before it. A payload without bytes stays empty.
+//! The plaintext is split into chunks of 64 KiB; the last one may be shorter. Each is encrypted separately and followed by a 16-byte tag,
+//! so a range can be read without the preceding bytes. An empty payload stays empty.
 
 /// Plaintext of all chunks but the last.
 pub const CHUNK_BYTES: usize = 64 << 10;
@@ -22,7 +22,7 @@ pub struct SealedSpan {
     /// Where it begins in the encrypted payload, and how many bytes to read from there.
     pub first: u64,
     pub length: u64,
-    /// Bytes of the first chunk that stand before the range.
+    /// Bytes of the first chunk that precede the range.
     pub skip: u64,
 }
 

@@ -1,7 +1,7 @@
-//! The key of one payload.
+//! The data key of one payload.
 //!
-//! AES-256-GCM. A nonce is the chunk's number and whether it is the last one, so chunks can't change places, and a payload can't be cut short
-//! unnoticed. No two payloads have the same key: each part of an upload derives one of its own.
+//! AES-256-GCM. A nonce is the chunk's number and whether it is the last one, so chunks can't be reordered, and a payload can't be
+//! truncated undetected. No two payloads have the same key: each part of an upload derives its own.
 
 use crate::chunks::TAG_BYTES;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -52,7 +52,7 @@ impl DataKey {
     pub(crate) fn bytes(&self) -> &[u8; 32] {
         &self.bytes
     }
-    /// Encrypts a chunk where it lies, and appends its tag.
+    /// Encrypts a chunk in place, and appends its tag.
     pub fn seal(&self, chunk: u64, is_last: bool, bytes: &mut Vec<u8>) {
         seal(&self.cipher, nonce_of(chunk, is_last), &[], bytes);
     }

@@ -1,5 +1,5 @@
-//! The data key of an object, encrypted ("wrapped") by a key that lies somewhere else. It is a text in the object's metadata, with blanks
-//! between its words:
+//! Envelope encryption: an object's data key, wrapped by a key that is stored elsewhere. It is a text of space-separated words in the
+//! object's metadata:
 //!
 //! ```text
 //! 2 master ID WRAPPED            by the master key ID of the cluster
@@ -8,8 +8,8 @@
 //! ```
 //!
 //! `WRAPPED` is base64: salt 20, nonce 12, data key 32, tag 16. The key that wraps is derived from the named key and the random salt
-//! (HKDF-Expand with SHA-256, RFC 5869), so it wraps this one data key. The tag also covers the object's place, so that nobody who can write
-//! to drives gives an object the content of another one.
+//! (HKDF-Expand with SHA-256, RFC 5869), so it wraps this one data key. The tag also covers the object's location, so write access to
+//! drives is not enough to swap the contents of objects.
 //!
 //! Form `1` has no salt, and the named key wraps. AES-GCM allows 2^32 such uses of a key with random nonces (NIST SP 800-38D, 8.3).
 
@@ -90,7 +90,7 @@ impl Envelope {
             Wrapping::Service { name, sealed } => format!("{form} {SERVICE} {name} {sealed} {wrapped}"),
         }
     }
-    /// Whether a text is an envelope that only the customer's key opens. Most are not, as their second word says.
+    /// Whether a text is an envelope that only the customer's key opens. Most are not, which their second word shows.
     pub fn needs_customer(text: &str) -> bool {
         text.split(' ').nth(1) == Some(CUSTOMER) && Envelope::parse(text).is_some()
     }

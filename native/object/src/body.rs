@@ -1,4 +1,4 @@
-//! Bodies on their way through a node: memory for them, what goes with them, and how they are cut into stripes.
+//! Request and response bodies: their memory, encryption, and division into stripes.
 
 pub(crate) mod checksum_kind;
 pub(crate) mod encryption;

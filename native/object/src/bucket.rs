@@ -1,4 +1,4 @@
-//! Buckets: their records, and what a node remembers of them.
+//! Buckets: their records, and a node's cache of them.
 
 pub(crate) mod access;
 pub(crate) mod buckets;

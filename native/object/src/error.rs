@@ -1,8 +1,8 @@
-//! How an operation can fail.
+//! Errors of operations.
 
 use std::fmt;
 
-/// What clients are told (docs/concepts/consistency.md, "Response semantics").
+/// Errors as clients see them (docs/concepts/consistency.md, "Response semantics").
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreError {
     /// 404 NoSuchBucket.
@@ -26,7 +26,7 @@ pub enum StoreError {
     InvalidRange {
         size: u64,
     },
-    /// 503, nothing was changed: too few drives answered. The text says how many, and why.
+    /// 503, nothing was changed: too few drives answered. The text reports how many, and why.
     Unavailable(String),
     /// 503, outcome unknown.
     Unknown(String),
@@ -34,7 +34,7 @@ pub enum StoreError {
     Busy,
     /// 507: drives are full.
     Full,
-    /// 403, nothing was changed: the bucket's quota has no room. The text says how much there is.
+    /// 403, nothing was changed: the bucket's quota would be exceeded. The text reports quota and usage.
     QuotaExceeded(String),
     /// The body is not what its request promised. Nothing was stored.
     Body(BodyError),
@@ -46,7 +46,7 @@ pub enum StoreError {
     Invalid(String),
 }
 
-/// A version that says that its object was deleted.
+/// A version that marks its object as deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeleteMarker {
     /// Its id, as clients name it.
@@ -59,7 +59,7 @@ pub struct DeleteMarker {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BodyError {
     pub code: &'static str,
-    /// Empty: the code says it all.
+    /// Empty if the code is sufficient.
     pub message: String,
     /// What S3 adds to the error's document for this code, by name.
     pub elements: Vec<(&'static str, String)>,
@@ -87,7 +87,7 @@ impl StoreError {
             other => other,
         }
     }
-    /// The error of an operation that has written something before it failed: it cannot say that it had no effect.
+    /// The error of an operation that wrote something before it failed: it must not be reported as a definite failure.
     pub(crate) fn after_a_write(self) -> StoreError {
         match self {
             StoreError::Unavailable(text) => StoreError::Unknown(text),

@@ -1,6 +1,6 @@
 //! Objects over erasure sets: the coordinator of the per-key protocol (docs/internals/protocol.md), and what S3 needs of it.
 //!
-//! It cannot tell a drive of this node from one of another node, and knows neither HTTP nor XML. Each folder stands on those below it:
+//! It does not distinguish local from remote drives, and knows neither HTTP nor XML. Each folder depends only on those below it:
 //!
 //! ```text
 //!             PUT                                       GET
@@ -18,8 +18,8 @@
 //! set         operation.rs: asks each slot of the key's erasure set, within the deadline
 //! ```
 //!
-//! `list`, `bucket` and `cluster` build on reads and writes; `heal` looks after the drives of this node, and `lifecycle` removes what the rules
-//! of buckets say.
+//! `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, and `lifecycle` applies lifecycle
+//! rules.
 
 #![forbid(unsafe_code)]
 

@@ -1,4 +1,4 @@
-//! Removes what the lifecycle rules of buckets say has to go (docs/operating/lifecycle.md).
+//! Expires objects, versions and uploads by the lifecycle rules of their buckets (docs/operating/lifecycle.md).
 //!
 //! ```text
 //! daily.rs       when a set's buckets are due
@@ -9,7 +9,7 @@
 //! removal.rs     removes exactly what was judged, if the rules are still in force
 //! ```
 //!
-//! The node of a set's first drive that can be reached does this. Two that believe so do the same work, and harm nothing.
+//! The node of a set's first reachable drive does this. If two nodes do it at once, the work is idempotent.
 
 pub(crate) mod daily;
 pub(crate) mod pass;

@@ -1,4 +1,4 @@
-//! Pages of keys in byte order.
+//! Listings: pages of keys in byte order.
 
 mod drive_pages;
 mod open_keys;

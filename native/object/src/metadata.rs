@@ -1,4 +1,4 @@
-//! What an object carries besides its bytes: headers that come back with it, and what else is known of it. Drives keep it as it is.
+//! An object's metadata: the headers that are returned with it, and internal attributes. It is opaque to drives.
 //!
 //! ```text
 //! bytes field
@@ -6,14 +6,14 @@
 //!       pairs              name length 2, name, value length 2, value
 //! ```
 //! A name is that of a header in lower case, or begins with `openlake-`: a tag is `openlake-tag-KEY`, and `openlake-stored-ms` is when an
-//! object was stored whose metadata was changed since. `openlake-version` tells versions of an object apart (`version_id.rs`).
-//! `openlake-restored`, as the first pair, says that the current version also has a noncurrent record: drives count the two as one.
-//! `openlake-initiator` names who initiated a multipart upload.
+//! object was stored whose metadata was changed since. `openlake-version` identifies the version (`version_id.rs`). `openlake-restored`, as
+//! the first pair, indicates that the current version also has a noncurrent record: drives count the two as one. `openlake-initiator` names
+//! who initiated a multipart upload.
 //!
-//! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one changes
-//! no format. Nodes of commit cf78c5e know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. Beside newer nodes, they return other checksums with the
-//! object as they are stored, leave them out of ListParts, and refuse requests that name one. If such a node completes an upload that was
-//! begun with another algorithm, the object has no checksum.
+//! A checksum is a pair as well, like `x-amz-checksum-xxhash3` with its value in base64. So algorithms have no numbers, and a new one
+//! changes no format. Nodes of 0.1.0 know CRC32, CRC32C, CRC64NVME, SHA1 and SHA256. In a cluster with newer nodes, they return other
+//! checksums with the object as they are stored, leave them out of ListParts, and refuse requests that name one. If such a node completes
+//! an upload that was begun with another algorithm, the object has no checksum.
 
 pub(crate) mod info;
 pub(crate) mod object_lock;

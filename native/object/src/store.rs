@@ -92,7 +92,7 @@ pub struct PutTarget {
     pub condition: Condition,
 }
 
-/// An operation under way. Boxed, or each crate that awaits it would compile it again.
+/// An operation in flight. Boxed, or each crate that awaits it would compile it again.
 pub type Pending<'a, T> = LocalBoxFuture<'a, Result<T, StoreError>>;
 
 /// One core's access to the objects of the cluster. Cheap to clone.
@@ -222,7 +222,7 @@ impl Store {
             Ok(ObjectInfo::of(&located.head))
         })
     }
-    /// An object without its body, and where its part lies: (first, length). A plain object is its own part 1. `part`: its number, and
+    /// An object without its body, and the range of its part: (first, length). A plain object is its own part 1. `part`: its number, and
     /// whether its checksum is wanted instead of the object's.
     pub fn part_span<'a>(
         &'a self,
@@ -236,7 +236,7 @@ impl Store {
             Ok((ObjectInfo::of(&head), span))
         })
     }
-    /// Waits for memory for a body that the caller will hold whole.
+    /// Waits for memory for a body that the caller buffers entirely.
     pub fn hold_memory(&self, bytes: u64) -> Pending<'_, HeldMemory> {
         Box::pin(async move { self.coordinator.admit(bytes).await.map(HeldMemory::new) })
     }
@@ -244,8 +244,8 @@ impl Store {
     pub fn put<'a>(&'a self, target: PutTarget, body: &'a mut dyn Body) -> Pending<'a, ObjectInfo> {
         self.put_in_call(target, None, body)
     }
-    /// The same for a call that the client may repeat by itself: if the condition fails because of what an earlier try wrote, this one
-    /// succeeds as that would have.
+    /// The same for a call that the client may retry automatically: if the condition fails because of what an earlier attempt wrote, this
+    /// one succeeds as that would have.
     pub fn put_in_call<'a>(&'a self, target: PutTarget, call: Option<CallMark>, body: &'a mut dyn Body) -> Pending<'a, ObjectInfo> {
         Box::pin(async move {
             check_key(&target.key)?;
@@ -256,7 +256,7 @@ impl Store {
             let (origin, label) = put::put_body(&operation, self.write_id(&target, call), body, &target.condition).await?;
             end_write(&operation);
             let version = target.bucket.versioning.id_of_new(origin);
-            Ok(info_of_label(&label, body.length(), (origin, version)))
+            Ok(info_of_label(&label, body.length(), origin, version))
         })
     }
     /// Deletes an object; also succeeds if there was none. With a condition: only if that holds. Where versions are kept, returns the id of
@@ -264,7 +264,7 @@ impl Store {
     pub fn delete(&self, target: PutTarget) -> Pending<'_, Option<VersionId>> {
         self.delete_in_call(target, None)
     }
-    /// The same for a call that the client may repeat by itself; see [`Store::put_in_call`].
+    /// The same for a call that the client may retry automatically; see [`Store::put_in_call`].
     pub fn delete_in_call(&self, target: PutTarget, call: Option<CallMark>) -> Pending<'_, Option<VersionId>> {
         Box::pin(async move {
             check_key(&target.key)?;
@@ -354,11 +354,11 @@ impl Store {
             supervise::run(&self.healing, options).await;
         })
     }
-    /// How healing stands with each drive of this core.
+    /// The healing status of each drive of this core.
     pub fn heal_status(&self) -> BTreeMap<SlotId, HealStatus> {
         self.healing.statuses.all()
     }
-    /// Number of hints that this core keeps for slots that were away.
+    /// Number of hints that this core holds for slots that were unavailable.
     pub fn hints_held(&self) -> usize {
         self.coordinator.hints.held()
     }
@@ -382,7 +382,7 @@ fn check_key(key: &Bytes) -> Result<(), StoreError> {
     )))
 }
 
-fn info_of_label(label: &Label, size: u64, (origin, version_id): (Ballot, VersionId)) -> ObjectInfo {
+fn info_of_label(label: &Label, size: u64, origin: Ballot, version_id: VersionId) -> ObjectInfo {
     ObjectInfo {
         size,
         etag: label.etag,

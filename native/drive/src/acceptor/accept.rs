@@ -87,7 +87,7 @@ impl Acceptor {
                     Err(answer) => return answer,
                 }
             }
-            match self.append_record(&key, &record, bytes, (InsertPosition::Newest, claim)) {
+            match self.append_record(&key, &record, bytes, InsertPosition::Newest, claim) {
                 Err(needed) if needed > self.log.borrow().record_limit_bytes() => {
                     return Answer::Failed(format!("a record of {needed} bytes does not fit into a log batch"));
                 }
@@ -123,7 +123,8 @@ impl Acceptor {
         key: &Key,
         record: &Record,
         bytes: &ShardPayload,
-        (position, claim): (InsertPosition, Claim),
+        position: InsertPosition,
+        claim: Claim,
     ) -> Result<u64, usize> {
         let kind = match (record.kind, &bytes.extents) {
             (Kind::Tombstone, _) => RecordType::Delete,

@@ -85,7 +85,7 @@ impl Acceptor {
                     Err(answer) => return answer,
                 }
             }
-            match self.append_record(&key, &record, &bytes, (place, claim)) {
+            match self.append_record(&key, &record, &bytes, place, claim) {
                 Err(needed) if needed > self.log.borrow().record_limit_bytes() => {
                     return Answer::Failed(format!("a record of {needed} bytes does not fit into a log batch"));
                 }

@@ -27,7 +27,7 @@ impl Acceptor {
     }
     /// The same by the key's parts.
     pub fn backfilling_of_name(&self, bucket: u64, space: Space, name: &[u8]) -> Option<Ballot> {
-        self.gaps.unknown_of((bucket, space, name), self.state.get().backfilling)
+        self.gaps.unknown_of(bucket, space, name, self.state.get().backfilling)
     }
     /// Whether some key of a space up to `to` (`None`: its end) is backfilling, given that what lies before is asked for too.
     pub fn is_backfilling_in(&self, bucket: u64, space: Space, to: Option<&Bytes>) -> bool {

@@ -14,7 +14,7 @@ use crate::index::run_key::encode_key;
 use crate::index::run_writer::RunWriter;
 use crate::protocol::{Answer, Key};
 use crate::signal::Signal;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use bytes::Bytes;
 use openlake_io::Runtime;
 use std::cell::{Cell, Ref, RefCell, RefMut};
@@ -43,20 +43,12 @@ pub(crate) struct OpenIndex {
 
 impl OpenIndex {
     /// An empty index.
-    pub fn new(
-        runtime: &Runtime,
-        io: &Rc<DriveIo>,
-        health: &Rc<Health>,
-        volume: &Rc<Volume>,
-        salt: u64,
-        index: Index,
-        due: CheckpointDue,
-    ) -> OpenIndex {
+    pub fn new(device: DeviceParts, salt: u64, index: Index, due: CheckpointDue) -> OpenIndex {
         OpenIndex {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
             salt,
             index: RefCell::new(index),
             runs_bytes: Cell::new(0),
@@ -182,8 +174,8 @@ impl OpenIndex {
     }
     /// Whether a checkpoint, or at least a root, is to be written.
     pub fn is_checkpoint_due(&self) -> bool {
-        let is_untold = self.is_damaged.get() && !self.is_damage_reported.get();
-        is_untold || self.due.is_due() || self.rows_overflow()
+        let is_unreported = self.is_damaged.get() && !self.is_damage_reported.get();
+        is_unreported || self.due.is_due() || self.rows_overflow()
     }
     /// Lets the task of checkpoints look whether one is due; `bytes` of log were written.
     pub fn note_log(&self, bytes: usize) {
@@ -195,7 +187,7 @@ impl OpenIndex {
     /// Begins a run of about `expected_entries` (`level` as in [`Run`]), which takes no segment when only `withheld_segments` are free.
     pub fn begin_run(&self, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
         let run = self.runtime.random_u64();
-        RunWriter::new(&self.volume, (self.salt, run), level, expected_entries, withheld_segments)
+        RunWriter::new(&self.volume, self.salt, run, level, expected_entries, withheld_segments)
     }
     /// After a run was installed: rows are clean that were not, and there may be something to merge.
     pub fn runs_installed(&self) {

@@ -9,7 +9,7 @@ use crate::log::batch::SealedBatch;
 use crate::protocol::Answer;
 use crate::signal::Signal;
 use crate::versions::Effect;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::{Durability, Instant, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::collections::HashSet;
@@ -48,19 +48,12 @@ pub(crate) struct LogWriter {
 
 impl LogWriter {
     /// Writes nothing before [`LogWriter::run`].
-    pub fn new(
-        runtime: &Runtime,
-        io: &Rc<DriveIo>,
-        health: &Rc<Health>,
-        volume: &Rc<Volume>,
-        seed: DriveSeed,
-        log: Log<Effect>,
-    ) -> LogWriter {
+    pub fn new(device: DeviceParts, seed: DriveSeed, log: Log<Effect>) -> LogWriter {
         LogWriter {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
             seed,
             log: RefCell::new(log),
             has_work: Cell::new(false),

@@ -3,7 +3,7 @@
 //! Names rise. [`RowPacker`] keeps that order, and bytes from elsewhere are refused where they break it.
 
 use crate::protocol::key_state::ScanRow;
-use crate::protocol::state_codec::{STATE_MIN_BYTES, StateView, put_state, take_bytes, take_state};
+use crate::protocol::state_codec::{StateView, put_state, take_bytes, take_state};
 use bytes::Bytes;
 use std::ops::Range;
 
@@ -23,9 +23,6 @@ pub struct RowView<'page> {
 }
 
 impl ScanRows {
-    /// The fewest bytes of a row.
-    pub const ROW_MIN_BYTES: usize = 4 + STATE_MIN_BYTES;
-
     /// Number of rows.
     pub fn len(&self) -> usize {
         self.count

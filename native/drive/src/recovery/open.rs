@@ -11,7 +11,7 @@ use crate::format::{AcceptorState, Root, STATE_RECORD_BYTES};
 use crate::health::counters::Counters;
 use crate::health::state::{Concern, DriveState, OpenError};
 use crate::log::append::Log;
-use crate::parts::Parts;
+use crate::parts::{OpenedDevice, Parts};
 use crate::recovery::format_blank;
 use crate::recovery::recover::{RecoveredDrive, known_state, recover_drive};
 use crate::recovery::replay::{next_state, unresolved};
@@ -46,7 +46,8 @@ impl Handover {
     /// Waits for a step of the opening, as long as the others can.
     async fn wait<T>(
         self,
-        (runtime, path): (&Runtime, &Path),
+        runtime: &Runtime,
+        path: &Path,
         timeout: Duration,
         step: impl Future<Output = Result<T, OpenError>>,
     ) -> Result<T, OpenError> {
@@ -146,13 +147,15 @@ async fn located(
     tuning: Tuning,
     handover: Handover,
 ) -> Result<(Rc<Parts>, Vec<Root>), OpenError> {
-    let place = (runtime, options.path.as_path());
-    let (mut location, contents) = handover.wait(place, TIMEOUT, Location::open(runtime, options)).await?;
+    let path = options.path.as_path();
+    let (mut location, contents) = handover.wait(runtime, path, TIMEOUT, Location::open(runtime, options)).await?;
     if contents == Contents::Blank {
         let format = format_blank::format(runtime, location, options, tuning);
-        location = handover.wait(place, FORMAT_TIMEOUT, format).await?;
+        location = handover.wait(runtime, path, FORMAT_TIMEOUT, format).await?;
     }
-    handover.wait(place, TIMEOUT, identified(runtime, options, tuning, location)).await
+    handover
+        .wait(runtime, path, TIMEOUT, identified(runtime, options, tuning, location))
+        .await
 }
 
 /// The same of a home that holds a drive.
@@ -169,7 +172,7 @@ async fn identified(
     let io = io.await.map_err(failed)?;
     let roots = io.location().roots(&superblock.geometry).await.map_err(failed)?;
     let (roots, found) = Roots::open(roots, superblock.salt).await;
-    let parts = Parts::new(runtime, options, &tuning, superblock, (io, roots, storage));
+    let parts = Parts::new(runtime, options, &tuning, superblock, OpenedDevice { io, roots, storage });
     Ok((parts, found))
 }
 

@@ -33,7 +33,7 @@ pub struct HealProgress {
 impl Gaps {
     /// For ballots up to this, a record of the key that the drive lacks is unknown rather than absent. `backfilling`: the ballot that the drive
     /// as a whole is backfilling up to.
-    pub fn unknown_of(&self, (bucket, space, name): (u64, Space, &[u8]), backfilling: Option<Ballot>) -> Option<Ballot> {
+    pub fn unknown_of(&self, bucket: u64, space: Space, name: &[u8], backfilling: Option<Ballot>) -> Option<Ballot> {
         let unrecoverable = self.unrecoverable.unknown_of(bucket, space, name);
         let Some(backfilling) = backfilling else {
             return unrecoverable;

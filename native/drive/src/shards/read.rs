@@ -9,7 +9,7 @@ use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Block, ShardBytes};
 use crate::repair::queue::RepairQueue;
 use crate::versions::Entry;
-use crate::volume::Volume;
+use crate::volume::{DeviceParts, Volume};
 use bytes::{Bytes, BytesMut};
 use openlake_checksum::crc64;
 use openlake_io::Runtime;
@@ -40,17 +40,12 @@ pub(crate) struct ShardReader {
 
 impl ShardReader {
     /// Nothing is in memory yet. Damaged blocks are noted in `repairs`.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (salt, cache_bytes): (u64, u64),
-        repairs: &Rc<RepairQueue>,
-    ) -> ShardReader {
+    pub fn new(device: DeviceParts, salt: u64, cache_bytes: u64, repairs: &Rc<RepairQueue>) -> ShardReader {
         ShardReader {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
             salt,
             cache: RefCell::new(Cache::new(cache_bytes)),
             repairs: repairs.clone(),

@@ -7,8 +7,8 @@ use crate::health::Health;
 use crate::log::writer::LogWriter;
 use crate::protocol::Answer;
 use crate::space::Claim;
-use crate::volume::Volume;
 use crate::volume::staged::{StagePart, Staged};
+use crate::volume::{DeviceParts, Volume};
 use openlake_io::Runtime;
 use std::rc::Rc;
 
@@ -29,16 +29,12 @@ pub(crate) struct ShardStager {
 
 impl ShardStager {
     /// Nothing is staged yet.
-    pub fn new(
-        runtime: &Runtime,
-        (io, health, volume): (&Rc<DriveIo>, &Rc<Health>, &Rc<Volume>),
-        (log, capacity): (&Rc<LogWriter>, &Rc<Capacity>),
-    ) -> ShardStager {
+    pub fn new(device: DeviceParts, log: &Rc<LogWriter>, capacity: &Rc<Capacity>) -> ShardStager {
         ShardStager {
-            runtime: runtime.clone(),
-            io: io.clone(),
-            health: health.clone(),
-            volume: volume.clone(),
+            runtime: device.runtime.clone(),
+            io: device.io.clone(),
+            health: device.health.clone(),
+            volume: device.volume.clone(),
             log: log.clone(),
             capacity: capacity.clone(),
         }

@@ -320,7 +320,13 @@ fn rows_in_a_damaged_block_are_unknown_and_the_next_start_rebuilds_them() {
             drive.status().state
         );
         assert!(matches!(drive.status().state, DriveState::Suspect(_)));
-        runtime.sleep(Duration::from_millis(100)).await;
+        let asks_for_rebuild = async {
+            while !drive.parts().checkpoints.roots.read_all().await.iter().any(|root| root.rebuild) {
+                runtime.sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let waited = runtime.timeout(Duration::from_secs(120), asks_for_rebuild).await;
+        assert!(waited.is_ok(), "no root asks for a rebuild");
         drop(drive);
         let drive = open(&runtime, folder.path()).await;
         assert!(matches!(drive.status().state, DriveState::Suspect(concern) if concern.to_string().contains("rebuilt")));

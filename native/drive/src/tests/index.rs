@@ -101,7 +101,7 @@ fn a_damaged_block_of_the_index_is_told_and_never_taken_for_absence() {
             assert_eq!(put(&drive, &format!("k{id}"), ballot(now, id), id, b"x").await, Answer::Ack);
             committed(&drive, &format!("k{id}"), ballot(now, id)).await;
         }
-        runtime.sleep(std::time::Duration::from_millis(700)).await;
+        parts.marks.flush().await.expect("the marks are written");
         parts.checkpoints.checkpoint().await.expect("a checkpoint");
         let extent = parts.index.borrow().runs()[0].blob.extents.to_vec()[0];
         let geometry = *parts.io.geometry();

@@ -1,4 +1,4 @@
-//! Which checksum an object carries, or an upload was created with, as lists show it.
+//! The checksum algorithm and type of an object or upload, as listings show them.
 
 use crate::metadata::pairs_of;
 use openlake_checksum::Algorithm;

@@ -1,7 +1,7 @@
-//! Which key a stored version is encrypted with, and what a client asks for a new one.
+//! The encryption of a stored version, and the encryption that a client requests for a new one.
 //!
-//! The metadata of an encrypted version has the pair `openlake-sealed`: its data key, wrapped (`native/encryption/src/envelope.rs`). Drives and
-//! healing know nothing of it: to them, its payload is bytes like any other. Only the payload is encrypted; size, ETag and metadata are not.
+//! The metadata of an encrypted version has the pair `openlake-sealed`: its data key, wrapped (`native/encryption/src/envelope.rs`). Drives
+//! and healing treat the payload as opaque. Only the payload is encrypted; size, ETag and metadata are not.
 
 use crate::body::wrapping_keys::{WantedKey, WrappingKeys};
 use crate::error::{BodyError, StoreError};
@@ -18,13 +18,13 @@ const DERIVED_SINCE: u8 = 3;
 
 /// The wrapped data key.
 pub(crate) const SEALED: &str = "openlake-sealed";
-/// Tells clients how an object is encrypted.
+/// Reports how an object is encrypted.
 pub const ENCRYPTION: &str = "x-amz-server-side-encryption";
 /// The same for a key of the customer's.
 pub const CUSTOMER_ALGORITHM: &str = "x-amz-server-side-encryption-customer-algorithm";
 /// Names the key of a key management service that an object is encrypted with.
 pub const SERVICE_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
-/// What clients are told of how an object is encrypted.
+/// Response headers that describe an object's encryption.
 pub const ENCRYPTION_REPLY_HEADERS: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
 
 /// A key that a client sends with each request, and that is never stored.
@@ -37,7 +37,7 @@ impl fmt::Debug for CustomerKey {
     }
 }
 
-/// What a request says of the encryption of a new object.
+/// The encryption that a request specifies for a new object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum AskedEncryption {
     /// Nothing: the bucket decides.
@@ -69,7 +69,7 @@ impl AskedEncryption {
 pub struct Sealing {
     /// Encrypts its bytes.
     pub key: DataKey,
-    /// What its metadata says of that.
+    /// The metadata pairs that record it.
     pub pairs: Vec<(String, String)>,
 }
 
@@ -79,12 +79,7 @@ pub(crate) fn place_of(bucket: u64, object: &[u8]) -> Vec<u8> {
 }
 
 /// A new data key, and the text that opens it: wrapped by a key, for this place.
-pub(crate) fn seal_new(
-    runtime: &Runtime,
-    cluster_version: u8,
-    (wrapping, secret): (Wrapping, &[u8; 32]),
-    place: &[u8],
-) -> (DataKey, String) {
+pub(crate) fn seal_new(runtime: &Runtime, cluster_version: u8, wrapping: Wrapping, secret: &[u8; 32], place: &[u8]) -> (DataKey, String) {
     let mut random = [0; 32 + SALT_BYTES + 12];
     runtime.fill_random(&mut random);
     let (mut bytes, mut salt, mut nonce) = ([0; 32], [0; SALT_BYTES], [0; 12]);
@@ -106,7 +101,7 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
-    /// For what lies under `key`, or beside the object of that name, by its encoded metadata. `None`: it is not encrypted.
+    /// For the record under `key`, or a part or version of that object, from its encoded metadata. `None`: it is not encrypted.
     pub async fn of(keys: &WrappingKeys, key: &Key, metadata: &[u8]) -> Result<Option<Rc<Opening>>, StoreError> {
         match value_of(metadata, SEALED) {
             Some(text) => Opening::read(keys, place_of(key.bucket, key.placement_name()), text)
@@ -157,7 +152,7 @@ impl Opening {
         let Ok(opened) = self.envelope.open(key, &self.place) else {
             return false;
         };
-        // Whoever unlocks it again has the same key.
+        // A second unlock yields the same key.
         let _ = self.key.set(opened);
         true
     }

@@ -1,4 +1,4 @@
-//! Memory for a body that the caller keeps instead of storing it, such as a document for the control plane.
+//! Memory for a body that the caller buffers instead of storing, such as a document for the control plane.
 
 use crate::body::lease::{Client, Lease};
 use crate::body::memory::Hold;

@@ -1,7 +1,7 @@
-//! Memory on lease to a body whose client may be slow.
+//! Revocable leases on the memory of bodies whose clients may be slow.
 //!
-//! A slow client may keep the memory as long as nobody else needs it. Only time that the body waits for its client counts, so a busy server
-//! or a slow drive makes no client slow.
+//! A slow client keeps the memory until another body needs it. Only time spent waiting for the client counts, so a busy server or a slow
+//! drive never makes a client look slow.
 
 use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, RefCell};
@@ -21,15 +21,15 @@ pub(crate) enum Client {
     Reads,
 }
 
-/// A client that moves so many bytes within the time keeps its memory, whoever waits.
+/// The minimum throughput at which a client keeps its memory even while others wait.
 struct Pace {
     bytes: u64,
     time: Duration,
 }
 
 impl Client {
-    /// `moved`: so far. Most uploads are fast from the beginning. One that is not has to prove itself sooner, or a crowd of them would hold up
-    /// everybody for as many times the usual time as it is larger than the memory.
+    /// `moved`: bytes so far. Most uploads are fast from the start. One that is not gets less time, or many of them would delay all others
+    /// by the usual time multiplied by their ratio to the memory budget.
     fn fair_pace(self, moved: u64) -> Pace {
         let (bytes, seconds) = match self {
             Client::Sends if moved < FIRST_BYTES => (FIRST_BYTES, 1),
@@ -51,7 +51,7 @@ const SPEED_STEP: u64 = 4 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Revoked;
 
-/// A body's right to its memory.
+/// A body's claim to its memory.
 pub struct Lease {
     leases: Rc<Leases>,
     bytes: usize,
@@ -159,7 +159,7 @@ impl Leases {
         leases.push(Rc::downgrade(lease));
     }
 
-    /// Ends leases of slow clients, the slowest first, until so much memory will be free.
+    /// Revokes leases of slow clients, the slowest first, until `bytes` will be free.
     pub(crate) fn make_room(&self, now: Instant, bytes: usize) {
         let leases: Vec<Rc<Lease>> = self.0.borrow().iter().filter_map(Weak::upgrade).collect();
         let mut slow: Vec<_> = leases.iter().filter_map(|lease| Some((lease.slowness(now)?, lease))).collect();

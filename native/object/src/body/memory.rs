@@ -1,8 +1,8 @@
-//! One core's memory for the bodies of clients.
+//! One core's memory budget for client bodies.
 //!
-//! Every body needs some memory to make progress at all. It waits until that much is free, and keeps it to its end. So every body that was
-//! admitted can finish. Only where others wait, the slowest clients have to give their memory back, see `lease.rs`. Memory beyond the need, to
-//! read ahead or for healing, is only taken if there is some to spare.
+//! Admission control: a body waits until the minimum that it needs is free, and holds that until it ends, so every admitted body can
+//! finish. Only while others wait do the slowest clients lose their memory (`lease.rs`). Memory for read-ahead or healing is taken only if
+//! it is spare.
 
 use crate::body::lease::{Client, Lease, Leases};
 use futures_channel::oneshot;
@@ -19,11 +19,11 @@ const RESERVED_FOR_SMALL: usize = 4;
 /// This part is kept for what bodies need; only the rest may be used to read ahead: a half.
 const RESERVED_FOR_NEEDS: usize = 2;
 
-/// Most that all bodies together may have read ahead of their clients: about a core's share of the processor's cache. Bytes that leave the
-/// cache before they are sent cost a fifth more processor time.
+/// Read-ahead limit for all bodies together: about a core's share of the CPU cache. Bytes that leave the cache before they are sent cost a
+/// fifth more CPU time.
 const AHEAD_BYTES: usize = 4 << 20;
 
-/// Whoever waits for memory makes room for itself so often.
+/// How often a body that waits for memory revokes leases.
 const MAKE_ROOM_EVERY: Duration = Duration::from_millis(500);
 
 /// Free memory, and the bodies that wait for some.
@@ -104,8 +104,7 @@ impl BodyBudget {
         }
     }
 
-    /// A body that needs more than half of all memory counts as if it needed half. So it gets its turn even if small bodies come all the
-    /// time.
+    /// A body that needs more than half of all memory counts as needing half, so a stream of small bodies cannot starve it.
     fn take_need(self: &Rc<BodyBudget>, bytes: usize) -> Option<Hold> {
         let reserved = if bytes <= SMALL_BYTES { 0 } else { self.bytes / RESERVED_FOR_SMALL };
         self.take_leaving(bytes.min(self.bytes / 2), reserved)
@@ -159,7 +158,7 @@ impl Hold {
         result
     }
 
-    /// Gives back all but so many bytes, and ends the lease.
+    /// Releases all but `bytes`, and ends the lease.
     pub fn shrink_to(&mut self, bytes: usize) {
         let given_back = self.bytes.saturating_sub(bytes);
         self.bytes -= given_back;

@@ -1,4 +1,4 @@
-//! A body that is encrypted on its way to the drives.
+//! Encrypts a body as it streams to the drives.
 
 use crate::body::lease::Lease;
 use crate::body::stream::{Body, Finish};

@@ -1,8 +1,8 @@
-//! Bytes that lie on the drives of an erasure set already.
+//! A reference to bytes that the drives of an erasure set already store.
 
 use openlake_drive::{Head, Key, Space};
 
-/// All bytes of a version, where they lie.
+/// The location of a version's entire payload.
 #[derive(Clone, Debug)]
 pub struct StoredBytes {
     /// The erasure set's number.

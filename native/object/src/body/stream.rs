@@ -49,8 +49,8 @@ pub trait Body {
     fn brings_memory(&self) -> bool {
         false
     }
-    /// Told before the first byte which checksum to store with the body: the one that its upload named, or any that S3 has. Refuses if the
-    /// client sends another one than its upload named.
+    /// Called before the first byte with the checksum algorithm to store: the one that the upload named, or any that S3 supports. Fails if
+    /// the client sends a different one than its upload named.
     fn want_checksum(&mut self, _named: Option<Algorithm>) -> Result<(), BodyError> {
         Ok(())
     }
@@ -59,9 +59,9 @@ pub trait Body {
     fn stored(&self) -> Option<StoredBytes> {
         None
     }
-    /// Told how long the body waited for memory.
+    /// Reports how long the body waited for memory.
     fn note_memory_wait(&mut self, _waited: Duration) {}
-    /// Told on which terms it has its memory. Bodies that wait for a client go by them.
+    /// Passes the lease on its memory. Bodies that wait for a client must honor it.
     fn use_lease(&mut self, _lease: Weak<Lease>) {}
 }
 
@@ -123,7 +123,7 @@ impl Body for ResumedBody<'_> {
     }
 }
 
-/// Refuses a body that is not as long as its request said.
+/// Rejects a body whose length differs from the declared one.
 pub(crate) fn check_length(had: u64, promised: u64) -> Result<(), StoreError> {
     if had == promised {
         return Ok(());

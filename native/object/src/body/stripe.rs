@@ -1,4 +1,4 @@
-//! How a payload is cut into blocks: stripes of k data blocks of 128 KiB, and a last stripe of exact length.
+//! Stripe geometry of a payload: stripes of k data blocks of 128 KiB, and a last stripe of exact length.
 //!
 //! ```text
 //! payload   | stripe 0: k blocks of B bytes | stripe 1 | ... | last: r < k * B bytes |
@@ -13,7 +13,7 @@ use openlake_drive::{Coding, Head, Kind};
 pub const BLOCK_SHIFT: u8 = 17;
 /// Longest shard that travels inside its record.
 pub const INLINE_BYTES: usize = 64 << 10;
-/// A shard shorter than a record's header is not worth cutting: every slot then holds the whole object.
+/// Shards shorter than a record's header are not worth erasure coding: such an object is replicated to every slot.
 pub const REPLICATE_BELOW_BYTES: u64 = 144;
 
 /// How many shards it takes to read a version: 1 if every holder has all of it.
@@ -87,8 +87,8 @@ impl Geometry {
     pub fn slots(&self) -> usize {
         self.slots
     }
-    /// The data blocks of stripe `index` that hold its bytes `first..first + length`, as slot numbers. For an object that every slot holds
-    /// whole, slot 0 stands for any.
+    /// The data blocks of stripe `index` that hold its bytes `first..first + length`, as slot numbers. For a replicated object, slot 0
+    /// means any slot.
     pub fn blocks_of_range(&self, index: u64, first: u64, length: u64) -> std::ops::Range<usize> {
         let span = self.block_span(index);
         if length == 0 || span == 0 {

@@ -1,6 +1,6 @@
 //! Keys of a key management service, which wrap the data keys of objects with SSE-KMS. The control plane asks the service.
 //!
-//! Each core keeps a key for a minute, in which it wraps or opens the data keys of any number of objects.
+//! Each core caches a key for a minute, and uses it to wrap or unwrap any number of data keys.
 
 use crate::error::StoreError;
 use futures_util::future::LocalBoxFuture;
@@ -66,7 +66,7 @@ impl WrappingKeys {
             cached: RefCell::default(),
         }
     }
-    /// Says who asks the service. It is set once.
+    /// Sets the client of the service, once.
     pub fn set_service(&self, service: Rc<dyn KeyService>) {
         let _ = self.service.set(service);
     }

@@ -5,11 +5,10 @@ use crate::error::StoreError;
 use crate::set::bucket_view::{Access, BucketView};
 use std::rc::Rc;
 
-/// What a bucket allows to whom, as texts that the S3 port understands: the bucket's policy, its access control list with the ownership of
-/// objects, and what is forbidden whatever these say.
+/// Access settings, as texts that the S3 port evaluates: the bucket policy, the ACL with object ownership, and the public access block.
 pub const ACCESS_SETTINGS: [&str; 3] = ["policy", "acl", "public-access"];
 
-/// Nodes of the first release, whose protocol is older, know no policies.
+/// Nodes of 0.1.0 speak an older protocol and do not enforce policies.
 const ENFORCED_SINCE: u8 = 2;
 
 /// Whether a setting is one of them.
@@ -17,7 +16,7 @@ pub(crate) fn is_decided_by(setting: &str) -> bool {
     ACCESS_SETTINGS.contains(&setting)
 }
 
-/// Refuses to write such a setting while there are nodes that would not go by it.
+/// Refuses to write such a setting while any node would not enforce it.
 pub(crate) fn check(buckets: &Rc<Buckets>, setting: &str) -> Result<(), StoreError> {
     if is_decided_by(setting) && buckets.coordinator.cluster_version() < ENFORCED_SINCE {
         let reason = "a node runs a release that does not support bucket policies, or has not been reached yet";

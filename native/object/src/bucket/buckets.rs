@@ -1,5 +1,5 @@
-//! Reads and writes the records of buckets (protocol.md, "Buckets"). They lie in the reserved bucket and are changed only by conditional
-//! writes.
+//! Reads and writes the records of buckets (protocol.md, "Buckets"). They are stored in the reserved bucket and are changed only by
+//! conditional writes.
 
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
@@ -91,7 +91,8 @@ async fn write_record(
     buckets: &Rc<Buckets>,
     name: &str,
     view: BucketView,
-    (state, created_ms): (BucketState, u64),
+    state: BucketState,
+    created_ms: u64,
     condition: &Condition,
 ) -> Result<BucketRecord, StoreError> {
     let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
@@ -127,8 +128,7 @@ pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str) -> Result<BucketVi
     }
     let id = coordinator.runtime.random_u64().max(1);
     let view = BucketView::without_settings(id, Ballot::ZERO);
-    let created = (BucketState::Live, coordinator.wall_ms());
-    match write_record(buckets, name, view, created, &Condition::Absent).await {
+    match write_record(buckets, name, view, BucketState::Live, coordinator.wall_ms(), &Condition::Absent).await {
         Err(StoreError::PreconditionFailed) => {
             // An earlier try may have ended before it wrote the copies.
             let copied = update_copies(coordinator, &record_name(name)).await;
@@ -142,7 +142,7 @@ pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str) -> Result<BucketVi
 
 /// Writes the record in the place of `old`. `ConditionalConflict`: another change was first.
 pub(crate) async fn replace(buckets: &Rc<Buckets>, name: &str, old: &BucketRecord, state: BucketState) -> Result<BucketRecord, StoreError> {
-    replace_as(buckets, name, old, (old.view, state)).await
+    replace_as(buckets, name, old, old.view, state).await
 }
 
 /// The same with another view; its revision does not count.
@@ -150,10 +150,11 @@ pub(crate) async fn replace_as(
     buckets: &Rc<Buckets>,
     name: &str,
     old: &BucketRecord,
-    (view, state): (BucketView, BucketState),
+    view: BucketView,
+    state: BucketState,
 ) -> Result<BucketRecord, StoreError> {
     let condition = Condition::Matches { etag: old.etag, parts: 0 };
-    write_record(buckets, name, view, (state, old.created_ms), &condition)
+    write_record(buckets, name, view, state, old.created_ms, &condition)
         .await
         .map_err(raced)
 }

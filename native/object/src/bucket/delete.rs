@@ -1,4 +1,4 @@
-//! Deletes a bucket if it is empty, so that no write slips in meanwhile (protocol.md, "Buckets").
+//! Deletes a bucket if it is empty, excluding concurrent writes (protocol.md, "Buckets").
 
 use crate::bucket::buckets::{Buckets, MOST_RACES, raced, read_record, record_name, replace};
 use crate::bucket::copies::write::update_copies;
@@ -31,7 +31,7 @@ pub(crate) async fn delete(buckets: &Rc<Buckets>, name: &str) -> Result<bool, St
         record = match replace(buckets, name, &record, BucketState::Deleting).await {
             Ok(record) => record,
             Err(error @ (StoreError::ConditionalConflict | StoreError::Unknown(_))) => match read_record(buckets, name).await {
-                // Another deletion was first: go on with its record, or find that it is done.
+                // Another deletion came first: continue with its record, or find that it is done.
                 Ok(record) if record.state == BucketState::Deleting => record,
                 Err(StoreError::NoSuchBucket) => return Err(StoreError::NoSuchBucket),
                 // Or a setting was written: begin again.
@@ -56,12 +56,12 @@ pub(crate) async fn delete(buckets: &Rc<Buckets>, name: &str) -> Result<bool, St
         Err(StoreError::NoSuchBucket) if is_over => Err(StoreError::NoSuchBucket),
         Ok(record) if record.state == BucketState::Live => Err(error),
         _ if !is_over => Err(error),
-        // It stays marked until a request takes that back, or another deletion goes on with it.
+        // It stays marked until a request reverts the mark, or another deletion continues.
         _ => Err(error.after_a_write()),
     }
 }
 
-/// Deletes a bucket whose record says `deleting`.
+/// Deletes a bucket in the state `deleting`.
 async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord) -> Result<bool, StoreError> {
     // Another node may have marked it, and died before it wrote the copies.
     update_copies(&buckets.coordinator, &record_name(name)).await?;
@@ -76,7 +76,7 @@ async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord)
         };
         put_tombstone(&operation, &condition).await.map_err(raced)?;
         buckets.table.doubt(name);
-        // If this fails, the copies say `deleting` until they are repaired, and no request is served by them.
+        // If this fails, the copies stay `deleting` until they are repaired, and serve no request.
         let _ = update_copies(&buckets.coordinator, &record_name(name)).await;
     } else {
         let record = replace(buckets, name, record, BucketState::Live).await?;

@@ -1,5 +1,5 @@
-//! Ids of deleted buckets, kept for a while in the reserved bucket. A bucket counts as empty while uploads to it are open; their records
-//! and parts outlive it, and are found by its id.
+//! Ids of deleted buckets, retained for a while in the reserved bucket. A bucket counts as empty while uploads to it are open; their
+//! records and parts outlive it, and are found by its id.
 //!
 //! Record: key `departed/ID` (16 hex digits), no payload; for a hidden bucket the metadata pair `hidden`. It is as old as the deletion.
 

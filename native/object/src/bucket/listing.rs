@@ -47,7 +47,7 @@ pub(crate) async fn list_live(buckets: &Rc<Buckets>, query: &BucketQuery) -> Res
     let mut next = (prefix.len() <= MOST_NAME_BYTES).then(|| format!("{PREFIX}{after}"));
     let (prefix, mut records) = (format!("{PREFIX}{prefix}"), Vec::new());
     while let Some(after) = next.filter(|_| records.len() < query.limit) {
-        let page = read_page(&buckets.coordinator, (&prefix, &after), PAGE_ROWS.min(query.limit - records.len())).await?;
+        let page = read_page(&buckets.coordinator, &prefix, &after, PAGE_ROWS.min(query.limit - records.len())).await?;
         for (key, head) in page.rows {
             let name = key.strip_prefix(PREFIX).unwrap_or(&key);
             let record = parse(name, &head)?;
@@ -66,7 +66,7 @@ pub(crate) async fn list_live(buckets: &Rc<Buckets>, query: &BucketQuery) -> Res
 pub(crate) async fn load_all(buckets: &Rc<Buckets>) -> Result<HashSet<u64>, StoreError> {
     let (mut ids, mut next) = (HashSet::new(), Some(String::new()));
     while let Some(after) = next {
-        let page = read_page(&buckets.coordinator, (PREFIX, &after), PAGE_ROWS).await?;
+        let page = read_page(&buckets.coordinator, PREFIX, &after, PAGE_ROWS).await?;
         for (key, head) in page.rows {
             let name = key.strip_prefix(PREFIX).unwrap_or(&key);
             let record = parse(name, &head)?;

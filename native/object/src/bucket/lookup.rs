@@ -15,7 +15,7 @@ const DELETING_WAIT: Duration = Duration::from_secs(2);
 
 const DELETING_POLL: Duration = Duration::from_millis(50);
 
-/// A deletion that takes longer than so many deadlines was abandoned: its node died, or its client left. The next request takes it back.
+/// After this many deadlines a deletion counts as abandoned: its node died, or its client left. The next request reverts it.
 const ABANDONED_DEADLINES: u32 = 3;
 
 impl Buckets {

@@ -1,4 +1,4 @@
-//! The setting `object-lock` of a bucket. Where it is there, versions can be locked, and versioning is never suspended again.
+//! The bucket setting `object-lock`. Once it exists, versions can be locked, and versioning can no longer be suspended.
 //!
 //! ```text
 //! enabled

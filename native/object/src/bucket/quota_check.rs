@@ -1,4 +1,4 @@
-//! One core's way to judge writes by quotas: reads a bucket's quota once for each of its revisions, and looks at what the bucket uses.
+//! Checks one core's writes against quotas: reads a bucket's quota once per revision, and samples the bucket's usage.
 
 use crate::bucket::buckets::Buckets;
 use crate::bucket::quota_ledger::{Admission, Amount, QuotaDecision, QuotaLedger, QuotaRequest, SETTING};
@@ -17,11 +17,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A write does not wait longer for the quota to be read. Where that lies may be out of reach while the object's own set is not.
+/// How long a write waits for the quota to be read. Its erasure set may be unavailable while the object's is not.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// After that, the quota known before counts for so long.
+/// After a timeout, the previous quota applies for this long.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
-/// More buckets are not remembered at a time.
+/// Capacity of the cache, in buckets.
 const MOST_BUCKETS: usize = 65_536;
 
 #[derive(Clone, Copy)]
@@ -83,7 +83,7 @@ impl Quotas {
         all.insert(bucket.id, Known { revision, quota, until });
         quota
     }
-    /// Lets a write begin that adds so much, or says that the bucket's quota has no room for it. `None`: it has no quota.
+    /// Admits a write that adds `more`, or fails if it would exceed the quota. `None`: the bucket has no quota.
     pub async fn admit(self: &Rc<Quotas>, bucket: BucketView, more: Amount) -> Result<Option<Admission>, StoreError> {
         let quota = self.quota_of(bucket, None).await;
         if quota == Amount::UNLIMITED {
@@ -133,9 +133,9 @@ impl Quotas {
             let coordinator = &self.buckets.coordinator;
             coordinator.runtime.spawn(async move {
                 let coordinator = &quotas.buckets.coordinator;
-                let began = (coordinator.runtime.now(), quotas.ledger.begin_look(bucket));
+                let (began, seen) = (coordinator.runtime.now(), quotas.ledger.begin_look(bucket));
                 let used = quotas.used_by(view, room_bytes).await;
-                quotas.ledger.end_look(bucket, began, used);
+                quotas.ledger.end_look(bucket, began, seen, used);
                 let waiting = quotas.looks.borrow_mut().remove(&bucket).unwrap_or_default();
                 for sender in waiting {
                     let _ = sender.send(());

@@ -1,8 +1,8 @@
-//! Quotas: what a bucket may use, and whether one more write fits.
+//! A node's quota accounting, which decides whether one more write fits.
 //!
-//! Nodes do not ask each other before a write. Each goes by the sum over all sets that it looked at last, and by what it admitted itself since.
-//! Of the room that was left then, it takes no more than its share before it looks again. So little is written beyond a quota: what others
-//! admitted since their own last look.
+//! Nodes do not coordinate before a write. Each uses its last sample ("look") of the usage of all sets, plus what it has admitted since. It
+//! takes at most its share of the remaining room before it samples again. So a quota is exceeded only by what other nodes admitted since
+//! their last sample.
 
 use openlake_drive::BucketUsage;
 use openlake_io::Instant;
@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The setting that holds a bucket's quota: a line `bytes N`, a line `objects N`, or both.
 pub(crate) const SETTING: &str = "quota";
 
-/// A look is good for so long.
+/// How long a sample is valid.
 const FRESH: Duration = Duration::from_secs(5);
 /// A full bucket is not looked at again before.
 const FULL_FOR: Duration = Duration::from_secs(1);
@@ -84,7 +84,7 @@ struct Account {
     looked: Option<Instant>,
     /// A write was refused by that look. Otherwise something may have been deleted to make room, and the first refusal needs a new one.
     has_refused: bool,
-    /// Admitted by this node ever; of that, what had ended when the last look began, and writes under way.
+    /// The total that this node admitted; of that, what had ended when the last sample began, and the writes in flight.
     admitted: Amount,
     seen: Amount,
     running: Amount,
@@ -93,15 +93,15 @@ struct Account {
 /// What is to be done about a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum QuotaDecision {
-    /// It was noted as under way. `look`: another look is due meanwhile.
+    /// Recorded as in flight. `look`: a new sample is due.
     Admit { look: bool },
-    /// The bucket uses so much already.
+    /// With the bucket's current usage.
     Refuse(Amount),
-    /// Only a look can tell.
+    /// A new sample is needed to decide.
     Look,
 }
 
-/// A write, the quota that it is judged by, and the nodes that may write at the same time.
+/// A write, its bucket's quota, and the number of nodes that may write concurrently.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct QuotaRequest {
     pub quota: Amount,
@@ -155,7 +155,7 @@ impl QuotaLedger {
     fn accounts(&self) -> MutexGuard<'_, HashMap<u64, Account>> {
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
-    /// Judges a write, and notes it if it is admitted.
+    /// Evaluates a write, and records it if it is admitted.
     pub fn evaluate(&self, bucket: u64, request: &QuotaRequest) -> QuotaDecision {
         let mut accounts = self.accounts();
         let account = accounts.entry(bucket).or_default();
@@ -177,7 +177,7 @@ impl QuotaLedger {
         account.admitted.minus(account.running)
     }
     /// It has ended.
-    pub fn end_look(&self, bucket: u64, (began, seen): (Instant, Amount), used: Amount) {
+    pub fn end_look(&self, bucket: u64, began: Instant, seen: Amount, used: Amount) {
         let mut accounts = self.accounts();
         let account = accounts.entry(bucket).or_default();
         (account.used, account.seen, account.looked) = (used, seen, Some(began));
@@ -229,7 +229,7 @@ mod tests {
 
     fn look(ledger: &QuotaLedger, now: u64, used: u64) {
         let seen = ledger.begin_look(1);
-        ledger.end_look(1, (Instant(now), seen), bytes(used));
+        ledger.end_look(1, Instant(now), seen, bytes(used));
     }
 
     #[test]
@@ -305,7 +305,7 @@ mod tests {
         };
         let seen = ledger.begin_look(1);
         drop(write);
-        ledger.end_look(1, (Instant(0), seen), bytes(0));
+        ledger.end_look(1, Instant(0), seen, bytes(0));
         let refused = ledger.evaluate(1, &after_look(600));
         assert!(
             matches!(refused, QuotaDecision::Refuse(_)),

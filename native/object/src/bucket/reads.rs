@@ -1,4 +1,4 @@
-//! Quorum reads of bucket records. All who ask while a read is under way share the next one, which starts after they asked.
+//! Quorum reads of bucket records. Callers that arrive while a read is in flight share the next one, which starts after they arrived.
 
 use crate::bucket::buckets::{Buckets, read_record};
 use crate::bucket::record::BucketRecord;

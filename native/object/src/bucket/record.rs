@@ -1,9 +1,9 @@
 //! The record of a bucket.
 //!
 //! Key `bucket/NAME` of the reserved bucket, no payload, metadata pairs `id` (16 hex digits), `state` (`live`, `deleting`), `created` (ms
-//! since 1970), `versioning` (`enabled` or `suspended`) once it was set, and
-//! `access` (16 hex digits, new with each change) once others than the owner may have been allowed something. Its ETag is random and new with every version, so that a condition on it means "this very version". The bucket's revision
-//! is the record's origin ballot.
+//! since 1970), `versioning` (`enabled` or `suspended`) once it was set, and `access` (16 hex digits, new with each change) once anyone but
+//! the root user may have been granted access. Its ETag is random and new with every version, so that a condition on it means "this very
+//! version". The bucket's revision is the record's origin ballot.
 
 use crate::error::StoreError;
 use crate::metadata::Metadata;

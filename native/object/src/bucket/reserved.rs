@@ -81,11 +81,7 @@ pub(crate) async fn read_stored(operation: &Rc<Operation>) -> Result<Option<Stor
 }
 
 /// At most `limit` of the records whose names begin with `prefix` and follow `after`.
-pub(crate) async fn list_page(
-    coordinator: &Rc<Coordinator>,
-    (prefix, after): (&str, &str),
-    limit: usize,
-) -> Result<RecordPage, StoreError> {
+pub(crate) async fn list_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
     let listing = Listing {
         prefix: &Bytes::from(prefix.to_owned()),
         delimiter: b"",
@@ -103,7 +99,8 @@ pub(crate) async fn list_page(
 pub(crate) async fn list_page_in_set(
     coordinator: &Rc<Coordinator>,
     position: usize,
-    (prefix, after): (&str, &str),
+    prefix: &str,
+    after: &str,
     limit: usize,
 ) -> Result<RecordPage, StoreError> {
     let key = reserved_key(prefix.to_owned());
@@ -123,12 +120,12 @@ pub(crate) async fn list_page_in_set(
 
 /// All records whose names begin with `prefix`.
 pub(crate) async fn list_all(coordinator: &Rc<Coordinator>, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
-    RecordPage::all(async |after| list_page(coordinator, (prefix, &after), PAGE_ROWS).await).await
+    RecordPage::all(async |after| list_page(coordinator, prefix, &after, PAGE_ROWS).await).await
 }
 
 /// The same for one set.
 pub(crate) async fn list_in_set(coordinator: &Rc<Coordinator>, position: usize, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
-    RecordPage::all(async |after| list_page_in_set(coordinator, position, (prefix, &after), PAGE_ROWS).await).await
+    RecordPage::all(async |after| list_page_in_set(coordinator, position, prefix, &after, PAGE_ROWS).await).await
 }
 
 fn name_of(key: &[u8]) -> String {

@@ -1,4 +1,4 @@
-//! Brings a bucket's revision into force (protocol.md, "Buckets").
+//! Applies a bucket's revision on all nodes (protocol.md, "Buckets").
 
 use crate::bucket::access;
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
@@ -31,7 +31,7 @@ pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_ac
             true => access::renewed(buckets, old.view),
             false => old.view,
         };
-        let new = match replace_as(buckets, name, &old, (view, BucketState::Live)).await {
+        let new = match replace_as(buckets, name, &old, view, BucketState::Live).await {
             Err(StoreError::ConditionalConflict) => {
                 let theirs = live_record(buckets, name).await?;
                 update_copies(&buckets.coordinator, &record_name(name)).await?;
@@ -50,7 +50,7 @@ pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_ac
     Err(StoreError::ConditionalConflict)
 }
 
-/// A copy of the record may lack a revision under which nodes already remember the previous setting. Zero in a cluster without copies.
+/// A copy of the record may lack a revision under which nodes have already cached the previous setting. Zero in a cluster without copies.
 async fn revision_in_home_set(buckets: &Rc<Buckets>, name: &str) -> Result<Ballot, StoreError> {
     if buckets.coordinator.slots.layout().sets.len() < 2 {
         return Ok(Ballot::ZERO);
@@ -63,8 +63,8 @@ async fn revision_in_home_set(buckets: &Rc<Buckets>, name: &str) -> Result<Ballo
     }
 }
 
-/// Makes a revision known to all nodes. It is in force when nodes that hold W drives of every set know it: every later request then meets
-/// one of them.
+/// Announces a revision to all nodes. It is applied once nodes that hold W drives of every set know it: every later request then meets one
+/// of them.
 pub(crate) async fn bring_into_force(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> Result<(), StoreError> {
     let layout = buckets.coordinator.slots.layout();
     let calls = layout.nodes.iter().map(|node| {
@@ -84,7 +84,7 @@ pub(crate) async fn bring_into_force(buckets: &Rc<Buckets>, name: &str, view: Bu
     }
 }
 
-/// Tells one node, and waits until it has no write under an older revision. False: it did not answer.
+/// Notifies one node, and waits until it has no write under an older revision. False: it did not answer.
 async fn touch(buckets: &Rc<Buckets>, node: u32, request: NodeRequest) -> bool {
     let until = buckets.coordinator.after(buckets.coordinator.deadline / 2);
     loop {

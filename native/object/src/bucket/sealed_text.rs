@@ -1,5 +1,5 @@
-//! Texts that lie on drives encrypted: the settings of hidden buckets, as they hold the secret keys of users. Without a master key of the
-//! cluster they lie there as they are, and so do those that were written before it had one.
+//! Encryption at rest for the settings of hidden buckets, which hold users' secret keys. Settings written while the cluster has no master
+//! key are stored in plaintext.
 
 use crate::body::encryption::{SEALED, place_of, seal_new};
 use crate::bucket::record::HIDDEN;
@@ -15,7 +15,7 @@ pub(crate) struct SealedText {
 }
 
 /// For the setting `name` of a bucket, by the bucket's name and id.
-pub(crate) fn seal(coordinator: &Coordinator, (bucket, id): (&str, u64), name: &str, text: &Bytes) -> SealedText {
+pub(crate) fn seal(coordinator: &Coordinator, bucket: &str, id: u64, name: &str, text: &Bytes) -> SealedText {
     let master = coordinator.keys.newest().filter(|_| bucket.starts_with(HIDDEN) && !text.is_empty());
     let Some(master) = master else {
         return SealedText {
@@ -27,7 +27,8 @@ pub(crate) fn seal(coordinator: &Coordinator, (bucket, id): (&str, u64), name: &
     let (data_key, envelope) = seal_new(
         &coordinator.runtime,
         coordinator.cluster_version(),
-        (Wrapping::Master(master.id), &master.secret),
+        Wrapping::Master(master.id),
+        &master.secret,
         &place,
     );
     let mut bytes = text.to_vec();
@@ -39,7 +40,7 @@ pub(crate) fn seal(coordinator: &Coordinator, (bucket, id): (&str, u64), name: &
 }
 
 /// The text again. `envelope`: the pair's value.
-pub(crate) fn open(coordinator: &Coordinator, id: u64, name: &str, (bytes, envelope): (&Bytes, &str)) -> Result<Bytes, StoreError> {
+pub(crate) fn open(coordinator: &Coordinator, id: u64, name: &str, bytes: &Bytes, envelope: &str) -> Result<Bytes, StoreError> {
     let refuse = |why: String| StoreError::Unavailable(format!("it is encrypted {why}"));
     let envelope = Envelope::parse(envelope).ok_or_else(|| refuse("in a format that this node does not support".to_owned()))?;
     let Wrapping::Master(key) = &envelope.wrapping else {

@@ -1,7 +1,7 @@
 //! Settings of buckets: texts under names like `tagging`, opaque to the data plane (protocol.md, "Bucket settings").
 //!
 //! Record: key `setting/ID/NAME` (the bucket's id as 16 hex digits), the text as payload, metadata pair `state`: `written` or `removed`
-//! until the bucket has a new revision in force, then `in force`; a removed one ends as a tombstone. Those of hidden buckets are encrypted
+//! until a new revision of the bucket is applied, then `in force`; a removed one ends as a tombstone. Those of hidden buckets are encrypted
 //! (`sealed_text.rs`).
 
 use crate::body::encryption::SEALED;
@@ -30,13 +30,13 @@ const PREFIX: &str = "setting/";
 /// Lifecycle rules are the longest settings of S3: a thousand of them have some hundred KiB.
 const MOST_BYTES: usize = 1 << 20;
 const MOST_NAME_BYTES: usize = 64;
-/// A reader that meets a write under way gives it so many pauses before it does the rest itself.
+/// A reader that meets a write in flight pauses this many times before it completes the write itself.
 const PAUSES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(20);
 /// Between tries to finish a change that could not be brought into force.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// A setting as it is in force, and the ETag of this version.
+/// The applied value of a setting, and the ETag of this version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BucketSettings {
     pub text: String,
@@ -94,12 +94,12 @@ pub(crate) async fn read(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Res
     }
 }
 
-/// The same, but fails where it cannot prove that the setting is in force.
+/// The same, but fails if it cannot prove that the setting is applied.
 pub(crate) async fn read_applied(buckets: &Rc<Buckets>, bucket: &str, name: &str) -> Result<Option<BucketSettings>, StoreError> {
     Setting::of(buckets, bucket, name).await?.read_applied().await
 }
 
-/// Replaces a setting, or removes it. When this returns, it is in force on every node.
+/// Replaces or removes a setting. When this returns, it is applied on every node.
 pub(crate) async fn write(
     buckets: &Rc<Buckets>,
     bucket: &str,
@@ -192,8 +192,7 @@ impl<'a> Setting<'a> {
         settled.map_err(StoreError::before_any_write)?;
         self.settings(found)
     }
-    /// The record, and whether it is in force. What a writer left halfway is brought there first: until then some requests go by it and
-    /// others do not.
+    /// The record, and whether it is applied. An interrupted write is completed first: until then only some requests use the setting.
     async fn find_and_settle(&self) -> Result<(Option<Record>, Result<(), StoreError>), StoreError> {
         let is_abandoned = self.buckets.unfinished.borrow().contains(&self.record_name());
         let pauses = if is_abandoned { 0 } else { PAUSES };
@@ -214,7 +213,7 @@ impl<'a> Setting<'a> {
         };
         Ok((found, settled))
     }
-    /// Keeps trying to bring the setting into force. Nodes that remember the old one would not read it by themselves.
+    /// Retries applying the setting. Nodes that have cached the old one would not read it again otherwise.
     fn finish_later(&self) {
         let record = self.record_name();
         if !self.buckets.unfinished.borrow_mut().insert(record.clone()) {
@@ -257,7 +256,7 @@ impl<'a> Setting<'a> {
             return Err(self.unreadable(&format!("its record has the state {:?}", metadata.pairs)));
         };
         let text = match metadata.get(SEALED) {
-            Some(envelope) => sealed_text::open(&self.buckets.coordinator, self.view.id, self.name, (&text, envelope))
+            Some(envelope) => sealed_text::open(&self.buckets.coordinator, self.view.id, self.name, &text, envelope)
                 .map_err(|error| self.unreadable(&error.to_string()))?,
             None => text,
         };
@@ -269,7 +268,7 @@ impl<'a> Setting<'a> {
     }
 
     async fn store(&self, record: &Record, condition: &Condition) -> Result<(), StoreError> {
-        let text = sealed_text::seal(&self.buckets.coordinator, (self.bucket, self.view.id), self.name, &record.text);
+        let text = sealed_text::seal(&self.buckets.coordinator, self.bucket, self.view.id, self.name, &record.text);
         let mut pairs = vec![("state".to_owned(), record.state.name().to_owned())];
         pairs.extend(text.pair);
         let label = Label {
@@ -282,7 +281,7 @@ impl<'a> Setting<'a> {
             .await
             .map(drop)
     }
-    /// A condition is about the setting in force. The write then requires the record that it was judged on.
+    /// A condition refers to the applied setting. The write then requires the record that the condition was evaluated on.
     async fn store_if(&self, record: &Record, condition: &Condition) -> Result<(), StoreError> {
         if *condition == Condition::None {
             return self.store(record, condition).await;
@@ -301,7 +300,7 @@ impl<'a> Setting<'a> {
         Err(StoreError::ConditionalConflict)
     }
 
-    /// Has every node read the bucket anew, then notes that this is done. Where the note fails, the next reader does all of this again.
+    /// Makes every node read the bucket again, then records that. If recording fails, the next reader repeats all of this.
     async fn settle(&self, record: &Record) -> Result<(), StoreError> {
         // Before the new revision: what a node reads under that must be this record, also from a copy.
         update_copies(&self.buckets.coordinator, &self.record_name()).await?;

@@ -1,5 +1,5 @@
-//! Settings that requests go by, remembered by each core. Every write of a setting gives the bucket a new revision, so what was read under
-//! the current one still holds (protocol.md, "Bucket settings").
+//! Each core's cache of bucket settings. Every write of a setting gives the bucket a new revision, so an entry read under the current
+//! revision is still valid (protocol.md, "Bucket settings").
 
 use crate::bucket::buckets::Buckets;
 use crate::bucket::settings;

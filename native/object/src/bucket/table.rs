@@ -69,8 +69,8 @@ impl BucketTable {
             }
         }
     }
-    /// The bucket was changed: its row does not answer until the record was read again, unless it is as new already. Unknown names are
-    /// remembered, so that a request under the bucket's id can find its record.
+    /// Invalidates the row of a changed bucket until its record is read again, unless the row is as new. Unknown names are recorded, so
+    /// that a request under the bucket's id can find its record.
     pub fn touch(&self, name: &str, view: BucketView) {
         let mut rows = self.write();
         match rows.by_name.get_mut(name) {
@@ -80,7 +80,7 @@ impl BucketTable {
         }
         self.note_change(name);
     }
-    /// The record says that the bucket is not live.
+    /// The record shows that the bucket is not live.
     pub fn doubt(&self, name: &str) {
         if let Some(row) = self.write().by_name.get_mut(name) {
             row.fresh = false;

@@ -1,6 +1,6 @@
-//! What buckets use: each drive counts its set, and a node adds up the sets.
+//! Bucket usage: each drive counts its erasure set, and a node adds up the sets.
 //!
-//! Of three drives of a set the middle answer counts. One that was away may lack something until it is healed, and does not know that.
+//! The median of three drives of a set counts, because a drive that was unavailable may unknowingly lack objects until it is healed.
 
 use crate::set::coordinator::Coordinator;
 use futures_util::future::join_all;
@@ -21,7 +21,7 @@ const SETS_AT_ONCE: usize = 16;
 const PAGE_BUCKETS: u32 = 4096;
 /// A drive that takes longer is passed over. It answers from memory.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// A sum is given out again for so long; up to the second limit while the next one is on its way.
+/// How long a sum is cached; up to the second limit while a refresh is in flight.
 const FRESH: Duration = Duration::from_secs(5);
 const USABLE: Duration = Duration::from_secs(30);
 
@@ -32,7 +32,7 @@ pub(crate) type Usages = BTreeMap<u64, BucketUsage>;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterUsage {
     pub(crate) buckets: Usages,
-    /// Erasure sets that are not in the sums, as none of their drives could tell.
+    /// Erasure sets that are missing from the sums, because none of their drives reported.
     pub missing_sets: usize,
 }
 

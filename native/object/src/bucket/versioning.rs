@@ -1,4 +1,4 @@
-//! Whether a bucket keeps versions: part of its record, so that every request goes by it (protocol.md, "Object versioning").
+//! A bucket's versioning state. It is part of the bucket's record, so every request honors it (protocol.md, "Object versioning").
 
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
 use crate::bucket::lookup::live_record;
@@ -10,13 +10,13 @@ use crate::error::{BodyError, StoreError};
 use crate::set::bucket_view::{BucketView, Versioning};
 use std::rc::Rc;
 
-/// Nodes of the first release, whose protocol is older, would overwrite what has to be kept.
+/// Nodes of 0.1.0 speak an older protocol and would overwrite versions.
 const VERSIONING_SINCE: u8 = 2;
 /// The setting of buckets whose versions can be locked.
 pub(crate) const OBJECT_LOCK: &str = "object-lock";
 
-/// Sets it. When this returns, no write goes by what was there before. A bucket that kept versions once is never as if it had not. One
-/// whose versions can be locked keeps them for ever.
+/// Sets the state. When this returns, no write uses the previous one. Versioning can be suspended but never turned off, and with Object
+/// Lock not even suspended.
 pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versioning) -> Result<(), StoreError> {
     let mut old = live_record(buckets, name).await?;
     if versioning != Versioning::Off && buckets.coordinator.cluster_version() < VERSIONING_SINCE {
@@ -38,7 +38,7 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
             versioning: wanted,
             ..old.view
         };
-        match replace_as(buckets, name, &old, (view, BucketState::Live)).await {
+        match replace_as(buckets, name, &old, view, BucketState::Live).await {
             Err(StoreError::ConditionalConflict) => old = live_record(buckets, name).await?,
             Err(error) => return Err(error),
             Ok(new) => {

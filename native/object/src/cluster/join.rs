@@ -102,7 +102,7 @@ async fn attempt(
     Ok(())
 }
 
-/// Compares a record with `pairs`. `None`: it says the same; otherwise the values that it has. Creates a missing one if that is allowed.
+/// Compares a record with `pairs`. `None`: it matches; otherwise its values. Creates a missing one if that is allowed.
 async fn agree(
     coordinator: &Rc<Coordinator>,
     name: String,

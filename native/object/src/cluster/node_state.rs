@@ -1,4 +1,4 @@
-//! What all cores of a node share: its ballots, the buckets it knows, and how far joining has come.
+//! State that all cores of a node share: ballots, known buckets, and the progress of joining.
 
 use crate::bucket::quota_ledger::QuotaLedger;
 use crate::bucket::table::BucketTable;

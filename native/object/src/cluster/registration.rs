@@ -1,5 +1,5 @@
-//! Which drive a slot belongs to, as records of the reserved bucket say: `slot/SET/SLOT`, without payload, with the metadata `drive` (32
-//! hex digits) and `generation`.
+//! Registers each slot's drive in a record of the reserved bucket: `slot/SET/SLOT`, without payload, with the metadata `drive` (32 hex
+//! digits) and `generation`.
 
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
@@ -24,7 +24,7 @@ pub struct LocalSlot {
     pub generation: u32,
 }
 
-/// What a slot's record says.
+/// The content of a slot's record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SlotRecord {
     pub drive: [u8; 16],
@@ -47,7 +47,8 @@ pub(crate) async fn register(coordinator: &Rc<Coordinator>, state: &NodeState, l
     }
     match replace_registration(coordinator, local).await {
         Ok(Some(found)) if found.generation == local.generation => Err(StoreError::Invalid(taken(local, &found))),
-        // Also for a drive that was replaced while it was away. Its healer takes it out of service, and the node serves with the others.
+        // Also for a drive that was replaced while it was unavailable. Its healer takes it out of service, and the node serves with the
+        // others.
         Ok(_) => Ok(()),
         Err(error) => match slot_record(coordinator, local.slot).await {
             // The drive's set has adopted it, and its healer registers it when the record can be written again.

@@ -1,4 +1,4 @@
-//! Adopts a blank drive in the place of a lost one (protocol.md, "Blank drives"), and registers it for the slot.
+//! Adopts a blank drive as the replacement of a lost one (protocol.md, "Blank drives"), and registers it for the slot.
 
 use crate::cluster::registration::{LocalSlot, SlotRecord, replace_registration, slot_record, taken};
 use crate::error::StoreError;
@@ -10,7 +10,7 @@ use openlake_drive::{Ballot, Identity, SlotOwner, Step};
 use openlake_peer::MAX_SKEW_MS;
 
 impl Healer {
-    /// Gives the drive its floor, what it is backfilling, and its generation.
+    /// Sets the drive's minimum ballot, backfill ballot and generation.
     pub async fn adopt(&mut self) -> Result<(), HealError> {
         let generation = self.become_slot_owner().await?;
         let answered = self.raise_barrier(Ballot::ZERO).await?;
@@ -28,7 +28,7 @@ impl Healer {
             ..now
         };
         let min_ballot = if answered.highest < now { now } else { above };
-        // Drives whose clocks lie far behind this node's refuse. With this floor, they would take no writes until their clocks reach it.
+        // Drives whose clocks are far behind this node's refuse: this minimum ballot would block their writes until their clocks reach it.
         if !is_on(Mutation::HealBeforeAdoption) {
             self.raise_barrier(min_ballot).await?;
         }
@@ -99,7 +99,7 @@ impl Healer {
         Ok(())
     }
 
-    /// Takes a drive out of service that was replaced while it was away. What it does not know would count as absent.
+    /// Takes a drive out of service that was replaced while it was unavailable. Keys that it missed would count as absent.
     pub async fn check_registration(&mut self) -> Result<(), HealError> {
         let record = slot_record(&self.coordinator, self.slot).await;
         let record = record.map_err(unregistered)?;

@@ -11,7 +11,7 @@ use openlake_drive::{Ballot, Key, Space, Step};
 type Spot = ((u64, Space), Bytes);
 
 impl Healer {
-    /// Backfills the drive up to `min_ballot`, from its cursor on. After an error, the next call goes on from there.
+    /// Backfills the drive up to `min_ballot`, from its cursor on. After an error, the next call continues from there.
     pub async fn backfill(&mut self, min_ballot: Ballot) -> Result<(), HealError> {
         if is_on(Mutation::HealBeforeAdoption) {
             return self.fill_from_memory().await;
@@ -21,7 +21,7 @@ impl Healer {
             status.shards_least = 0;
             status.objects_left = answered.keys;
         });
-        // The others tell it again which drives own the slots.
+        // Learn from the other drives again which drives own the slots.
         let views = self.ask_set(Step::Ask, usize::MAX).await?;
         self.drive.learn_slot_owners(views.round(), &views.owners()).await?;
         let operation = self.set_operation()?;
@@ -40,8 +40,9 @@ impl Healer {
         Ok(())
     }
 
-    /// One walk over all keys from `cursor` on. `endangered`: only objects with at most so many shards on the other drives; then the cursor
-    /// does not move. Returns why a key could not be healed, if so. The cursor waits before such a key, but passes unrecoverable ones.
+    /// One walk over all keys from `cursor` on. `endangered`: only objects with at most this many shards on the other drives; then the
+    /// cursor does not move. Returns why a key could not be healed, if so. The cursor waits before such a key, but passes unrecoverable
+    /// ones.
     async fn pass(&self, min_ballot: Ballot, cursor: Option<Key>, endangered: Option<usize>) -> Result<Option<HealError>, HealError> {
         let barrier = self.barrier_of(min_ballot);
         let mut stuck: Option<HealError> = None;

@@ -1,4 +1,4 @@
-//! Raises the floors of the other drives before a backfill reads them (protocol.md, "Blank drives"), and hears what they say of themselves.
+//! Raises the minimum ballots of the other drives before a backfill reads them (protocol.md, "Blank drives"), and collects their states.
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
@@ -17,7 +17,7 @@ pub(crate) struct Answered {
 }
 
 impl Healer {
-    /// Raises the others' floors to `min_ballot`. Zero only asks.
+    /// Raises the other drives' minimum ballots to `min_ballot`. Zero only queries them.
     pub async fn raise_barrier(&mut self, min_ballot: Ballot) -> Result<Answered, HealError> {
         let operation = self.set_operation()?;
         let min_ballot = self.barrier_of(min_ballot);
@@ -57,7 +57,7 @@ impl Healer {
         }
         Ok(answered)
     }
-    /// The floor that the others must have when a drive is backfilled from them.
+    /// The minimum ballot that the other drives must have when a drive is backfilled from them.
     pub fn barrier_of(&self, min_ballot: Ballot) -> Ballot {
         let without = is_on(Mutation::HealWithoutBarrier) || is_on(Mutation::BlankWithoutMinBallot);
         if without { Ballot::ZERO } else { min_ballot }

@@ -1,5 +1,5 @@
-//! Collects tombstones: when every slot of a set holds nothing of a key but one old, marked tombstone, all of them forget it (protocol.md,
-//! "Collecting tombstones"). The healer of the set's first slot does this.
+//! Garbage collection of tombstones: when every slot of a set holds nothing of a key but one old, marked tombstone, all of them drop it
+//! (protocol.md, "Collecting tombstones"). The healer of the set's first slot does this.
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
@@ -54,8 +54,8 @@ impl Healer {
         Ok(to)
     }
 
-    /// Raises the floor of every slot above all tombstones that are old enough. Dropping them then raises no floor any more. Otherwise each
-    /// drop would make a drive refuse what is being filled in, and large shards would be reconstructed in vain. No writer uses ballots this
+    /// Raises the minimum ballot of every slot above all tombstones that are old enough, so that dropping them does not. Otherwise each
+    /// drop would make a drive refuse concurrent backfill, and large shards would be reconstructed in vain. No writer uses ballots this
     /// old. False: a slot does not answer.
     async fn raise_min_ballots(&self) -> Result<bool, HealError> {
         let operation = self.set_operation()?;
@@ -97,7 +97,7 @@ impl Healer {
                 same += usize::from(self.collectable(&state) == Some(ballot));
             }
         }
-        // With a drive away, nothing is collected.
+        // Nothing is collected while a drive is unavailable.
         if same < operation.quorum.slots() {
             return Ok(());
         }

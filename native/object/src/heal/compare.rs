@@ -1,5 +1,5 @@
-//! Compares a drive with the others of its set, range by range, by digests of keys and their newest committed versions. Finds what no hint
-//! told. Keys of ranges that differ are healed one by one.
+//! Anti-entropy: compares a drive with the others of its set, range by range, by digests of keys and their newest committed versions. Finds
+//! what hints missed. Keys of ranges that differ are healed one by one.
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
@@ -69,7 +69,7 @@ impl Healer {
         }
     }
 
-    /// Whether another drive has a different digest of a range, or too few drives tell.
+    /// Whether another drive has a different digest of a range, or too few drives answer.
     async fn differs(&self, (bucket, space): (u64, Space), from: &Bytes, to: Option<&Bytes>) -> Result<bool, HealError> {
         let operation = self.set_operation()?;
         let request = Request::Digest {

@@ -1,4 +1,4 @@
-//! Sends hints: tells slots that can be reached again which keys they missed.
+//! Delivers hints: notifies slots that are reachable again of the keys that they missed.
 
 use crate::set::coordinator::Coordinator;
 use openlake_drive::{Answer, Request};
@@ -9,7 +9,7 @@ use std::time::Duration;
 /// How long a slot may take to note the keys of one message.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Tells every slot that can be reached.
+/// Notifies every reachable slot.
 pub(crate) async fn deliver_hints(coordinator: &Rc<Coordinator>) {
     let is_there = |slot: &SlotId| coordinator.slots.is_reachable(*slot) && !coordinator.slot_health.is_down(*slot);
     for slot in coordinator.hints.slots().into_iter().filter(is_there) {

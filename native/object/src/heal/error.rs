@@ -1,4 +1,4 @@
-//! Why healing got no further; as text it is what the drive's status tells people.
+//! Why healing is stalled. The text appears in the drive's status.
 
 use crate::error::StoreError;
 use crate::read::version::ReadError;

@@ -1,4 +1,4 @@
-//! The healer of one drive, and what it does next.
+//! The healer of one drive, which chooses its next task.
 
 use crate::heal::error::HealError;
 use crate::heal::healing::Healing;
@@ -16,12 +16,11 @@ use openlake_peer::SlotId;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Keys of hints and damaged blocks are taken so many at a time, and so often in a row: enough for all that a node remembers of another
-/// one.
+/// Keys of hints and damaged blocks per step, and consecutive steps: enough for all hints that one node holds for another.
 const KEYS_A_STEP: usize = 64;
 const STEPS_IN_A_ROW: usize = 256;
 
-/// A scrub that was cut short is repeated so many times as often.
+/// An interrupted scrub is repeated at this multiple of the usual frequency.
 const SCRUBS_WHERE_CUT_SHORT: u32 = 8;
 
 /// First pause between questions whether the drive was replaced.
@@ -80,7 +79,7 @@ impl Healer {
         }
     }
 
-    /// Waits until enough others have said that the drive was not replaced while it was away.
+    /// Waits until enough other drives have confirmed that this one was not replaced while it was unavailable.
     pub async fn wait_for_admission(&self) {
         let mut round = 0;
         let began = self.coordinator.runtime.now();
@@ -101,8 +100,7 @@ impl Healer {
     pub async fn step(&mut self) -> Result<(), HealError> {
         let progress = self.drive.heal_progress();
         if self.slots() == 1 && progress.backfilling.is_some() {
-            // No other drive has anything that this one could lack. If it went on saying that it does not know, its node could never list
-            // anything.
+            // No other drive has anything that this one could lack. If it kept reporting unknown, its node could never list anything.
             self.drive.end_healing().await?;
         }
         if !self.checked {
@@ -205,7 +203,7 @@ impl Healer {
         operation.note_healing();
         Ok(operation)
     }
-    /// An operation on the set as a whole.
+    /// An operation on the entire set.
     pub fn set_operation(&self) -> Result<Rc<Operation>, HealError> {
         self.operation(Key {
             bucket: 0,

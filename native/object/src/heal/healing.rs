@@ -1,4 +1,4 @@
-//! What the healers of one core share.
+//! State that the healers of one core share.
 
 use crate::bucket::table::BucketTable;
 use crate::heal::status::HealStatuses;
@@ -9,7 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// The drives of one core, and how healing stands with each.
+/// The drives of one core, and their healing status.
 pub(crate) struct Healing {
     pub coordinator: Rc<Coordinator>,
     /// Names the buckets of objects that cannot be recovered.
@@ -17,7 +17,7 @@ pub(crate) struct Healing {
     /// The drives that this core owns at present.
     pub drives: RefCell<Vec<Drive>>,
     pub statuses: HealStatuses,
-    /// Since when more objects in parts were replaced than anybody remembers: a sweep has to find them.
+    /// Since when replaced multipart objects have overflowed the list: a sweep has to find them.
     pub forgotten_parts: Cell<Option<Instant>>,
 }
 

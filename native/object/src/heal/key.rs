@@ -1,4 +1,4 @@
-//! Heals one key: puts what the set has committed onto the drive that lacks it.
+//! Heals one key: writes the set's committed version to the drive that lacks it.
 
 use crate::body::stripe::Geometry;
 use crate::heal::error::HealError;
@@ -60,8 +60,8 @@ impl Healer {
         }
     }
 
-    /// Gives the drive the committed version that `answers` and its own state show. `drive_min_ballot`: the drive's floor before the others were
-    /// asked.
+    /// Gives the drive the committed version that `answers` and its own state show. `drive_min_ballot`: the drive's minimum ballot before
+    /// the others were asked.
     pub async fn heal_key(
         &self,
         key: &Key,
@@ -94,7 +94,7 @@ impl Healer {
             };
             let Some((head, holders)) = found else { return Ok(()) };
             let own = self.own_state(key).await?;
-            match self.bring_up(&head, key, (holders, &own), (drive_min_ballot, replaces)).await {
+            match self.bring_up(&head, key, holders, &own, drive_min_ballot, replaces).await {
                 Ok(true) => return Ok(()),
                 Ok(false) | Err(HealError::Overwritten) => {}
                 Err(error) => return Err(error),
@@ -108,8 +108,10 @@ impl Healer {
         &self,
         head: &Head,
         key: &Key,
-        (holders, own): (SlotMask, &KeyState),
-        (drive_min_ballot, replaces): (Ballot, bool),
+        holders: SlotMask,
+        own: &KeyState,
+        drive_min_ballot: Ballot,
+        replaces: bool,
     ) -> Result<bool, HealError> {
         let slot = self.slot.slot;
         let held = own.records.iter().any(|record| record.ballot == head.ballot);

@@ -1,8 +1,8 @@
-//! How often healing looks for work, and how much of a drive's time it may take.
+//! Intervals of healing, and its share of a drive's time.
 
 use std::time::Duration;
 
-/// As long as drives keep an overwritten object that lies in one piece.
+/// As long as drives retain an overwritten single-part object.
 pub(crate) const PARTS_GRACE: Duration = Duration::from_secs(60);
 
 /// How often healing looks for work, and how much of a drive's time it may take.
@@ -18,8 +18,7 @@ pub struct HealOptions {
     pub collect_every: Duration,
     /// Age at which a tombstone may be collected: longer than any request lives.
     pub grace: Duration,
-    /// How long the parts of a replaced or deleted object stay for those who may be reading it, unless a drive lacks space. As long as somebody
-    /// reads them, they stay longer.
+    /// How long the parts of a replaced or deleted object stay for readers, unless a drive lacks space. Ongoing reads extend it.
     pub parts_grace: Duration,
     /// Percent of the time that healing may work while clients use the drive.
     pub busy_share: u32,

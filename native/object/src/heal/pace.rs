@@ -1,5 +1,5 @@
-//! The pace of healing. While clients use a drive or this core, healing works only part of the time, and on fewer keys at once if that
-//! slows the drive down.
+//! Throttles healing. While clients use a drive or this core, healing works only part of the time, and on fewer keys at once if it slows
+//! the drive down.
 
 use crate::set::coordinator::Coordinator;
 use openlake_drive::Drive;
@@ -50,7 +50,7 @@ impl Pace {
     pub fn at_once(&self, most: usize) -> usize {
         if self.busy.get() { self.crowd.get().min(most) } else { most }
     }
-    /// Healing itself sent so many requests to the drive: they do not count as clients'.
+    /// Records healing's own requests to the drive, which do not count as client load.
     pub fn note_own(&self, requests: u64) {
         self.own.set(self.own.get() + requests);
     }

@@ -51,7 +51,7 @@ impl Healer {
         rebuilt.map(|()| Shard::Staged { length })
     }
 
-    /// Stages the whole shard. When this returns, also with an error, no request is under way any more, so the staged bytes may be dropped.
+    /// Stages the whole shard. When this returns, also with an error, no request is in flight, so the staged bytes may be dropped.
     async fn rebuild_spans(&self, version: &Version) -> Result<(), HealError> {
         let stripes = version.geometry.stripes();
         let (mut next, mut failure) = (0, None);

@@ -1,7 +1,7 @@
 //! Removes the parts of multipart objects soon after these were replaced or deleted.
 //!
-//! A write does not look at what was there before. But drives notice when a committed version takes the place of a manifest, and tell their
-//! node. The node of the set's first drive that can be reached takes care. What it misses, the sweep finds.
+//! A write does not read what it replaces. But drives notice when a committed version replaces a manifest, and notify their node. The node
+//! of the set's first reachable drive removes the parts. The sweep finds any that it misses.
 
 use crate::heal::healing::Healing;
 use crate::multipart::replaced::remove_replaced;
@@ -22,7 +22,7 @@ const BATCH: usize = 256;
 const PARALLEL: usize = 8;
 /// Between two looks at an object whose parts are still read, or whose Complete has not ended.
 const LOOK_AGAIN: Duration = Duration::from_secs(10);
-/// After this time nobody is waited for any more: neither readers, nor drives that are away, nor a Complete. The rest is left to the sweep.
+/// Maximum wait for readers, unavailable drives or a Complete. The rest is left to the sweep.
 const LONGEST: Duration = Duration::from_secs(3600);
 
 /// An object whose parts are to be removed.
@@ -30,7 +30,7 @@ struct Waiting {
     manifest: ReplacedManifest,
     since: Instant,
     due: Instant,
-    /// It had to stay when somebody looked.
+    /// An earlier check found that it had to stay.
     looked_at: bool,
 }
 
@@ -91,7 +91,7 @@ async fn look(coordinator: &Rc<Coordinator>, drive: &Drive, object: Waiting, gra
     })
 }
 
-/// Whether the parts of an object that was replaced so long ago can go: whoever began to read it before that may need them.
+/// Whether the parts of a replaced object can be removed: a reader that began before the replacement may still need them.
 pub(crate) fn may_go(coordinator: &Coordinator, drive: &Drive, upload: [u8; 16], replaced_for: Duration, grace: Duration) -> bool {
     let now = coordinator.runtime.now();
     let is_read = || drive.parts_read_at(upload).is_some_and(|last| now.since(last) < grace);

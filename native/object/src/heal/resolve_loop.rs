@@ -63,8 +63,8 @@ pub(crate) async fn resolve_loop(healing: &Healing) {
 
 /// Resolves a key of which a drive holds `newest` without a mark.
 ///
-/// If that version turns out not to be committed, whatever the key holds is re-proposed on top of it, as soon as its writer must have given
-/// up. The version is ruled out only while the drives that lack it are there; without them it could return.
+/// If that version proves not to be committed, whatever the key holds is re-proposed on top of it, as soon as its writer must have given
+/// up. The version is ruled out only while the drives that lack it are available; without them it could return.
 async fn resolve_one(coordinator: &Rc<Coordinator>, key: Key, newest: Ballot) {
     let Ok(operation) = Operation::new(coordinator, key, None) else {
         return;

@@ -1,4 +1,4 @@
-//! Reads what a drive holds, to find damaged blocks before a client does. The drive itself notes the keys of those it finds.
+//! Scrubbing: reads a drive's data to find damaged blocks before a client does. The drive itself records the affected keys.
 
 use crate::heal::healer::Healer;
 use openlake_drive::{Answer, Key, Kind, Request, ScanRow, Space};

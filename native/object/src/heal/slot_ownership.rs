@@ -1,8 +1,8 @@
-//! Asks the other drives of a set who took over which slot (protocol.md, "Slot ownership"): before a drive serves, and before a blank one
-//! is adopted.
+//! Asks the other drives of a set which drive owns which slot (protocol.md, "Slot ownership"): before a drive serves, and before a blank
+//! one is adopted.
 //!
-//! Two replacements at the same time notice each other: each new owner is announced to and noted by so many of the others that any two such
-//! groups share a drive. And a drive that was replaced while it was away hears so from one of those that it asks.
+//! Concurrent replacements detect each other: each new owner is recorded by a quorum of the other drives, and any two quorums intersect. A
+//! drive that was replaced while it was unavailable learns that from one of those that it asks.
 
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
@@ -77,8 +77,8 @@ impl Healer {
         Ok(views)
     }
 
-    /// Takes the drive into service when enough others have said that it was not replaced. `is_late`: as many as reads need are enough,
-    /// since after a power failure some may never come back.
+    /// Takes the drive into service once enough others have confirmed that it was not replaced. `is_late`: a read quorum is enough, because
+    /// after a power failure some may never return.
     pub async fn admit(&self, is_late: bool) -> Result<(), HealError> {
         let quorum = self.set_operation()?.quorum;
         let views = self.ask_set(Step::Ask, quorum.ownership_read()).await?;
@@ -110,7 +110,7 @@ impl Healer {
         Ok(())
     }
 
-    /// Tells the others that this drive lacks nothing any more. Those that do not hear it will ask the drive itself.
+    /// Announces that this drive is backfilled. Drives that miss the announcement will ask it.
     pub async fn announce_filled(&self) -> Result<(), HealError> {
         let identity = self.drive.identity();
         let (slot, generation) = (self.slot.slot, identity.generation);

@@ -1,10 +1,10 @@
-//! What healing reports, for status and metrics.
+//! Healing status, for the admin API and metrics.
 
 use openlake_peer::SlotId;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// How the healing of one drive stands.
+/// The healing status of one drive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HealStatus {
     /// A new drive that is not adopted yet. It answers nothing.
@@ -45,7 +45,7 @@ pub struct HealStatus {
 }
 
 impl HealStatus {
-    /// One word for people: whole, blank, backfilling or healing.
+    /// The state as the admin API names it: `whole`, `blank`, `backfilling` or `healing`.
     pub fn state(&self) -> &'static str {
         match (
             self.blank,

@@ -1,4 +1,4 @@
-//! Looks after the drives of one core, from the start to the end of its node.
+//! Runs the healers of one core's drives for the lifetime of the node.
 
 use crate::heal::deliver_hints::deliver_hints;
 use crate::heal::healer::Healer;

@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(10);
 
 const SWEEP_AGE: Duration = Duration::from_secs(3600);
 
-/// How long deleted buckets are swept. Each core does so for its own sets, and may be away for days.
+/// How long deleted buckets are swept. Each core does so for its own sets, and may be down for days.
 const DELETED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Sweeps all buckets, in the sets that a drive of this core leads. What fails is tried again next time.

@@ -1,5 +1,5 @@
-//! Unrecoverable keys: all slots of the set answer, and too few of them have sound bytes of the newest version. The drive notes such keys,
-//! and healing goes on without them. They are forgotten when the object is deleted or written again.
+//! Unrecoverable keys: all slots of the set answer, and too few have intact bytes of the newest version. The drive records such keys, and
+//! healing continues without them. An entry is dropped when the object is deleted or overwritten.
 
 use crate::body::stripe::{Geometry, shards_needed};
 use crate::heal::error::HealError;
@@ -92,7 +92,7 @@ impl Healer {
         }
     }
 
-    /// The newest ballot of a key whose bytes are lost. `None`: they can be read. An error: some slot does not tell.
+    /// The newest ballot of a key whose bytes are lost. `None`: they can be read. An error: some slot does not answer.
     async fn unrecoverable_keys(&self, key: &Key) -> Result<Option<Ballot>, HealError> {
         let operation = self.operation(key.clone())?;
         let mut answers = self.ask(key).await?;

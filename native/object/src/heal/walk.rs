@@ -68,7 +68,7 @@ impl Healer {
         Ok(found.into_iter().flatten().min())
     }
 
-    /// What the others hold from a name on. Only drives whose floor is at `barrier` may answer.
+    /// The keys of the other drives, starting at `from`. Only drives whose minimum ballot has reached `barrier` may answer.
     pub async fn key_range(&self, (bucket, space): (u64, Space), from: &Bytes, barrier: Ballot) -> Result<KeyRange, HealError> {
         let operation = self.set_operation()?;
         let slots = self.others(operation.quorum);
@@ -119,7 +119,7 @@ impl Healer {
         };
         let mut answer = operation.call(slot, request.clone()).await.ok()?;
         if matches!(answer, Answer::Failed(_)) && barrier != Ballot::ZERO {
-            // This drive was away when the others' floors were raised.
+            // This drive was unavailable when the barrier was raised.
             let raised = operation.call(slot, Request::Barrier { min_ballot: barrier }).await.ok()?;
             if !matches!(raised, Answer::Done { .. }) {
                 return None;

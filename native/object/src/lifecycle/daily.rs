@@ -1,6 +1,6 @@
-//! When the rules of buckets are carried out: soon after each midnight UTC, when things become due, and soon after rules were changed.
+//! Schedules lifecycle passes: soon after midnight UTC, when objects become due, and soon after rules change.
 //!
-//! Each core looks after the sets that a drive of its own leads. What it did is not written down: after a restart it walks once more.
+//! Each core handles the sets that one of its drives leads. Progress is not persisted: a restart repeats the pass.
 
 use crate::bucket::buckets::{Buckets, MOST_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
@@ -30,9 +30,9 @@ const SETTING: &str = "lifecycle";
 
 /// Between two looks whether anything was changed, or the day is over.
 const PAUSE: Duration = Duration::from_secs(5);
-/// After this time the settings are read even if this node heard of no change: it may have been away.
+/// After this time the settings are read even without a change notification, which this node may have missed.
 const LOOK_EVERY: Duration = Duration::from_secs(600);
-/// Clocks of nodes differ a little, and a pass goes by the slowest.
+/// Clocks of nodes differ slightly, and a pass uses the slowest.
 const AFTER_MIDNIGHT_MS: u64 = 20_000;
 /// Percent of the time that may be used while clients are busy.
 const BUSY_SHARE: u32 = 20;
@@ -154,7 +154,7 @@ impl Lifecycle {
             self.statuses.change(slot, |status| status.bucket.clone_from(name));
             let bucket = ruled_bucket(&self.buckets, name, *view);
             let note = |one| self.statuses.change(slot, |status| status.expired += one);
-            let (expired, failure) = run_pass(&bucket, &Rules::parse(text), &set, (now_ms, Some(&pace)), &note).await;
+            let (expired, failure) = run_pass(&bucket, &Rules::parse(text), &set, now_ms, Some(&pace), &note).await;
             passes += 1;
             all += expired;
             self.statuses.change(slot, |status| status.passes += 1);
@@ -230,7 +230,8 @@ pub(crate) async fn run_pass(
     bucket: &RuledBucket,
     rules: &Rules,
     set: &Rc<Operation>,
-    (now_ms, pace): (u64, Option<&Pace>),
+    now_ms: u64,
+    pace: Option<&Pace>,
     note: &dyn Fn(Expired),
 ) -> (Expired, String) {
     let pass = Pass {

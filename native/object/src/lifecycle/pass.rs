@@ -1,4 +1,4 @@
-//! One walk over a bucket's keys in one erasure set: finds what is due by the rules, and has it removed.
+//! One lifecycle pass over a bucket's keys in one erasure set: finds what has expired, and removes it.
 
 use crate::error::StoreError;
 use crate::heal::pace::{MOST_AT_ONCE, Pace};
@@ -22,11 +22,11 @@ use std::rc::Rc;
 
 /// Keys read at once.
 const PAGE: usize = 1000;
-/// Kept versions read at once to know whether there is any.
+/// Noncurrent versions read at once to find out whether there are any.
 const FEW_ROWS: usize = 8;
-/// Versions of one object that are removed before the walk goes on.
+/// Versions of one object that are removed before the walk continues.
 const MOST_DOOMED: usize = 1000;
-/// After so many failures a pass ends: probably too few drives answer.
+/// After this many failures a pass ends: probably too few drives answer.
 const MOST_FAILURES: u64 = 100;
 /// Requests to the set's first drive for each removal, about.
 const REQUESTS_EACH: u64 = 4;
@@ -80,7 +80,7 @@ impl Pass<'_> {
                 }
                 let object = set.sibling(self.key(Space::Object, key))?;
                 let doomed = match looks_at_all || head.kind == Kind::Tombstone {
-                    true => self.versions(&object, &mut noncurrent, (&head, is_expired)).await,
+                    true => self.versions(&object, &mut noncurrent, &head, is_expired).await,
                     false => Ok(vec![current(&head)]),
                 };
                 match doomed {
@@ -99,7 +99,8 @@ impl Pass<'_> {
         &self,
         object: &Rc<Operation>,
         noncurrent: &mut NoncurrentVersions,
-        (newest, is_expired): (&Head, bool),
+        newest: &Head,
+        is_expired: bool,
     ) -> Result<Vec<Doomed>, StoreError> {
         let Some(place) = VersionPlace::of(newest) else {
             return Ok(Vec::new());
@@ -113,7 +114,7 @@ impl Pass<'_> {
         let mut older = noncurrent.of_object(object, place, None).await?;
         while let Some((place, head)) = older.next().await? {
             let key = &object.key.name;
-            if self.rules.is_noncurrent_expired(key, &head, (since_ms, newer), self.now_ms) {
+            if self.rules.is_noncurrent_expired(key, &head, since_ms, newer, self.now_ms) {
                 doomed.push(Doomed::Version {
                     id: place.id,
                     origin: head.origin,

@@ -1,8 +1,8 @@
-//! Removes one thing that a rule was found to be about: only if it is still the very version that was judged, and the rules are still in
-//! force, when the removal takes effect.
+//! Removes one expired item, provided that it is still the version that was evaluated and that the rules still apply when the removal takes
+//! effect.
 //!
-//! Every change of a bucket's settings gives it a new revision, and drives refuse requests under an older one. So a removal that comes later
-//! learns of the change when it prepares, and goes no further.
+//! Every change of a bucket's settings gives it a new revision, and drives refuse requests under an older one. So a removal that comes
+//! later learns of the change when it prepares, and stops.
 
 use crate::bucket::buckets::Buckets;
 use crate::error::StoreError;
@@ -110,7 +110,7 @@ impl RuledBucket {
         remove(object, id, &may_go).await.map(|removed| removed.is_some())
     }
 
-    /// Ends an upload whose record nobody has written again.
+    /// Aborts an upload whose record has not been rewritten.
     async fn end_upload(&self, object: &Rc<Operation>, upload: [u8; 16], record: &Upload) -> Result<bool, StoreError> {
         let name = Bytes::copy_from_slice(object.key.placement_name());
         let id = UploadId {

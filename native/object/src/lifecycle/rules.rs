@@ -1,4 +1,4 @@
-//! The lifecycle rules of a bucket: what each says, and what is due by them.
+//! Parses a bucket's lifecycle rules, and evaluates what they expire.
 //!
 //! The control plane writes them as text, one word and value a line (`node/s3/settings/lifecycle.ts`). Each rule begins with the line `rule`.
 //!
@@ -85,7 +85,7 @@ impl Rule {
 }
 
 impl Rules {
-    /// Reads the text. A rule that has a word which this release doesn't know does nothing: it may say what has to stay.
+    /// Parses the text. A rule with a word that this release does not know is ignored, because that word may restrict it.
     pub fn parse(text: &str) -> Rules {
         let lines: Vec<(&str, &str)> = text.lines().map(|line| line.split_once(' ').unwrap_or((line, ""))).collect();
         let rules = lines.split(|(word, _)| *word == "rule").skip(1);
@@ -107,7 +107,7 @@ impl Rules {
         all.dedup_by(|next, before| next.starts_with(before));
         all
     }
-    /// Whether older versions may have to go.
+    /// Whether any rule expires noncurrent versions.
     pub fn are_about_older_versions(&self) -> bool {
         self.0.iter().any(|rule| rule.noncurrent_days.is_some())
     }
@@ -120,14 +120,14 @@ impl Rules {
             Some(Expiration::LoneMarkers) => head.kind == Kind::Tombstone,
         })
     }
-    /// Whether an older version goes. `since_ms`: when the next newer one came. `newer`: older versions that are newer than this one.
-    pub fn is_noncurrent_expired(&self, key: &[u8], head: &Head, (since_ms, newer): (u64, usize), now_ms: u64) -> bool {
+    /// `since_ms`: when the version became noncurrent. `newer`: the number of newer noncurrent versions.
+    pub fn is_noncurrent_expired(&self, key: &[u8], head: &Head, since_ms: u64, newer: usize, now_ms: u64) -> bool {
         self.about(key, head).any(|rule| {
             let is_over = rule.noncurrent_days.is_some_and(|days| is_over(since_ms, days, now_ms));
             is_over && newer >= rule.newer_noncurrent
         })
     }
-    /// Whether an upload ends that nobody completed.
+    /// Whether an incomplete upload is to be aborted.
     pub fn is_upload_over(&self, key: &[u8], begun_ms: u64, now_ms: u64) -> bool {
         self.abort_of(key, begun_ms).is_some_and(|due| now_ms >= due.at_ms)
     }
@@ -165,7 +165,7 @@ impl Rules {
     }
 }
 
-/// A rule that is enabled, and says nothing unknown.
+/// A rule that is enabled and has no unknown word.
 fn rule_of(lines: &[(&str, &str)]) -> Option<Rule> {
     let mut rule = Rule::default();
     let mut is_enabled = false;

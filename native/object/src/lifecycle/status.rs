@@ -1,4 +1,4 @@
-//! What lifecycle rules removed, and how their last pass went.
+//! Totals of lifecycle expiration, and the result of the last pass.
 
 use openlake_peer::SlotId;
 use std::cell::RefCell;
@@ -14,7 +14,7 @@ pub struct Expired {
     pub versions: u64,
     /// Delete markers that no older version needed.
     pub markers: u64,
-    /// Uploads that nobody completed.
+    /// Incomplete multipart uploads.
     pub uploads: u64,
     /// What should have gone, but could not be removed. It is tried again.
     pub failed: u64,

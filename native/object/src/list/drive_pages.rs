@@ -1,4 +1,4 @@
-//! What several drives of one erasure set say of a range of keys, key by key.
+//! Merges the pages that several drives of one erasure set return for a key range.
 
 use crate::error::StoreError;
 use crate::set::operation::Operation;
@@ -20,7 +20,7 @@ pub struct Page {
     covers: Covers,
 }
 
-/// What a drive says of a key. `None`: it has nothing.
+/// A drive's row for a key. `None`: it has none.
 pub type DriveRow<'page> = (u8, Option<RowView<'page>>);
 
 /// The rows of several drives' pages, key by key in order.
@@ -36,7 +36,7 @@ pub fn merged(pages: &[Page]) -> MergedRows<'_, impl Iterator<Item = RowView<'_>
 }
 
 impl<'pages, Rows: Iterator<Item = RowView<'pages>>> MergedRows<'pages, Rows> {
-    /// The smallest name left. Puts what each drive says of it into `answers`, in the order of the pages.
+    /// The smallest name left. Puts each drive's row into `answers`, in the order of the pages.
     pub fn next(&mut self, answers: &mut Vec<DriveRow<'pages>>) -> Option<&'pages [u8]> {
         let names = self.pages.iter_mut().filter_map(|(_, rows)| rows.peek().map(|row| row.name));
         let name = names.min()?;

@@ -1,4 +1,4 @@
-//! Keys of a page that M drives leave open: the other drives are asked for all of them at once, and what is still in doubt is resolved.
+//! Keys of a page that M drives do not decide: the other drives are asked for all of them at once, and any still in doubt are resolved.
 
 use crate::error::StoreError;
 use crate::list::drive_pages::{Page, ask, scan};

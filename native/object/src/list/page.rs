@@ -66,7 +66,7 @@ pub(crate) struct Listing<'listing> {
     pub limit: usize,
 }
 
-/// A page with whole heads.
+/// A page with complete heads.
 #[derive(Default)]
 pub(crate) struct HeadPage {
     pub rows: Vec<(Bytes, Head)>,
@@ -109,7 +109,7 @@ pub(crate) struct Walk<'walk> {
 /// Most rows skipped in one page, and most deleted keys that a set passes for it.
 const MOST_PASSED: usize = 20_000;
 
-/// A page of the records that `of` names. Common prefixes are those of object keys, also for the records beside them.
+/// A page of the records that `of` names. Common prefixes are those of object keys, also for their uploads, parts and versions.
 pub(crate) async fn walk(
     coordinator: &Rc<Coordinator>,
     bucket: BucketView,
@@ -122,7 +122,7 @@ pub(crate) async fn walk(
         return Ok(page);
     }
     let layout = coordinator.slots.layout();
-    // Of each common prefix a key is needed that is wanted, and of records beside objects the names are longer.
+    // Each common prefix needs a key that is wanted, and records outside the object space have longer names.
     let one_of_each = of.wanted.is_none() && of.space == Space::Object && !of.shows_markers;
     let delimiter = if one_of_each {
         Bytes::copy_from_slice(listing.delimiter)

@@ -1,7 +1,8 @@
 //! Walks the keys of one erasure set in order (protocol.md, "Lists").
 //!
-//! M drives that are not backfilling each send what a list shows: no deleted keys, and one key of each common prefix. These pages are merged
-//! up to the smallest name that all of them cover. Where that leaves a key in doubt, the next keys are judged by all that drives know.
+//! M drives that are not backfilling each send what a list shows: no deleted keys, and one key of each common prefix. These pages are
+//! merged up to the smallest name that all of them cover. Where that leaves a key in doubt, the next keys are evaluated from the drives'
+//! full states.
 
 use crate::error::StoreError;
 use crate::list::drive_pages::{DriveRow, Page, clean_pages, common_cover, merged, scan, shown, to_states};
@@ -16,7 +17,7 @@ use std::rc::Rc;
 
 /// Most rows to ask a drive for: a full page, and one more to know whether there is another.
 pub(crate) const MOST_ROWS: usize = 1001;
-/// Rows that are judged by all that drives know of them, where one was in doubt; more each time.
+/// Rows that are evaluated from full states after one was in doubt; more each time.
 const FEW_ROWS: usize = 16;
 
 /// The smallest name above `name`.
@@ -85,7 +86,7 @@ impl SetCursor {
         let blocked = self.blocked.as_ref().filter(|_| self.ready.is_empty());
         blocked.map(|(name, _)| name)
     }
-    /// For an empty cursor: whether nothing follows, or why it cannot go on. The next `fill` tries again.
+    /// For an empty cursor: whether nothing follows, or why it cannot continue. The next `fill` tries again.
     pub fn end(&mut self) -> Result<(), StoreError> {
         self.blocked.take().map_or(Ok(()), |(_, error)| Err(error))
     }
@@ -119,7 +120,7 @@ impl SetCursor {
     pub fn rested_at(&self) -> Option<&Bytes> {
         self.rested.as_ref().filter(|_| self.ready.is_empty())
     }
-    /// Goes on after a rest.
+    /// Continues after a pause.
     pub fn advance(&mut self) {
         self.rested = None;
     }
@@ -141,7 +142,7 @@ impl SetCursor {
         let mut asked = 0;
         while self.is_hungry() {
             if asked >= most && !self.is_in_doubt {
-                // `from` is the name behind the last one, which has one zero byte less. (One in doubt stands there itself.)
+                // `from` is the successor of the last name, which is one zero byte shorter. (For a key in doubt it is the key itself.)
                 self.rested = Some(self.from.slice(..self.from.len().saturating_sub(1)));
                 break;
             }

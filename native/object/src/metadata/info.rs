@@ -1,10 +1,10 @@
-//! What a client hears of an object besides its bytes.
+//! The attributes of an object that clients see.
 
 use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::metadata::{Metadata, STORED_MS, value_of};
 use openlake_drive::{Ballot, Head};
 
-/// What a client is told of an object.
+/// An object's attributes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectInfo {
     pub size: u64,
@@ -12,7 +12,7 @@ pub struct ObjectInfo {
     pub etag_parts: u16,
     pub last_modified_ms: u64,
     pub metadata: Metadata,
-    /// Also tells versions apart that have the same bytes.
+    /// Also distinguishes versions that have the same bytes.
     pub version: Ballot,
     /// Which version of its key it is.
     pub version_id: VersionId,

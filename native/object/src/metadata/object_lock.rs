@@ -1,11 +1,11 @@
-//! What protects a version from removal, and which changes of that are allowed. It stands in the version's metadata:
+//! Object Lock: retention and legal holds, and the permitted changes of them. They are stored in the version's metadata:
 //!
 //! ```text
 //! x-amz-object-lock-legal-hold           ON: protected as long as it says so
 //! x-amz-object-lock-mode                 COMPLIANCE: until the date, for everybody; GOVERNANCE: unless the request bypasses that
 //! x-amz-object-lock-retain-until-date    2026-12-31T23:59:59.000Z, in this form whatever the client sent
 //! ```
-//! What cannot be read there protects for ever, rather than not at all.
+//! An unreadable value protects the version indefinitely.
 
 use crate::error::{BodyError, StoreError};
 use crate::metadata::{Metadata, value_of};
@@ -20,7 +20,7 @@ pub const RETAIN_UNTIL: &str = "x-amz-object-lock-retain-until-date";
 pub enum RetentionMode {
     /// Those who do not ask to bypass it.
     Governance,
-    /// Everybody.
+    /// Applies to all users.
     Compliance,
 }
 
@@ -48,7 +48,7 @@ pub struct Retention {
 }
 
 impl Retention {
-    /// `None`: the date is in no ISO 8601 form that says how far it is from UTC.
+    /// `None`: the date is not ISO 8601 with a UTC offset.
     pub fn new(mode: RetentionMode, until: &str) -> Option<Retention> {
         utc_date::parse(until).map(|until_ms| Retention { mode, until_ms })
     }
@@ -68,7 +68,7 @@ impl Retention {
     }
 }
 
-/// What a request says of the lock of a new version.
+/// The lock that a request specifies for a new version.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AskedLock {
     pub retention: Option<Retention>,

@@ -1,6 +1,6 @@
-//! Which version of its key a record is (protocol.md, "Object versioning").
+//! Version IDs of records (protocol.md, "Object versioning").
 //!
-//! The pair `openlake-version` of a record's metadata says it:
+//! The pair `openlake-version` of a record's metadata holds the ID:
 //!
 //! ```text
 //! value        version
@@ -141,7 +141,7 @@ pub(crate) fn first_proposed(metadata: &[u8], origin: Ballot) -> Ballot {
     unhex(order).map_or(origin, Ballot::from_bytes)
 }
 
-/// Whether a record says that its key was deleted, as a version of it.
+/// Whether a record is a delete marker.
 pub(crate) fn is_delete_marker(head: &Head) -> bool {
     head.kind == Kind::Tombstone && value_of(&head.metadata, VERSION).is_some()
 }

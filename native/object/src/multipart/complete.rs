@@ -1,7 +1,7 @@
 //! Complete of a multipart upload. One manifest is chosen and takes effect once, however often and wherever Complete is called.
 //!
 //! The upload's record names the write id, and a ballot that was promised for the object's key before anything was proposed under it. A
-//! Complete that finds such a record goes on with the same write, and can tell whether it was committed (`shared_write.rs`).
+//! Complete that finds such a record continues the same write, and can determine whether it was committed (`shared_write.rs`).
 
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::ObjectInfo;
@@ -86,17 +86,17 @@ impl UploadId<'_> {
             size, etag, parts, origin, ..
         } = upload.state
         {
-            // The same request again, as far as the parts' ETags tell. The parts themselves may be gone.
+            // The same request again, according to the parts' ETags. The parts themselves may be gone.
             let same = etag_of(named) == (etag, parts);
             return if same {
-                Ok(Some(self.info(&upload.metadata, size, (etag, parts), origin)))
+                Ok(Some(self.info(&upload.metadata, size, etag, parts, origin)))
             } else {
                 Err(StoreError::NoSuchUpload)
             };
         }
         let stored = self.parts().await?;
         let (manifest, write_id, since, alone) = match upload.state {
-            // Another Complete of the same parts was interrupted, or is still running. Go on with its manifest and write id, so that it
+            // Another Complete of the same parts was interrupted, or is still running. Continue with its manifest and write id, so that it
             // takes effect only once. The record is written again, so that the other one can't reopen the upload.
             UploadState::Completing { write_id, since } => match upload.chosen(record).await {
                 Err(StoreError::ConditionalConflict) => return Ok(None),
@@ -117,7 +117,7 @@ impl UploadId<'_> {
             }
         };
         let asked = upload.metadata.clone();
-        // It is stored with the manifest: whoever goes on with the same write has to write the same.
+        // It is stored with the manifest: any coordinator that continues this write must write the same.
         if alone {
             upload.metadata.retain_by_default(lock);
         }
@@ -168,12 +168,12 @@ impl UploadId<'_> {
             )
             .await;
         self.remove_parts_in_background(manifest);
-        Ok(Some(self.info(&upload.metadata, size, (etag, parts), origin)))
+        Ok(Some(self.info(&upload.metadata, size, etag, parts, origin)))
     }
 
-    /// The permit of this Complete to write the object: its choice still stands in the record. An Abort first changes the record, then has
-    /// a ballot promised for the object's key. So if this Complete has a promise, either it finds the record changed, or the Abort finds
-    /// its object.
+    /// The permit of this Complete to write the object: its choice is still in the record. An Abort first changes the record, then has a
+    /// ballot promised for the object's key. So if this Complete has a promise, either it finds the record changed, or the Abort finds its
+    /// object.
     fn permit(&self, write_id: WriteId) -> Result<Permit, StoreError> {
         let record = self.record()?;
         Ok(Box::new(move |_| {
@@ -191,7 +191,7 @@ impl UploadId<'_> {
         }))
     }
 
-    fn info(&self, metadata: &Metadata, size: u64, (etag, etag_parts): ([u8; 16], u16), origin: Ballot) -> ObjectInfo {
+    fn info(&self, metadata: &Metadata, size: u64, etag: [u8; 16], etag_parts: u16, origin: Ballot) -> ObjectInfo {
         ObjectInfo {
             size,
             etag,
@@ -264,7 +264,7 @@ fn has_all(stored: &[(PartInfo, Head)], manifest: &Manifest) -> bool {
     manifest.parts.iter().all(|part| stored.contains(&part.write_id))
 }
 
-/// The manifest for the client's list of parts, if that is right. `stored` is ordered by number.
+/// The manifest for the client's list of parts, if that is valid. `stored` is ordered by number.
 fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)]) -> Result<Manifest, StoreError> {
     if named.is_empty() {
         return Err(StoreError::Invalid("the list of parts is empty".to_owned()));

@@ -1,6 +1,6 @@
 //! Pages of a bucket's open uploads, in order of key and upload id, with common prefixes as for objects.
 //!
-//! The records of ended uploads lie among them until they are swept. A page that would skip very many of them ends early.
+//! Records of ended uploads remain among them until they are swept. A page that would skip very many of them ends early.
 
 use crate::body::checksum_kind::ChecksumKind;
 use crate::error::StoreError;
@@ -89,8 +89,8 @@ fn is_in_progress(head: &Head) -> bool {
     )
 }
 
-/// When the upload began. Its id says so; the record is written again when a part is sent again, and by a Complete or Abort. In releases whose
-/// ids were all random, the record is all there is to go by.
+/// When the upload began, from its id: the record is rewritten when a part is replaced, and by a Complete or Abort. For the fully random
+/// ids of older releases, the record's time is used.
 pub(crate) fn begun_ms(upload: [u8; 16], head: &Head) -> u64 {
     let by_id = upload.iter().take(6).fold(0, |time, byte| time << 8 | u64::from(*byte));
     let written = head.origin.time_ms();

@@ -1,4 +1,4 @@
-//! The payload of a multipart object: a list of its parts.
+//! The part manifest: the payload of a multipart object, which lists its parts.
 //!
 //! ```text
 //! offset  size  field (little-endian)
@@ -71,7 +71,7 @@ impl Manifest {
             parts: parts?,
         })
     }
-    /// Where a part lies in the object: (first, length).
+    /// A part's range in the object: (first, length).
     pub fn span(&self, number: u16) -> Option<(u64, u64)> {
         let place = self.parts.iter().position(|part| part.number == number)?;
         let (before, from) = self.parts.split_at_checked(place)?;

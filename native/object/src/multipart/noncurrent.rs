@@ -1,4 +1,4 @@
-//! Finds the version of an object that has an upload's parts, if newer ones were written on top of it.
+//! Finds the noncurrent version of an object that consists of an upload's parts.
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
@@ -19,7 +19,7 @@ pub(super) const PARTS_OF: &str = "openlake-parts-of";
 const ROWS: usize = 100;
 
 impl UploadId<'_> {
-    /// The kept version that has this upload's parts. `origin`: when the object was first proposed, if that is known.
+    /// The noncurrent version that has this upload's parts. `origin`: when the object was first proposed, if that is known.
     pub(crate) async fn noncurrent_version(&self, origin: Option<Ballot>) -> Result<Option<Head>, StoreError> {
         let object = self.operation(Space::Object, self.object.clone())?;
         if let Some(origin) = origin {
@@ -57,7 +57,7 @@ impl UploadId<'_> {
         }
     }
 
-    /// Whether a kept version is made of this upload's parts.
+    /// Whether a noncurrent version consists of this upload's parts.
     async fn has_parts(&self, noncurrent: &Rc<Operation>, head: &Head) -> Result<bool, StoreError> {
         if !head.coding.manifest {
             return Ok(false);
@@ -69,7 +69,7 @@ impl UploadId<'_> {
         match locate(noncurrent, Need::Data { first: 0, count: 1 }).await? {
             Some(located) if located.head.coding.manifest => match read_manifest(noncurrent, located).await {
                 Ok(manifest) => Ok(manifest.upload == self.upload),
-                // It is being removed, or written again: another look tells.
+                // It is being removed or rewritten: the caller must retry.
                 Err(ReadError::Vanished) => Err(StoreError::ConditionalConflict),
                 Err(ReadError::Failed(error)) => Err(error),
             },

@@ -1,4 +1,4 @@
-//! How many bytes the open uploads of a bucket hold. Drives count the parts of deleted objects with them until these are removed.
+//! Counts the bytes of a bucket's open uploads. Drives include the parts of deleted objects until those are removed.
 
 use crate::error::StoreError;
 use crate::list::page::Listing;
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::rc::Rc;
 
-/// A write waits for the count, so it is given up beyond so many pages of upload records, or so many open uploads.
+/// A write waits for the count, so counting stops beyond this many pages of upload records, or this many open uploads.
 const MOST_PAGES: usize = 3;
 const MOST_UPLOADS: usize = 1000;
 /// Uploads whose parts are listed at once.

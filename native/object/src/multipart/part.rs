@@ -69,7 +69,7 @@ pub(crate) fn upload_of(name: &Bytes, space: Space) -> Option<(Bytes, [u8; 16])>
 }
 
 /// Key of a part, by its number and write id.
-pub(crate) fn part_key(bucket: u64, object: &[u8], upload: [u8; 16], (number, write_id): (u16, WriteId)) -> Key {
+pub(crate) fn part_key(bucket: u64, object: &[u8], upload: [u8; 16], number: u16, write_id: WriteId) -> Key {
     let mut name = upload_name(object, upload);
     name.put_u16(number);
     name.put_slice(&write_id.0);

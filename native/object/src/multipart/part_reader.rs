@@ -164,8 +164,8 @@ impl PartReader {
         Box::pin(self.find_and_open(range))
     }
     async fn find_and_open(&self, range: &PartRange) -> Result<PayloadReader, ReadError> {
-        let (object, name) = (&self.operation.key, (range.part.number, range.part.write_id));
-        let key = part_key(object.bucket, object.placement_name(), self.upload, name);
+        let (object, part) = (&self.operation.key, &range.part);
+        let key = part_key(object.bucket, object.placement_name(), self.upload, part.number, part.write_id);
         let operation = self.operation.sibling(key).map_err(ReadError::Failed)?;
         let (first, length) = (range.first + self.taken, range.length - self.taken);
         let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;

@@ -50,7 +50,7 @@ impl UploadId<'_> {
         {
             received.label.etag = key.etag(received.label.etag, number);
         }
-        // If the part was sent before, this copy must be the newer one, whatever the clocks say.
+        // If the part was sent before, this copy must be the newer one, regardless of clocks.
         let older = match self.copies_of(number).await {
             Ok(older) => older,
             Err(error) => {
@@ -90,9 +90,9 @@ impl UploadId<'_> {
     /// Removes copies of a part that was sent again since.
     ///
     /// A Complete that listed the parts before the newer copy was there may be about to choose one of these. It can do that only while the
-    /// record is as it read it. So the record is written again first, and that Complete begins anew.
+    /// record is as it read it. So the record is written again first, and that Complete starts over.
     ///
-    /// A node of the first release would choose one of them even then. Beside such nodes they stay until the upload ends.
+    /// A node of 0.1.0 would choose one of them even then. While the cluster has such nodes, they stay until the upload ends.
     async fn remove_copies(&self, number: u16, older: Vec<WriteId>) -> Result<(), StoreError> {
         if self.coordinator.cluster_version() < LAST_COPY_COUNTS_SINCE {
             return Ok(());

@@ -1,6 +1,6 @@
 //! The record of a multipart upload: its state, and the metadata of the finished object.
 //!
-//! It lies beside the object's key, in the space `Upload`. Its metadata has the object's pairs and its own, whose names start with
+//! It is stored under the object's key in the space `Upload`. Its metadata has the object's pairs and its own, whose names start with
 //! `openlake-upload-`:
 //!
 //! - `state`: `open`, `completing`, `aborting`, `aborted`, `done` or `shared`
@@ -11,8 +11,8 @@
 //! While `completing` its payload is the chosen manifest; otherwise it has none. Every version has a new random ETag, so that Complete and
 //! Abort race by If-Match.
 //!
-//! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`). Nodes of
-//! the first release do not know that, and would take its parts for waste. They leave alone what is in a state that they do not know.
+//! `shared` is `done` for an object whose manifest may have been written again under another write id (`store/change_metadata.rs`). Nodes
+//! of 0.1.0 would collect its parts as garbage, but they ignore records in an unknown state.
 
 use crate::error::StoreError;
 use crate::metadata::version_id::first_proposed;

@@ -1,7 +1,7 @@
 //! Removes the parts of an object that was replaced or deleted.
 //!
-//! They may go once a newer version is committed and the upload can't become the object again. Its record says so: `done` is written only after
-//! the object was committed, and then no Complete writes it any more.
+//! They may be removed once a newer version is committed and the upload can't become the object again. Its record shows that: `done` is
+//! written only after the object was committed, and then no Complete writes it any more.
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
@@ -36,7 +36,7 @@ pub(crate) async fn remove_replaced(
         Some(upload) => upload_named(coordinator, &object, upload).await?,
         None => uploads_of(coordinator, &object).await?,
     };
-    // A kept version has another write id than the object had.
+    // A noncurrent version has a different write id than the object had.
     let write_id = manifest.head.write_id;
     let is_of_manifest = |upload: &Upload| {
         upload
@@ -47,7 +47,7 @@ pub(crate) async fn remove_replaced(
     let is_known = uploads.iter().any(|(_, upload)| is_of_manifest(upload));
     let mut is_settled = true;
     for (upload, record) in uploads {
-        // A manifest that was written anew has another write id than its upload's record. Then all uploads that are done are looked at.
+        // A rewritten manifest has a different write id than its upload's record. Then all completed uploads are checked.
         let is_candidate = match record.state {
             _ if is_on(Mutation::PartsOfUnfinished) => true,
             _ if is_known => is_of_manifest(&record),
@@ -76,7 +76,7 @@ pub(crate) async fn remove_replaced(
         match record.state {
             _ if is_on(Mutation::PartsOfUnfinished) => {}
             UploadState::Done { .. } => {}
-            // The object was there, but its Complete could not say so. A repeated one must not look for the parts.
+            // The object existed, but its Complete could not record that. A repeated Complete must not look for the parts.
             UploadState::Completing { .. } if manifest.committed => match record.finish(&id.record()?, &manifest.head).await {
                 Err(StoreError::PreconditionFailed) => {
                     is_settled = false;

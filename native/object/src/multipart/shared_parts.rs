@@ -25,7 +25,7 @@ impl UploadId<'_> {
             match upload.state {
                 UploadState::Done { shared: true, .. } => return Ok(true),
                 UploadState::Done { .. } => {}
-                // The object is there, but its Complete could not say so.
+                // The object exists, but its Complete could not record that.
                 UploadState::Completing { write_id, .. } if [write_id, twin(write_id)].contains(&object.write_id) => {
                     upload.metadata = Metadata::decode(&object.metadata)
                 }

@@ -1,8 +1,8 @@
-//! Removes parts and records of multipart uploads that nothing needs any more, and that nobody else removed: because a node died meanwhile, an
-//! Abort reached too few drives, or a Complete never ended.
+//! Garbage collection of the parts and records of multipart uploads that were left behind because a node died, an Abort reached too few
+//! drives, or a Complete never ended.
 //!
-//! Parts of an object go only if a quorum read shows that the key holds another one. If a Complete never ended, its object may lie on a few drives, and a later reader could commit it. So whatever the key holds is re-proposed on
-//! top first.
+//! Parts of an object are removed only if a quorum read shows that the key holds another one. If a Complete never ended, its object may be
+//! on a few drives, and a later reader could commit it. So whatever the key holds is re-proposed on top first.
 //!
 //! Parts that came after an Abort have no record. They are found by a walk over all parts.
 
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 /// Upload records read at once.
 const PAGE: usize = 256;
-/// A client may repeat Complete for so many times the least age.
+/// A client may repeat Complete for this multiple of the minimum age.
 const COMPLETING_AGES: u64 = 24;
 
 /// Completed uploads whose object was replaced, and since when that is known.
@@ -62,7 +62,7 @@ impl Sweep<'_> {
                 is_deleted,
                 least_ms: self.least_age.as_millis() as u64,
             };
-            // If one upload or set cannot be swept, go on with the others.
+            // If one upload or set cannot be swept, continue with the others.
             for swept in [
                 sweeper.records(cursor(Space::Upload)?, &mut removed).await,
                 sweeper.orphans(cursor(Space::Part)?, &mut removed).await,
@@ -122,7 +122,7 @@ impl Sweeper<'_> {
         let record = Upload::of_head(head)?;
         let is_old = self.age_ms(head) >= self.least_ms;
         let is_orphan = match record.state {
-            UploadState::Done { write_id, origin, .. } if !self.is_deleted => self.is_left_behind(id, (write_id, origin), is_old).await?,
+            UploadState::Done { write_id, origin, .. } if !self.is_deleted => self.is_left_behind(id, write_id, origin, is_old).await?,
             // Its Abort reached too few drives.
             UploadState::Aborted => is_old || (self.sweep.may_go)(self.set, id.upload, Duration::from_millis(self.age_ms(head))),
             _ if !is_old => false,
@@ -147,9 +147,9 @@ impl Sweeper<'_> {
         Ok(is_orphan)
     }
 
-    /// Whether an object was replaced so long ago that nobody needs its upload's record any more, which answers repeated Completes. Its parts
-    /// go before that, as soon as they may. If the object is replaced again and again, only an earlier sweep can tell since when.
-    async fn is_left_behind(&self, id: &UploadId<'_>, (write_id, origin): (WriteId, Ballot), is_old: bool) -> Result<bool, StoreError> {
+    /// Whether an object was replaced long enough ago that its upload's record, which answers repeated Completes, is no longer needed. Its
+    /// parts are removed earlier. If the object is replaced repeatedly, only an earlier sweep knows since when.
+    async fn is_left_behind(&self, id: &UploadId<'_>, write_id: WriteId, origin: Ballot, is_old: bool) -> Result<bool, StoreError> {
         let replaced_ms = id.replaced_ms(write_id, Some(origin)).await?;
         let replaced_for = {
             let (now, mut noted) = (self.coordinator.runtime.now(), self.sweep.replaced.borrow_mut());

@@ -1,4 +1,4 @@
-//! One multipart upload. Its parts are objects of a space of their own beside the object's key; Complete moves no bytes.
+//! One multipart upload. Its parts are objects in a separate space under the object's key; Complete moves no bytes.
 //!
 //! A part's key has its write id in it, so parts never change: a part that comes late does not replace one that a manifest names.
 
@@ -73,7 +73,7 @@ impl UploadId<'_> {
         self.operation(Space::Upload, upload_name(self.object, self.upload).freeze())
     }
     pub(super) fn part(&self, number: u16, write_id: WriteId) -> Result<Rc<Operation>, StoreError> {
-        let key = part_key(self.bucket, self.object, self.upload, (number, write_id));
+        let key = part_key(self.bucket, self.object, self.upload, number, write_id);
         self.operation(Space::Part, key.name)
     }
 
@@ -145,7 +145,7 @@ impl UploadId<'_> {
     }
     async fn scan_parts(&self, prefix: Bytes, range: PartRange, rows: usize) -> Result<Vec<(PartInfo, Head)>, StoreError> {
         let operation = self.operation(Space::Part, prefix.clone())?;
-        // Parts lie in the set of their object's key, which `sibling` keeps.
+        // Parts are in the set of their object's key, which `sibling` keeps.
         let operation = self.record()?.sibling(operation.key.clone())?;
         let first = range.after.saturating_add(1).to_be_bytes();
         let from = [&upload_name(self.object, self.upload)[..], &first].concat();
@@ -213,7 +213,7 @@ impl UploadId<'_> {
         ended.map_err(StoreError::after_a_write)
     }
 
-    /// The rest, with a record that says `aborting`.
+    /// The remaining steps, for a record in the state `aborting`.
     async fn end_aborting(&self, record: &Rc<Operation>, upload: Upload, write_id: WriteId) -> Result<Upload, StoreError> {
         // No Complete writes the object any more: each one reads the record after its prepare (`permit`).
         let object = self.operation(Space::Object, self.object.clone())?;
@@ -304,7 +304,7 @@ impl UploadId<'_> {
         self.in_background(move |id| async move { id.remove_parts(|_, write_id| !kept.contains(&write_id)).await }.boxed_local());
     }
 
-    /// Goes on with this upload after its request was answered. What fails is left to the sweep.
+    /// Continues work on this upload after the response. Failures are left to the sweep.
     pub(super) fn in_background(&self, work: impl FnOnce(Rc<UploadId<'_>>) -> LocalBoxFuture<'_, Result<(), StoreError>> + 'static) {
         let (coordinator, bucket, terms) = (self.coordinator.clone(), self.bucket, self.terms);
         let (object, upload, versioning) = (self.object.clone(), self.upload, self.versioning);

@@ -15,10 +15,9 @@ use openlake_drive::{Ballot, WriteId};
 pub struct Attempt {
     pub ballot: Ballot,
     pub accepted: SlotMask,
-    /// Slots that certainly never accepted it: it was sent there once, or the drive's commit mark lies below it.
+    /// Slots that certainly never accepted it: it was sent there once, or the drive's commit mark is below it.
     pub refused: SlotMask,
-    /// Slots whose drive may have been replaced since the ballot was sent. A blank drive does not tell readers what the one before it
-    /// refused.
+    /// Slots whose drive may have been replaced since the ballot was sent. A blank drive cannot report what its predecessor refused.
     pub doubtful: SlotMask,
 }
 
@@ -110,7 +109,7 @@ fn is_refused_elsewhere(writer: &Writer<'_>, attempt: &Attempt, blanks: usize) -
 pub enum Effect {
     /// It had no effect and never will.
     Never,
-    /// It had no effect so far. To keep it so, a committed version must lie above it: if a drive that refused is replaced, a reader could
+    /// It had no effect so far. To keep it so, a committed version must be above it: if a drive that refused is replaced, a reader could
     /// still commit it.
     NotYet,
     /// It had no effect, unless a drive that refused was replaced meanwhile. The drives have to be asked.

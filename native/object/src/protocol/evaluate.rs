@@ -43,7 +43,7 @@ impl Finding {
     }
 }
 
-/// Judges the answers of different slots, each given as (slot, what its drive knows).
+/// Evaluates the answers of different slots, each given as (slot, key state).
 pub fn evaluate<State: Borrow<KeyState>>(quorum: Quorum, answers: &[(u8, State)]) -> Finding {
     let silent = quorum.slots().saturating_sub(answers.len());
     // Whether the silent and backfilling drives could have committed a version above `ballot` that no answer shows.
@@ -91,7 +91,7 @@ pub fn evaluate<State: Borrow<KeyState>>(quorum: Quorum, answers: &[(u8, State)]
 }
 
 /// The same for the usual key of a list, without copying anything: each answer shows at most one version, and one drive has a commit mark
-/// for the newest. Returns its place in `answers`, its row and its head; `None` if only [`evaluate`] can tell.
+/// for the newest. Returns its place in `answers`, its row and its head; `None` if only [`evaluate`] can decide.
 pub fn newest_known<'page>(quorum: Quorum, answers: &[(u8, Option<RowView<'page>>)]) -> Option<(usize, RowView<'page>, HeadView<'page>)> {
     if quorum.slots().saturating_sub(answers.len()) >= quorum.write() {
         return None;
@@ -125,8 +125,8 @@ pub enum Shown {
     InDoubt,
 }
 
-/// Judges a key by what M drives say in pages made for lists. `None` there says little: the drive has nothing, or knows that the key is
-/// deleted, or told another key of the same common prefix.
+/// Evaluates a key from the list pages of M drives. `None` there is ambiguous: the drive has nothing, or knows that the key is deleted, or
+/// returned another key of the same common prefix.
 pub fn evaluate_shown(quorum: Quorum, answers: &[(u8, Option<RowView<'_>>)]) -> Shown {
     let reported = || answers.iter().filter_map(|(_, row)| row.as_ref());
     if quorum.slots().saturating_sub(answers.len()) >= quorum.write() || reported().any(|row| row.state.backfilling.is_some()) {

@@ -1,4 +1,4 @@
-//! How the two phases end.
+//! Outcomes of the prepare and accept phases.
 
 use openlake_drive::Ballot;
 

@@ -1,5 +1,4 @@
-//! Drives let prepares of a contended key wait for each other (protocol.md, "Contended keys"). This tells them when a prepare comes to
-//! nothing.
+//! Drives queue the prepares of a contended key (protocol.md, "Contended keys"). This guard releases the lease if no accept will follow.
 
 use crate::set::operation::Operation;
 use openlake_drive::Ballot;

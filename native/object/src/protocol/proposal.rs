@@ -74,7 +74,7 @@ impl Proposal {
     pub fn write_id(&self) -> WriteId {
         self.template.write_id
     }
-    /// Whether a version says the same of its key: an object of this ETag, or that there is none.
+    /// Whether a version has the same effect: an object with this ETag, or a deletion.
     pub fn writes_same_as(&self, head: &Head) -> bool {
         (self.template.kind, self.template.etag, self.template.etag_parts) == (head.kind, head.etag, head.etag_parts)
     }

@@ -27,7 +27,7 @@ use openlake_peer::CallError;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// If some slots refused a prepare, the others get so many times the usual time: they may let it wait behind other writers.
+/// If some slots refused a prepare, the others get this multiple of the hedge delay: they may have queued it behind other writers.
 const CONTENDED_TIMEOUT: u32 = 8;
 
 /// An answer, or why there is none.
@@ -50,7 +50,7 @@ pub(crate) struct Proposer {
     closed: SlotMask,
     witnessed: Option<Ballot>,
     shared: Option<SharedWrite>,
-    /// Slow slots get so many times the usual time in a prepare.
+    /// Slow slots get this multiple of the hedge delay in a prepare.
     wait_factor: u32,
     replies: FuturesUnordered<LocalBoxFuture<'static, Reply>>,
 }
@@ -73,7 +73,7 @@ impl Proposer {
             replies: FuturesUnordered::new(),
         }
     }
-    /// The same for a write that others may propose too. All ballots lie above the one that was promised before any coordinator proposed
+    /// The same for a write that others may propose too. All ballots are above the one that was promised before any coordinator proposed
     /// it.
     pub fn of_shared(operation: Rc<Operation>, min_ballot: Ballot, shared: Option<SharedWrite>) -> Proposer {
         let since = shared.map(|shared| shared.since);
@@ -116,7 +116,7 @@ impl Proposer {
     pub fn met_no_room(&self) -> bool {
         self.rounds.last().is_some_and(Round::met_no_room)
     }
-    /// Whether drives want the key resolved before they take more, although a prepare came before the last proposal. Says so once.
+    /// Whether drives want the key resolved before they take more, although a prepare came before the last proposal. Returns true once.
     pub fn take_unresolved(&mut self) -> bool {
         self.rounds.last_mut().is_some_and(Round::take_unresolved)
     }
@@ -140,7 +140,7 @@ impl Proposer {
             .map(Round::ballot);
         accepted.chain(self.witnessed).min()
     }
-    /// Before another prepare: remembers the last one, if a read quorum promised it.
+    /// Before another prepare: records the last one, if a read quorum promised it.
     fn close_prepare(&mut self) {
         if self.answers.len() >= self.operation.quorum.read() {
             self.witnessed = Some(self.witnessed.map_or(self.prepared, |earlier| earlier.min(self.prepared)));
@@ -184,7 +184,8 @@ impl Proposer {
         }
     }
 
-    /// Asks all slots to promise a new ballot. Once W did, `enough` says whether their answers suffice; if not, the slow ones get a while.
+    /// Asks all slots to promise a new ballot. Once W did, `enough` decides whether their answers suffice; if not, the slow ones get a
+    /// grace period.
     pub async fn prepare(&mut self, enough: impl Fn(&Proposer) -> bool) -> Prepared {
         let operation = self.operation.clone();
         let (write, slots) = (operation.quorum.write(), operation.quorum.slots());
@@ -210,7 +211,7 @@ impl Proposer {
             if !promised && self.answers.len() + (slots - answered) < write {
                 return self.fell_short();
             }
-            // With W promises, the others may only tell more. With fewer, they may be waiting behind other writers.
+            // With W promises, the others can only add information. With fewer, they may be queued behind other writers.
             if promised && !had_enough {
                 (until, had_enough) = (Some(operation.coordinator.after(operation.hedge_delay() * self.wait_factor)), true);
             } else if until.is_none() && self.refusals != 0 {
@@ -234,7 +235,7 @@ impl Proposer {
         self.abandon_prepare();
         if self.refusals != 0 { Prepared::Refused } else { Prepared::TooFew }
     }
-    /// Nothing will be proposed at the prepared ballot: lets the writers behind it go on.
+    /// Nothing will be proposed at the prepared ballot: unblocks the writers queued behind it.
     pub fn abandon_prepare(&mut self) {
         self.guard = None;
     }

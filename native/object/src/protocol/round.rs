@@ -7,7 +7,7 @@ use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, KeyState};
 use std::rc::Rc;
 
-/// After so many tries without an answer, a slot is not expected to answer any more.
+/// After this many unanswered attempts, a slot is no longer expected to answer.
 const STRUGGLING_AFTER: u8 = 3;
 
 /// One ballot sent to the slots of a set.
@@ -30,7 +30,7 @@ pub(crate) struct Round {
     tries: Vec<u8>,
 }
 
-/// How a round stands.
+/// The state of a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RoundState {
     Committed,
@@ -85,7 +85,7 @@ impl Round {
         self.closed |= bit(slot);
     }
     /// A refusal is final for this round. It proves "never accepted here" only if the ballot was sent once, or if the drive cannot have
-    /// accepted it and dropped it since: its commit mark and what it lost both lie below the ballot.
+    /// accepted it and dropped it since: its commit mark and what it lost are both below the ballot.
     pub fn note_refusal(&mut self, slot: u8, committed: Option<Ballot>, forgotten: Option<Ballot>) {
         self.any_refusal = true;
         self.closed |= bit(slot);
@@ -139,7 +139,7 @@ impl Round {
     pub fn met_no_room(&self) -> bool {
         self.untaken != 0
     }
-    /// Whether the key has to be resolved first, although a prepare came before this proposal. Says so once.
+    /// Whether the key has to be resolved first, although a prepare came before this proposal. Returns true once.
     pub fn take_unresolved(&mut self) -> bool {
         std::mem::take(&mut self.unresolved) != 0 && self.proposal.is_prepared()
     }
@@ -158,7 +158,7 @@ impl Round {
         }
         true
     }
-    /// How the round stands, if `write` acceptances commit.
+    /// The state of the round, if `write` acceptances commit.
     pub fn state(&self, write: usize) -> RoundState {
         let write = if is_on(Mutation::EarlySuccess) { write - 1 } else { write };
         if count(self.accepted) >= write {

@@ -2,8 +2,8 @@
 //! they know its outcome.
 //!
 //! A coordinator does not know the ballots of the others. But it knows one ballot that W drives promised before any of them proposed, and
-//! all proposals are higher. If the newest version lies below that ballot, or was proposed on top of one that does, no attempt is
-//! committed, and the write may be proposed. A version proposed above that ballot was not committed when the write began. So the table in
+//! all proposals are higher. If the newest version is below that ballot, or was proposed on top of one that is, no attempt is committed,
+//! and the write may be proposed. A version proposed above that ballot was not committed when the write began. So the table in
 //! protocol.md, "Refused writes", holds with this ballot in place of the unknown ones.
 
 use crate::protocol::evaluate::Found;

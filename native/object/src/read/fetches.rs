@@ -1,5 +1,5 @@
-//! Requests for blocks whose answers are waited for together. Those that bring many bytes from another node wait for their turn at this node's
-//! port before they are sent. That time makes nobody late.
+//! Concurrent block requests. Large ones to other nodes wait for a grant at this node's port before they are sent. That wait does not count
+//! toward the hedge delay.
 
 use crate::set::operation::Operation;
 use futures_util::future::{Either, LocalBoxFuture, select};
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// What a slot answered.
 pub(crate) type Reply = (u8, Result<Answer, CallError>);
 
-/// Requests under way. They only go on while [`Fetches::next`] is awaited.
+/// Requests in flight. They progress only while [`Fetches::next`] is awaited.
 #[derive(Default)]
 pub(crate) struct Fetches {
     pending: FuturesUnordered<LocalBoxFuture<'static, Reply>>,
@@ -25,14 +25,14 @@ pub(crate) struct Fetches {
 
 #[derive(Default)]
 struct Sending {
-    /// Requests that wait for their turn.
+    /// Requests that wait for a grant.
     waiting: Cell<usize>,
     /// When the last of them was sent.
     last: Cell<Instant>,
 }
 
 impl Fetches {
-    /// Asks a slot for about so many bytes.
+    /// Sends a request whose answer has about `bytes`.
     pub fn ask(&mut self, operation: &Rc<Operation>, slot: u8, request: Request, bytes: u64) {
         let call = operation.call(slot, request);
         let Some(grant) = operation

@@ -10,7 +10,7 @@ use crate::set::operation::Operation;
 use openlake_drive::{Ballot, Kind};
 use std::rc::Rc;
 
-/// Finds a version of the object that `operation` is about, and the operation on the key that it lies under. A delete marker is an error.
+/// Finds a version of the object that `operation` is about, and the operation on the key that stores it. A delete marker is an error.
 pub(crate) async fn find(
     operation: &Rc<Operation>,
     version: Option<VersionId>,

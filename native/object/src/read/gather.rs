@@ -1,4 +1,4 @@
-//! Asks the slots of a set what they hold of a key, and collects their answers.
+//! Queries the slots of a set for their state of a key, and collects the answers.
 
 use crate::protocol::evaluate::{Finding, evaluate};
 use crate::read::fetches::Fetches;
@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// When all slots were asked, slow ones get so many times the usual answer time before the key is resolved without them.
+/// Once all slots were asked, slow ones get this multiple of the hedge delay before the key is resolved without them.
 pub(crate) const STRAGGLER_FACTOR: u32 = 4;
 
 /// Answers to one `Read`, as they come.
@@ -75,8 +75,7 @@ impl Gather {
         let answers: Vec<(u8, &KeyState)> = self.answers.iter().map(|(slot, state)| (*slot, state)).collect();
         evaluate(self.operation.quorum, &answers)
     }
-    /// Waits for an answer. `Some(true)`: it counts; `Some(false)`: that slot does not tell; `None`: `wait` passed, or no slot is left to
-    /// answer.
+    /// Waits for an answer. `Some(true)`: it counts; `Some(false)`: that slot failed; `None`: `wait` passed, or no slot is left to answer.
     pub async fn next(&mut self, wait: Duration) -> Option<bool> {
         if let Some((slot, answer)) = self.at_hand.pop_front() {
             return Some(self.take_up(slot, answer));

@@ -88,7 +88,7 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
                 operation.count_degraded(|reads| reads.hedged += hedged as u64);
                 all_asked = hedged == 0;
             }
-            // A slot does not tell, or all that were asked left it open.
+            // A slot failed, or the answers of all that were asked are inconclusive.
             Some(is_good) if !all_asked && (!is_good || gather.is_idle()) => {
                 gather.ask_more(usize::MAX);
                 all_asked = true;

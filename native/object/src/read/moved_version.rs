@@ -1,4 +1,4 @@
-//! Reads a version to its end though others write the object. Where versions are kept, what was overwritten lies under another key by then.
+//! Reads a version to its end despite concurrent writes. In a versioned bucket, an overwritten version moves to a noncurrent key.
 
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
@@ -14,7 +14,7 @@ use std::rc::Rc;
 /// Where a version that moved was found last.
 pub(crate) type FoundAgain = Rc<RefCell<Option<Rc<Version>>>>;
 
-/// Payload bytes `first..first + length`, from wherever the version lies.
+/// Payload bytes `first..first + length`, from wherever the version is stored.
 pub(crate) async fn read(version: &Version, moved: &FoundAgain, first: u64, length: u64) -> Result<Vec<Bytes>, ReadError> {
     let known = moved.borrow().clone();
     let read = match &known {

@@ -63,7 +63,7 @@ impl PayloadReader {
             PayloadReader::Sealed(reader) => reader.rest(unsent),
         }
     }
-    /// Where the bytes lie, if these are all of the version. Encrypted ones can't be copied as they are.
+    /// The location of the bytes, if the range is the entire version. Encrypted ones can't be copied as they are.
     pub fn stored(&self) -> Option<StoredBytes> {
         match self {
             PayloadReader::Plain(reader) => reader.stored(),

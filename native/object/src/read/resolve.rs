@@ -42,7 +42,7 @@ pub(crate) async fn resolve(operation: &Rc<Operation>) -> Result<Option<Located>
     Err(operation.unavailable("resolve: concurrent writes preempted every attempt"))
 }
 
-/// Re-proposes whatever the key holds, on top of everything, even if it is committed. What lies below and is not committed can't return
+/// Re-proposes whatever the key holds, on top of everything, even if it is committed. Uncommitted versions below it can't return
 /// afterwards. `None`: the key held nothing, and has a tombstone as its newest version.
 pub(crate) async fn repropose_on_top(operation: &Rc<Operation>) -> Result<Option<Located>, StoreError> {
     for round in 0..OVERWRITTEN {
@@ -101,7 +101,7 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
         if operation.remaining().is_zero() {
             break;
         }
-        // An uncommitted version is only ruled out if enough drives say that they never had it. So for `always`, all drives are heard.
+        // An uncommitted version is only ruled out if enough drives report that they never had it. So for `always`, all drives are awaited.
         let enough = |proposer: &Proposer| !always && is_decodable(operation, proposer.answers());
         let ballot = match proposer.prepare(enough).await {
             Prepared::Promised(ballot) => ballot,
@@ -163,7 +163,7 @@ pub(crate) fn evaluate_promises(operation: &Operation, answers: &[(u8, KeyState)
     evaluate(operation.quorum, &answers)
 }
 
-/// Whether the promises tell what the key holds, and have enough shards of it to re-propose it.
+/// Whether the promises determine the key's version, and have enough shards of it to re-propose it.
 pub(crate) fn is_decodable(operation: &Operation, answers: &[(u8, KeyState)]) -> bool {
     match evaluate_promises(operation, answers) {
         Finding::Absent => true,

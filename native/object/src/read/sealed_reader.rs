@@ -20,13 +20,13 @@ pub(crate) struct SealedReader {
     opening: Rc<Opening>,
     part: Option<WriteId>,
     key: Option<DataKey>,
-    /// Of the whole plaintext.
+    /// Of the entire plaintext.
     size: u64,
     position: u64,
     end: u64,
     /// Number of the chunk that `pending` begins with.
     chunk: u64,
-    /// Bytes of a chunk that did not come whole yet.
+    /// Bytes of an incomplete chunk.
     pending: Vec<u8>,
     failed: bool,
 }
@@ -87,7 +87,7 @@ impl SealedReader {
     fn chunk_length(&self) -> usize {
         SEALED_CHUNK_BYTES.min(usize::try_from(self.left()).unwrap_or(usize::MAX).saturating_add(TAG_BYTES))
     }
-    /// The plaintext of all chunks that are whole with these bytes, as far as it is in the range.
+    /// The plaintext of all chunks that these bytes complete, clipped to the range.
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Bytes, StoreError> {
         if self.key.is_none() {
             self.key = self.opening.key(self.part);

@@ -1,5 +1,5 @@
-//! Reads several stripes at once: one request to each drive for all its blocks. If a drive is away, others are asked the same way, so that
-//! reconstruction costs no more round trips.
+//! Reads several stripes at once: one request to each drive for all its blocks. If a drive is unavailable, others are asked the same way,
+//! so that reconstruction costs no more round trips.
 //!
 //! Blocks that are damaged or missing here are asked for again, stripe by stripe (`version.rs`).
 
@@ -61,7 +61,7 @@ impl Version {
         }
     }
 
-    /// Asks the slots in `wanted`. If one is away, late or not a holder, asks as many others as reconstruction needs.
+    /// Asks the slots in `wanted`. If one is unavailable, late or not a holder, asks as many others as reconstruction needs.
     fn ask_for_span(&self, span: &mut Span, wanted: SlotMask, needed: usize) {
         let slots = self.geometry.slots() as u8;
         let is_down = |slot: u8| self.operation.coordinator.slot_health.is_down(self.operation.slot_id(slot));

@@ -1,4 +1,4 @@
-//! Streams a byte range of one version, some stripes at a time, and reads a little ahead. Without memory to spare it goes block by block.
+//! Streams a byte range of one version, some stripes at a time, and reads ahead. Without memory to spare it reads block by block.
 
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
@@ -37,7 +37,7 @@ pub(crate) struct StripeReader {
     /// Where the next span to be asked for starts.
     position: u64,
     end: u64,
-    /// Where the next byte that the caller gets stands.
+    /// Offset of the next byte that the caller gets.
     taken: u64,
     ready: VecDeque<Bytes>,
     /// Each with its memory beyond what the reader needs anyway.
@@ -91,7 +91,7 @@ impl StripeReader {
         Ok(reader)
     }
 
-    /// Where the bytes lie, if these are all of the version.
+    /// The location of the bytes, if the range is the entire version.
     pub fn stored(&self) -> Option<StoredBytes> {
         let Version { operation, head, .. } = &*self.version;
         self.is_complete.then(|| StoredBytes {
@@ -186,7 +186,7 @@ impl StripeReader {
             version.operation.restart_clock();
             self.version.operation.coordinator.runtime.spawn(async move {
                 let pieces = version.deliver(first..last, &region, at).await.map_err(lost_on_the_way);
-                // If the reader is gone, nobody waits for the bytes.
+                // The reader may have been dropped.
                 let _ = sender.send(pieces);
             });
             self.deliveries.push_back((receiver, hold));
@@ -285,7 +285,7 @@ fn ended() -> StoreError {
     StoreError::Unavailable("the runtime is shutting down".to_owned())
 }
 
-/// Once the first bytes were sent, there is no other version to turn to.
+/// Once the first bytes were sent, the read cannot switch to another version.
 fn lost_on_the_way(error: ReadError) -> StoreError {
     match error {
         ReadError::Vanished => StoreError::Unavailable("the version was overwritten while it was being read".to_owned()),

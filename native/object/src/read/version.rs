@@ -1,4 +1,4 @@
-//! The bytes of one version: blocks of the slots that hold them, each verified by its checksum. Missing blocks are reconstructed from k
+//! Reads the blocks of one version from the slots that hold them, and verifies their checksums. Missing blocks are reconstructed from k
 //! others of the same stripe.
 
 use crate::body::stripe::{Geometry, shards_needed};
@@ -75,7 +75,7 @@ impl Version {
         }
     }
 
-    /// After this time, others are asked beside the slow ones.
+    /// After this time, other slots are asked in addition to the slow ones.
     pub fn hedge_delay(&self) -> Duration {
         if self.unhurried {
             return self.operation.coordinator.deadline / 8;
@@ -173,7 +173,7 @@ impl Version {
         stripe
     }
 
-    /// Keeps a block if its length and checksum are right. Drives of this process have verified the checksum in the same memory.
+    /// Keeps a block if its length and checksum are correct. Drives of this process have verified the checksum in the same memory.
     fn keep(&self, stripe: &mut Stripe, slot: u8, block: Option<&Block>) {
         let expected = self.geometry.block_length(usize::from(slot), stripe.index);
         let intact = |block: &Block| block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum;

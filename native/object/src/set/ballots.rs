@@ -1,21 +1,21 @@
-//! Ballots of a node: rising, never used twice, and close to the time of day (protocol.md, "Clocks").
+//! A node's ballots: monotonic, unique, and close to wall-clock time (protocol.md, "Clocks").
 
 use openlake_drive::Ballot;
 use openlake_io::Instant;
 use openlake_peer::{Clock, MAX_SKEW_MS};
 use std::sync::Arc;
 
-/// Set in the boot number of ballots that go on from a clock far ahead, so that they never equal an ordinary one. Boot numbers are seconds
-/// since 1970 and stay below it until 2038.
+/// Set in the boot number of ballots that continue from a clock far ahead, so that they never equal an ordinary one. Boot numbers are
+/// seconds since 1970 and stay below it until 2038.
 const FAR_BOOT_BIT: u32 = 1 << 31;
-/// Clocks are kept so far below the end of their range that counting on from any floor cannot overflow.
+/// Clocks stay far enough below the end of their range that counting on from any minimum ballot cannot overflow.
 const LARGEST_CLOCK: u64 = u64::MAX - (1 << 32);
 
 /// Shared by all cores of a node.
 #[derive(Debug)]
 pub(crate) struct Ballots {
     clock: Arc<Clock>,
-    /// Counts ballots above floors that no sound clock has reached.
+    /// Counts ballots above minimum ballots that no correct clock has reached.
     far: Clock,
 }
 
@@ -26,8 +26,8 @@ impl Ballots {
             far: Clock::default(),
         }
     }
-    /// A ballot above `min_ballot` that was never used before. If the floor lies further ahead than any sound clock, only its counter goes on,
-    /// and the node's clock does not follow.
+    /// A new ballot above `min_ballot`. If that is ahead of any correct clock, only its counter advances, and the node's clock does not
+    /// follow.
     pub fn next(&self, wall_ms: u64, min_ballot: Ballot, node: u32, boot: u32) -> Ballot {
         let least = min_ballot.clock.min(LARGEST_CLOCK);
         if min_ballot.time_ms() > wall_ms + MAX_SKEW_MS {
@@ -47,7 +47,7 @@ impl Ballots {
     pub fn sound_wall_ms(&self, wall_ms: u64, now: Instant) -> u64 {
         self.clock.sound_wall_ms(wall_ms, now)
     }
-    /// A drive refused at this floor. The node's next ballots start above it, so that it refuses only once.
+    /// A drive refused with this minimum ballot. The node's next ballots start above it, so that it refuses only once.
     pub fn learn_min_ballot(&self, wall_ms: u64, min_ballot: Ballot) {
         self.clock.merge(min_ballot.clock, wall_ms);
     }

@@ -1,4 +1,4 @@
-//! The bucket that a key is in, as an operation meets it.
+//! An operation's view of the bucket that its key is in.
 
 use crate::metadata::version_id::VersionId;
 pub use openlake_drive::RESERVED_BUCKET;
@@ -34,14 +34,14 @@ pub struct BucketView {
     pub revision: Ballot,
     pub versioning: Versioning,
     pub access: Access,
-    /// Who reads or writes in it, unless that is the owner or nobody.
+    /// The caller, unless it is the root user or anonymous.
     pub signer: Option<Signer>,
 }
 
-/// What a request goes by that was allowed under a bucket's policy and lists (protocol.md, "Authorization").
+/// What a request's authorization depends on: the bucket's policy and ACLs (protocol.md, "Authorization").
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// The owner's: it goes on when these change.
+    /// The root user's request: it continues when these change.
     Owner,
     /// They were last changed with this mark; 0: there never were any.
     Marked(u64),

@@ -1,4 +1,4 @@
-//! The clocks of a set's nodes. What depends on age goes by the slowest, so that a fast clock makes nothing old.
+//! The clocks of a set's nodes. Ages are measured by the slowest, so that a fast clock expires nothing early.
 
 use crate::set::operation::Operation;
 use futures_util::future::join_all;

@@ -22,8 +22,8 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Reads the record of a bucket again, for a request that met a newer revision of it. Buckets are records that are read with the help of a
-/// coordinator, so they stand above it.
+/// Reloads the record of a bucket for a request that met a newer revision. A trait, because buckets are read through a coordinator and so
+/// depend on it.
 pub(crate) trait BucketRevisions {
     fn renew(self: Rc<Self>, bucket: u64) -> LocalBoxFuture<'static, Result<BucketView, StoreError>>;
 }
@@ -69,11 +69,12 @@ pub(crate) struct Coordinator {
     pub key_queue: KeyQueue,
     pub hints: Hints,
     pub body_budget: Rc<BodyBudget>,
-    /// Memory for versions that are being kept. Whoever keeps one has memory for its own body already, and must not wait for more of that.
+    /// Memory for versions that are being preserved. The writer already holds memory for its own body, and must not wait on that budget
+    /// again.
     pub preserve_budget: Rc<BodyBudget>,
     /// Requests of clients that move bytes, so far: healing steps back while there are many.
     pub client_requests: Cell<u64>,
-    /// Bytes that a drive sends with a head, by which reads ask for turns: nobody knows them before they come.
+    /// Estimate of the bytes that a drive sends with a head, for which reads request grants before the size is known.
     pub first_blocks: RunningMean,
     pub degraded_reads: RefCell<DegradedReads>,
     pub keys: WrappingKeys,
@@ -108,12 +109,12 @@ impl Coordinator {
             buckets: OnceCell::new(),
         })
     }
-    /// Says who reads the records of buckets. Without that, requests that meet a newer revision fail.
+    /// Sets the reader of bucket records. Without it, requests that meet a newer revision fail.
     pub fn set_buckets(&self, buckets: Weak<dyn BucketRevisions>) {
         // There is one for each coordinator, and it is set once.
         let _ = self.buckets.set(buckets);
     }
-    /// A bucket as its record says now.
+    /// A bucket's view according to its current record.
     pub async fn renewed_view(&self, bucket: u64) -> Result<BucketView, StoreError> {
         match self.buckets.get().and_then(Weak::upgrade) {
             Some(buckets) => buckets.renew(bucket).await,

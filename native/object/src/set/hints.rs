@@ -1,6 +1,6 @@
-//! Hints: which keys a slot missed because it was away. They hold no data, and can be lost without harm.
+//! Hints: the keys that a slot missed while it was unavailable. They hold no data, and losing them is harmless.
 //!
-//! The coordinator that wrote a version is the only one that knows who did not answer. It tells the slot when that can be reached again.
+//! Only the coordinator of a write knows which slots did not answer. It notifies them when they are reachable again.
 
 use bytes::Bytes;
 use openlake_drive::Key;
@@ -8,7 +8,7 @@ use openlake_peer::SlotId;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most keys kept for one slot. More are forgotten, and the slot is told so.
+/// Maximum keys per slot. Further ones are dropped, and the slot is notified of the overflow.
 const KEYS_LIMIT: usize = 16_384;
 /// Keys in one message.
 const KEYS_A_MESSAGE: usize = 512;
@@ -47,7 +47,7 @@ impl Hints {
     pub fn slots(&self) -> Vec<SlotId> {
         self.slots.borrow().keys().copied().collect()
     }
-    /// The keys to tell a slot next, and whether others were forgotten. They stay here until the slot has noted them.
+    /// The next keys to deliver to a slot, and whether others were dropped. They stay here until the slot has acknowledged them.
     pub fn next(&self, slot: SlotId) -> Option<(Vec<Key>, bool)> {
         let mut slots = self.slots.borrow_mut();
         let waiting = slots.get_mut(&slot)?;

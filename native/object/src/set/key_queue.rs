@@ -1,4 +1,4 @@
-//! Writes of one core to one key wait for each other. If they raced, they would cost rounds and leave unresolved versions on the drives.
+//! Serializes one core's writes to a key. If they raced, they would cost rounds and leave unresolved versions on the drives.
 
 use futures_channel::oneshot;
 use openlake_drive::Key;
@@ -8,13 +8,13 @@ use std::rc::Rc;
 
 type Waiting = Rc<RefCell<HashMap<Key, VecDeque<oneshot::Sender<KeyGuard>>>>>;
 
-/// Queues by key. There is an entry while a write has its turn.
+/// Queues by key. An entry exists while a write holds the key.
 #[derive(Clone, Default)]
 pub(crate) struct KeyQueue {
     waiting: Waiting,
 }
 
-/// A write's turn. Dropping it passes it on, also if the next waiter gave up meanwhile.
+/// Exclusive access to a key. Dropping it passes access on, also if the next waiter has given up.
 pub(crate) struct KeyGuard {
     /// `None` after it was passed on.
     waiting: Option<Waiting>,
@@ -22,7 +22,7 @@ pub(crate) struct KeyGuard {
 }
 
 impl KeyQueue {
-    /// Waits for the turn on `key`.
+    /// Waits for exclusive access to `key`.
     pub async fn acquire(&self, key: &Key) -> KeyGuard {
         let ahead = {
             let mut waiting = self.waiting.borrow_mut();

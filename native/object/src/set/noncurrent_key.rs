@@ -1,10 +1,10 @@
-//! Where the versions of an object lie besides the newest one.
+//! The keys under which noncurrent versions are stored.
 
 use crate::metadata::version_id::VersionId;
 use bytes::{BufMut, Bytes, BytesMut};
 use openlake_drive::{Ballot, Key, Space, WriteId};
 
-/// Where a version lies when it is not the newest one. Younger ones sort first, and `null` before them.
+/// The key of a noncurrent version. Newer ones sort first, and `null` before them.
 pub(crate) fn noncurrent_key(object: &Key, version: VersionId) -> Key {
     let order = match version {
         VersionId::Null => [0; 16],
@@ -21,13 +21,12 @@ pub(crate) fn noncurrent_key(object: &Key, version: VersionId) -> Key {
     }
 }
 
-/// The write id of the same version's other record: of the kept one for that under the key, and the other way round. So a version that was
-/// kept already is recognised, and not written again.
+/// Maps the write id of a current version to that of its noncurrent record and back, so that a version is not preserved twice.
 pub(crate) fn twin(write_id: WriteId) -> WriteId {
     WriteId(write_id.0.map(|byte| !byte))
 }
 
-/// What the names of all kept versions of an object begin with.
+/// The common prefix of the names of an object's noncurrent versions.
 pub(crate) fn noncurrent_prefix(object: &[u8]) -> Bytes {
     let mut prefix = BytesMut::with_capacity(object.len() + 1);
     prefix.put_slice(object);
@@ -35,7 +34,7 @@ pub(crate) fn noncurrent_prefix(object: &[u8]) -> Bytes {
     prefix.freeze()
 }
 
-/// The object's key and the version's id in the name of a kept version.
+/// The object's key and the version's id in the name of a noncurrent version.
 pub(crate) fn noncurrent_version_of(name: &Bytes) -> Option<(Bytes, VersionId)> {
     let at = name.len().checked_sub(Space::Version.suffix_bytes())?;
     let order: [u8; 16] = name.get(at + 1..)?.try_into().ok()?;

@@ -135,7 +135,7 @@ impl Operation {
     pub fn slots(&self) -> std::ops::Range<u8> {
         0..self.quorum.slots() as u8
     }
-    /// All slots, in the order to ask them: data slots first, slots that are backfilling later, slots that did not answer lately last.
+    /// All slots, in the order to ask them: data slots first, backfilling slots later, slots that recently failed last.
     pub fn preferred(&self) -> Vec<u8> {
         if !self.coordinator.slot_health.any_late() {
             return self.slots().collect();
@@ -177,7 +177,7 @@ impl Operation {
     pub fn next_ballot(&self, min_ballot: Ballot) -> Ballot {
         self.coordinator.next_ballot(min_ballot)
     }
-    /// Tells slots that the version at `ballot` is committed.
+    /// Notifies slots that the version at `ballot` is committed.
     pub fn send_committed(&self, ballot: Ballot, slots: SlotMask) {
         for slot in self.slots().filter(|slot| slots & bit(*slot) != 0) {
             let (id, key) = (self.slot_id(slot), self.key.clone());
@@ -258,7 +258,7 @@ impl Operation {
         let waits = matches!(request, Request::Prepare { .. });
         let limit = match request {
             // The drive may have to free space first, and a slot that misses one part of a body is lost for all of it. If enough others are
-            // faster, the sender goes on without it.
+            // faster, the sender continues without it.
             Request::Stage { .. } | Request::StageCopy { .. } => left,
             _ if waits => left.saturating_sub(share).max(share).min(left),
             _ => share.min(left),
@@ -281,7 +281,7 @@ impl Operation {
         result
     }
 
-    /// Remembers what an answer says about the slot's drive.
+    /// Updates the slot's health from an answer.
     fn hear(&self, slot: u8, request: &Request, answer: &Answer) {
         let (coordinator, id) = (&self.coordinator, self.slot_id(slot));
         coordinator.slot_health.mark_up(id);
@@ -303,7 +303,7 @@ impl Operation {
     async fn renew_fence(&self, old: Fence) -> bool {
         if let Some(terms) = self.terms.get().filter(|terms| terms.fence == old) {
             if let Some(signer) = old.signer {
-                // Its client may have lost the right to do this, or the key.
+                // The client may have lost the permission, or its access key.
                 match self.coordinator.renewed_view(signer.id).await {
                     Ok(record) if record.id == signer.id && record.revision == signer.revision => {}
                     _ => return false,
@@ -312,7 +312,7 @@ impl Operation {
             match self.coordinator.renewed_view(old.bucket).await {
                 // This write would not keep what it has to keep by now. Its client may send it again.
                 Ok(view) if view.id == old.bucket && self.preservation.is_out_of_date(view.versioning) => return false,
-                // Nobody knows whether it would still be allowed.
+                // The request may no longer be authorized.
                 Ok(view) if view.id == old.bucket && terms.are_out_of_date(view) => return false,
                 Ok(view) if view.id == old.bucket && view.revision != old.revision => {
                     let signer = old.signer;
@@ -344,7 +344,7 @@ impl Operation {
             None => reasons.push((slot, reason)),
         }
     }
-    /// 503, nothing was changed. `what` says what was tried, and how many answers were needed and came.
+    /// 503, nothing was changed. `what` describes what was tried, and how many answers were needed and came.
     pub fn unavailable(&self, what: &str) -> StoreError {
         if self.gone.get() {
             return StoreError::NoSuchBucket;

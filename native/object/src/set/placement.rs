@@ -1,4 +1,4 @@
-//! Which erasure set a key lives in: weighted rendezvous hashing over all sets.
+//! Placement of keys in erasure sets, by weighted rendezvous hashing.
 //!
 //! Every set draws a number for the key; the highest wins. A new set therefore takes over just the keys it wins, and no key moves between
 //! old sets. The same function exists in TypeScript; `test/fixtures/placement.json` keeps both equal.

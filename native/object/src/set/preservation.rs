@@ -1,4 +1,4 @@
-//! What a write does with the version that it takes the place of (protocol.md, "Object versioning").
+//! Whether and how a write preserves the version that it replaces (protocol.md, "Object versioning").
 
 use crate::set::bucket_view::Versioning;
 use std::cell::Cell;
@@ -20,7 +20,7 @@ impl<Preserver: Copy> Preservation<Preserver> {
             looks_first: Cell::new(false),
         }
     }
-    /// A client's write: versions that it takes the place of are kept as the bucket says.
+    /// A client's write: the bucket's versioning state decides whether replaced versions are preserved.
     pub fn follow(&self, versioning: Versioning, preserver: Preserver) {
         self.versioning.set(Some(versioning));
         self.preserver.set(Some(preserver));

@@ -1,4 +1,4 @@
-//! How many drives of an erasure set must answer what (protocol.md, "Quorums").
+//! Quorum sizes of an erasure set (protocol.md, "Quorums").
 //!
 //! Any two write quorums share a drive, and what they share is enough to decode: W >= k + floor(m / 2).
 
@@ -26,36 +26,36 @@ impl Quorum {
     pub fn slots(self) -> usize {
         self.data() + self.parity()
     }
-    /// W, write quorum: a version that so many drives accepted at one ballot is committed.
+    /// W, write quorum: a version that this many drives accepted at one ballot is committed.
     pub fn write(self) -> usize {
         let slots = self.slots();
         (slots - self.parity().div_ceil(2)).max(slots / 2 + 1)
     }
-    /// M, read quorum: so many answers meet every write quorum.
+    /// M, read quorum: this many answers intersect every write quorum.
     pub fn read(self) -> usize {
         self.slots() - self.write() + 1
     }
-    /// R: a read quorum that also has enough shards. A GET asks so many drives first.
+    /// R: a read quorum that also has enough shards. A GET asks this many drives first.
     pub fn read_data(self) -> usize {
         self.data().max(self.read())
     }
-    /// Ownership quorum: so many of the other drives must note a drive that takes over a slot. Any two such groups share a drive, even if
+    /// Ownership quorum: this many of the other drives must record a drive that takes over a slot. Any two such quorums intersect, even if
     /// two slots are taken over at once; and k drives are enough if all others were replaced.
     pub fn ownership(self) -> usize {
         self.data().max(self.slots().div_ceil(2)).min(self.slots().saturating_sub(1))
     }
-    /// So many of the other drives are asked whether a drive was replaced: one of them is in any ownership quorum.
+    /// This many of the other drives are asked whether a drive was replaced: one of them is in any ownership quorum.
     pub fn ownership_read(self) -> usize {
         let others = self.slots().saturating_sub(1);
         (others + 1 - self.ownership()).min(others)
     }
     /// T: if fewer drives than this accepted a version, it can never have been re-proposed. `needed`: how many shards it takes to read it.
-    /// `blanks`: how many of the drives that refused may have been replaced since, and say nothing against it.
+    /// `blanks`: how many of the drives that refused may have been replaced since, and no longer testify against it.
     pub fn adoption(self, blanks: usize, needed: usize) -> usize {
         let proven = (2 * self.write()).saturating_sub(self.slots() + blanks);
         needed.max(proven).max(1)
     }
-    /// So many drives may be blank at a time: floor(m / 2), at least one.
+    /// This many drives may be blank at a time: floor(m / 2), at least one.
     pub fn blanks(self) -> usize {
         (self.parity() / 2).max(self.parity().min(1))
     }
@@ -103,8 +103,8 @@ mod tests {
                 let quorum = Quorum::new(k, m);
                 let blanks = quorum.blanks();
                 for needed in [1, quorum.data()] {
-                    // So few hold a ballot that its writer counted it out. What a reader with W answers can't exclude beside blank drives
-                    // and silent ones, it has to take for complete, if it gets it back.
+                    // So few drives hold a ballot that its writer ruled it out. A reader with W answers must treat it as committed if blank
+                    // and silent drives leave that possible and it is decodable.
                     let held = quorum.adoption(blanks, needed) - 1;
                     let not_excluded = held + blanks + (quorum.slots() - quorum.write());
                     assert!(held < needed || not_excluded < quorum.write(), "{k}+{m}, {needed}");

@@ -20,7 +20,7 @@ impl fmt::Display for Silence {
     }
 }
 
-/// The error of a call that had so much time.
+/// Describes the error of a call whose timeout was `limit`.
 pub(super) fn describe(error: &CallError, limit: Duration) -> String {
     match error {
         CallError::Unreachable(text) => text.clone(),

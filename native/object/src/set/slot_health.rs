@@ -1,4 +1,4 @@
-//! Remembers for a moment which slots did not answer, are full or are being backfilled, so that others are asked first.
+//! Briefly tracks which slots are unresponsive, full or backfilling, so that others are asked first.
 
 use openlake_io::{Instant, Runtime};
 use openlake_peer::SlotId;
@@ -14,7 +14,7 @@ const BACKFILLING_FOR: Duration = Duration::from_secs(2);
 /// record that cannot be committed.
 const FULL_FOR: Duration = Duration::from_secs(1);
 
-/// What one core remembers of the slots it asked, each until a time.
+/// One core's observations of slots, each with an expiry time.
 pub(crate) struct SlotHealth {
     runtime: Runtime,
     down: RefCell<HashMap<SlotId, Instant>>,
@@ -52,11 +52,11 @@ impl SlotHealth {
     pub fn mark_full(&self, slot: SlotId) {
         self.full.borrow_mut().insert(slot, self.after(FULL_FOR));
     }
-    /// Whether the slot gave no answer lately.
+    /// Whether the slot recently failed to answer.
     pub fn is_down(&self, slot: SlotId) -> bool {
         self.down.borrow().get(&slot).is_some_and(|until| *until > self.runtime.now())
     }
-    /// Whether the slot had no room for a record lately.
+    /// Whether the slot recently had no room for a record.
     pub fn is_full(&self, slot: SlotId) -> bool {
         let full = self.full.borrow();
         !full.is_empty() && full.get(&slot).is_some_and(|until| *until > self.runtime.now())

@@ -47,14 +47,14 @@ pub trait Slots {
     fn is_reachable(&self, slot: SlotId) -> bool;
     /// Whether every other node speaks this version of the protocol, or a newer one. Nodes of which that is not known count as older.
     fn all_speak(&self, version: u8) -> bool;
-    /// Up to which ballot the slot may have lost what it had, because its drive replaced another one. The drive itself says so only while
-    /// it is being backfilled.
+    /// Up to which ballot the slot may have lost what it had, because its drive replaced another one. The drive itself reports that only
+    /// while it is being backfilled.
     fn forgotten(&self, slot: SlotId) -> Option<Ballot>;
     /// After this time without an answer, another slot is worth asking.
     fn hedge_after(&self, slot: SlotId) -> Duration;
     /// Asks a node.
     fn call_node(&self, node: u32, request: NodeRequest, deadline: Duration) -> LocalBoxFuture<'static, Result<NodeAnswer, CallError>>;
-    /// Sets who is told of changed buckets.
+    /// Sets the listener for changed buckets.
     fn on_touched(&self, listener: TouchedListener);
 }
 

@@ -13,7 +13,7 @@ impl Store {
     pub fn known_bucket(&self, name: &str) -> Option<BucketView> {
         self.state.buckets.fresh(name)
     }
-    /// A setting of a bucket by its name, as it is in force; `None`: there is none.
+    /// The applied value of a bucket's setting; `None`: there is none.
     pub fn read_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
         Box::pin(async move { settings::read(&self.buckets, bucket, name).await })
     }
@@ -21,8 +21,8 @@ impl Store {
     pub fn read_applied_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'a str) -> Pending<'a, Option<BucketSettings>> {
         Box::pin(async move { settings::read_applied(&self.buckets, bucket, name).await })
     }
-    /// A setting's text, as of the bucket's revision that this node knows. Remembered, so that each request may ask. `current`: as of the
-    /// revision that is in force now, which costs a quorum read.
+    /// A setting's text as of the bucket's revision that this node knows. Cached, so every request may call it. `current`: as of the
+    /// revision that is applied now, which costs a quorum read.
     pub fn cached_bucket_settings<'a>(&'a self, bucket: &'a str, name: &'static str, current: bool) -> Pending<'a, Option<Rc<str>>> {
         Box::pin(async move {
             if current {
@@ -31,11 +31,11 @@ impl Store {
             self.settings_cache.get(&self.buckets, bucket, name).await
         })
     }
-    /// Rises whenever this node hears that a bucket was made, or that a setting changed. What was recalled before still holds if it did not.
+    /// Increases whenever this node learns that a bucket was created or a setting changed. Cached values are valid while it does not.
     pub fn bucket_changes(&self) -> u64 {
         self.buckets.table.changes()
     }
-    /// Replaces a setting, or removes it if there is no text; in force on every node when this returns. `condition` is about the setting.
+    /// Replaces a setting, or removes it if there is no text; applied on every node when this returns. `condition` refers to the setting.
     pub fn write_bucket_settings<'a>(
         &'a self,
         bucket: &'a str,

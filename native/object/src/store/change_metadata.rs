@@ -1,6 +1,6 @@
-//! The same bytes under other metadata: how an object changes what it carries besides them.
+//! Changes an object's metadata by writing a new record for the same bytes.
 //!
-//! The new record takes effect only in place of the one that was read, so nothing that was written meanwhile is lost.
+//! The new record takes effect only if it replaces the one that was read, so no concurrent write is lost.
 
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::{ObjectInfo, last_modified_ms};
@@ -24,7 +24,7 @@ use std::rc::Rc;
 /// How often to begin again because the object was overwritten meanwhile.
 const TRIES: u32 = 16;
 
-/// Changes metadata, or says why it may not be changed.
+/// Changes metadata, or returns why it may not be changed.
 pub type MetadataChange<'a> = &'a dyn Fn(&mut Metadata) -> Result<(), StoreError>;
 
 impl Store {
@@ -58,7 +58,7 @@ impl Store {
                     }
                     Err(ReadError::Vanished | ReadError::Failed(StoreError::PreconditionFailed | StoreError::ConditionalConflict)) => {}
                     Err(ReadError::Failed(error)) => {
-                        // Bytes of a version that was overwritten are not there for ever.
+                        // The bytes of an overwritten version are retained only briefly.
                         let (_, now) = find(&self.operation(bucket, key)?, version, Need::Head).await?;
                         if now.head.origin == head.origin {
                             return Err(error);
@@ -93,12 +93,12 @@ impl Store {
             only_while_preserved(&again, &object, version, |_| Ok(()));
         }
         let unchanged = Condition::Version(head.origin);
-        let record = (self.coordinator.new_write_id(), metadata.clone());
-        copy_version(operation, located, &again, record, &unchanged).await
+        let write_id = self.coordinator.new_write_id();
+        copy_version(operation, located, &again, write_id, metadata.clone(), &unchanged).await
     }
 }
 
-/// The changed metadata, for a record that says of itself what the one before did: its time, and which version it is.
+/// The changed metadata, with the modification time and version ID of the previous record.
 fn restamped(head: &Head, mut metadata: Metadata) -> Bytes {
     if value_of(&head.metadata, VERSION).is_some() {
         return as_same_version(head, &metadata.encode(), last_modified_ms(head));

@@ -1,7 +1,7 @@
-//! Decides how a new object is encrypted: by what its request asks for, or its bucket has for all.
+//! Chooses the encryption of a new object: from its request, or else from the bucket's default.
 //!
-//! Nodes of the first release would take the encrypted bytes for the object. So nothing is encrypted in a cluster without master keys, by a
-//! customer's key neither: nodes get their master keys only when all of them can read encrypted objects.
+//! Nodes of 0.1.0 would return the ciphertext as the object. So a cluster without master keys encrypts nothing, not even with SSE-C: nodes
+//! get their master keys only when all of them can read encrypted objects.
 
 use crate::body::encryption::{
     AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, SEALED, SERVICE_KEY, Sealing, place_of, seal_new,
@@ -22,7 +22,7 @@ const KMS: &str = "aws:kms";
 const KEY_LINE: &str = "key ";
 
 impl Store {
-    /// Says who asks for keys of a key management service. Without that, objects with such keys can be neither stored nor read.
+    /// Sets the client of the key management service. Without it, objects with SSE-KMS can be neither stored nor read.
     pub fn set_key_service(&self, service: Rc<dyn KeyService>) {
         self.coordinator.keys.set_service(service);
     }
@@ -56,7 +56,7 @@ impl Store {
                     (Wrapping::Service { name, sealed }, secret, pairs)
                 }
             };
-            let (data_key, envelope) = seal_new(&self.coordinator.runtime, self.cluster_version(), (wrapping, &secret), &place);
+            let (data_key, envelope) = seal_new(&self.coordinator.runtime, self.cluster_version(), wrapping, &secret, &place);
             pairs.push((SEALED.to_owned(), envelope));
             Ok(Some(Sealing { key: data_key, pairs }))
         })
@@ -72,7 +72,7 @@ fn read_setting(text: &str) -> Result<AskedEncryption, StoreError> {
             let name = lines.find_map(|line| line.strip_prefix(KEY_LINE));
             Ok(AskedEncryption::Service(name.unwrap_or_default().to_owned()))
         }
-        // Otherwise the object would lie there in clear.
+        // Otherwise the object would be stored in plaintext.
         other => Err(StoreError::Unavailable(format!(
             "the encryption of the bucket cannot be read: {other:?}"
         ))),

@@ -1,4 +1,4 @@
-//! GET and HEAD of an object, plain or in parts. One version is chosen, and all bytes come from it.
+//! GET and HEAD of an object, single-part or multipart. One version is chosen, and all bytes come from it.
 
 use crate::body::encryption::Opening;
 use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
@@ -115,7 +115,7 @@ pub(crate) async fn get(
     )))
 }
 
-/// The head of an object, and where its part `number` lies: (first, length). `None`: it has no such part. `with_checksum`: with the
+/// The head of an object, and the range of its part `number`: (first, length). `None`: it has no such part. `with_checksum`: with the
 /// checksum of the part instead of the object's.
 pub(crate) async fn part_span(
     newest: &Rc<Operation>,
@@ -134,8 +134,8 @@ pub(crate) async fn part_span(
             Err(ReadError::Failed(error)) => return Err(error),
         };
         if let Some(part) = manifest.parts.iter().find(|part| with_checksum && part.number == number) {
-            let name = (part.number, part.write_id);
-            let key = part_key(operation.key.bucket, operation.key.placement_name(), manifest.upload, name);
+            let object = &operation.key;
+            let key = part_key(object.bucket, object.placement_name(), manifest.upload, part.number, part.write_id);
             head.metadata = match locate::head(&operation.sibling(key)?).await {
                 Ok(part) => with_checksum_of(&head.metadata, &part.metadata),
                 // The object was overwritten, and its parts were removed.
@@ -157,7 +157,7 @@ fn first_blocks(operation: &Operation, range: Option<Range>) -> Need {
         None => (0, u64::MAX),
         Some(Range::FromTo(first, last)) => (first / stripe, last / stripe),
         Some(Range::From(first)) => (first / stripe, u64::MAX),
-        // The start is unknown. Small objects come whole anyway.
+        // The start is unknown. Small objects are returned entirely anyway.
         Some(Range::Last(_)) => return Need::Data { first: 0, count: 0 },
     };
     let count = last.saturating_sub(first).saturating_add(1).min(u64::from(FIRST_BLOCKS)) as u32;

@@ -1,4 +1,4 @@
-//! Carrying out the lifecycle rules of buckets.
+//! Runs the lifecycle rules of buckets.
 
 use crate::lifecycle::daily::{operation_in, ruled_bucket, run_pass};
 use crate::lifecycle::rules::Rules;
@@ -34,7 +34,7 @@ impl Store {
                 let now_ms = earliest_clock(&set, set.quorum.write()).await;
                 let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes reported their time"))?;
                 let ruled = ruled_bucket(&self.buckets, bucket, view);
-                let (expired, _) = run_pass(&ruled, &rules, &set, (now_ms, None), &|_| ()).await;
+                let (expired, _) = run_pass(&ruled, &rules, &set, now_ms, None, &|_| ()).await;
                 all += expired;
             }
             Ok(all)

@@ -43,7 +43,7 @@ impl Store {
             let size = body.length();
             let _admission = self.quotas.admit(bucket, Amount::of_part(size)).await?;
             let (origin, label) = self.upload(bucket, key, upload).put_part(number, body).await?;
-            Ok(info_of_label(&label, size, (origin, VersionId::Null)))
+            Ok(info_of_label(&label, size, origin, VersionId::Null))
         })
     }
     /// An upload without its parts. It may have been completed.
@@ -85,8 +85,8 @@ impl Store {
     ) -> Pending<'a, ObjectInfo> {
         Box::pin(async move { self.upload(bucket, key, upload).complete(parts, &condition, None, &[]).await })
     }
-    /// The same if the whole object has the checksum `expected` (header name and base64 value). Otherwise `Body` with BadDigest. `lock`: what
-    /// [`Store::lock_of_new`] says for a version without a lock of its own.
+    /// The same if the whole object has the checksum `expected` (header name and base64 value). Otherwise `Body` with BadDigest. `lock`:
+    /// what [`Store::lock_of_new`] returns for a version without a lock of its own.
     pub fn complete_upload_expecting<'a>(
         &'a self,
         target: PutTarget,

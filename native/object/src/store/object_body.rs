@@ -13,7 +13,7 @@ use bytes::Bytes;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-/// How long a client that goes on after a pause waits for memory: as long as many programs wait for bytes.
+/// How long a client that resumes after a pause waits for memory: the read timeout of many clients.
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a reply: verified bytes of one version.
@@ -66,12 +66,12 @@ impl ObjectBody {
     pub fn memory_wait(&self) -> Duration {
         self.place.as_ref().map_or(Duration::ZERO, |place| place.waited)
     }
-    /// On which terms it has its memory. A client that reads slowly goes by them.
+    /// The lease on its memory, which applies to a client that reads slowly.
     pub fn lease(&mut self) -> Weak<Lease> {
         let place = self.place.as_mut().filter(|place| place.bytes > 0);
         place.map(|place| place.lease_to(Client::Reads)).unwrap_or_default()
     }
-    /// Where the bytes lie, if these are all of a plain object and none was taken yet.
+    /// The location of the bytes, if they are an entire single-part object and none was consumed yet.
     pub fn stored(&self) -> Option<StoredBytes> {
         match &self.source {
             Source::Payload(reader) => reader.stored(),

@@ -1,4 +1,4 @@
-//! Locks of versions, and of what a bucket gives to all of them.
+//! Object Lock: retention and legal holds of versions, and a bucket's default retention.
 
 use crate::bucket::object_lock;
 use crate::bucket::versioning::OBJECT_LOCK;
@@ -10,8 +10,8 @@ use crate::store::{Pending, Store};
 use bytes::Bytes;
 
 impl Store {
-    /// Has versions of a bucket be lockable, for ever, and gives new ones the default retention of this text; `bucket/object_lock.rs` describes
-    /// it. `InvalidBucketState`: the bucket does not keep versions.
+    /// Enables Object Lock permanently, with the default retention of this text (see `bucket/object_lock.rs`). `InvalidBucketState`:
+    /// versioning is not enabled.
     pub fn write_object_lock<'a>(&'a self, bucket: &'a str, text: Bytes) -> Pending<'a, ()> {
         Box::pin(async move { object_lock::write(&self.buckets, bucket, text).await })
     }
@@ -51,7 +51,7 @@ impl Store {
             if let LockChange::Retention { to: Some(retention), .. } = change {
                 retention.must_end_after(self.coordinator.wall_ms())?;
             }
-            // The version may have got another lock meanwhile, so each record is judged that is about to be replaced.
+            // The lock may have changed concurrently, so the check runs on each record that is about to be replaced.
             self.change_metadata(bucket, key, version, &|metadata| change.apply(metadata, self.coordinator.wall_ms()))
                 .await
         })

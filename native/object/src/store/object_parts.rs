@@ -1,4 +1,4 @@
-//! The parts that an object was uploaded in.
+//! Lists the parts of a multipart object.
 
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
@@ -40,7 +40,7 @@ impl Store {
                     Err(ReadError::Failed(error)) => return Err(error),
                 };
                 let wanted = range.select(&manifest.parts, |part| part.number);
-                // Parts that the manifest does not name may still lie between those that it does.
+                // Parts that the manifest does not name may still sort between those that it does.
                 let after = wanted.first().map_or(0, |first| first.number.saturating_sub(1));
                 let limit = wanted.last().map_or(0, |last| usize::from(last.number - after));
                 let upload = self.upload(bucket, key, manifest.upload);

@@ -38,7 +38,7 @@ impl Store {
             _ => self.quotas.admit(target.bucket, Amount::of_object(length)).await,
         }
     }
-    /// Of all buckets; and how many erasure sets are not in it, as none of their drives could tell.
+    /// Reports of all buckets, and the number of erasure sets that are missing because none of their drives reported.
     pub fn report_buckets(&self) -> Pending<'_, (Vec<BucketReport>, usize)> {
         Box::pin(async move {
             let buckets = self.list_buckets(&BucketQuery::ALL).await?;

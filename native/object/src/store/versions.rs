@@ -1,4 +1,4 @@
-//! Versions of objects, and whether a bucket keeps them.
+//! Object versions, and the versioning state of buckets.
 
 use crate::bucket::versioning;
 use crate::error::StoreError;
@@ -14,7 +14,7 @@ use openlake_drive::Head;
 use std::rc::Rc;
 
 impl Store {
-    /// Has a bucket keep versions from now on, or no more. In force on every node when this returns.
+    /// Enables or suspends versioning. Applied on every node when this returns.
     pub fn set_versioning<'a>(&'a self, bucket: &'a str, versioning: Versioning) -> Pending<'a, ()> {
         Box::pin(async move { versioning::set(&self.buckets, bucket, versioning).await })
     }
@@ -38,7 +38,7 @@ impl Store {
             removal::remove(&self.operation(bucket, key)?, version, &may_go).await
         })
     }
-    /// A page of all versions and delete markers. `after`: where the page before ended; its `version` goes on among those of one key.
+    /// A page of all versions and delete markers. `after`: where the page before ended; its `version` continues among those of one key.
     pub fn list_versions<'a>(
         &'a self,
         bucket: BucketView,

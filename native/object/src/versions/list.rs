@@ -1,6 +1,6 @@
 //! Pages of versions: objects in byte order, of each the newest version first.
 //!
-//! Objects and their delete markers are walked as for any list. The kept versions of each one lie beside it, in the same erasure set.
+//! Objects and their delete markers are walked as for any list. An object's noncurrent versions are in the same erasure set.
 
 use crate::error::StoreError;
 use crate::list::page::{HeadPage, ListRow, Listing, Walk, start_of, walk};
@@ -43,7 +43,7 @@ pub struct VersionPage {
     pub next: Option<VersionMarker>,
 }
 
-/// Most kept versions that are asked for at once.
+/// Maximum noncurrent versions per request.
 const MOST_ROWS: usize = 1000;
 
 /// A page of the versions of a bucket. `behind`: the version of `listing.after` that the last page ended with.
@@ -69,7 +69,7 @@ pub(crate) async fn list(
     {
         return Ok(pages.page);
     }
-    // One more row tells whether there is another page.
+    // One more row shows whether there is another page.
     let objects = Walk {
         space: Space::Object,
         start: start_of(listing),
@@ -127,7 +127,7 @@ impl Pages<'_> {
         self.page.prefixes.push(prefix);
         false
     }
-    fn push(&mut self, key: &Bytes, head: &Head, (place, is_newest): (VersionPlace, bool)) -> bool {
+    fn push(&mut self, key: &Bytes, head: &Head, place: VersionPlace, is_newest: bool) -> bool {
         if self.count() == self.limit {
             self.end(key);
             return true;
@@ -163,7 +163,7 @@ impl Pages<'_> {
     /// Adds all versions of an object.
     async fn push_object(&mut self, key: &Bytes, head: &Head) -> Result<bool, StoreError> {
         let Some(newest) = VersionPlace::of(head) else { return Ok(false) };
-        if self.push(key, head, (newest, true)) {
+        if self.push(key, head, newest, true) {
             return Ok(true);
         }
         self.push_noncurrent(&self.operation(key)?, newest, None).await
@@ -204,7 +204,7 @@ impl Pages<'_> {
     ) -> Result<bool, StoreError> {
         let key = operation.key.name.clone();
         let set = operation.set().id;
-        // Kept versions of a key with a zero byte may lie among those of another one.
+        // Noncurrent versions of a key with a zero byte may sort among those of another key.
         let is_odd = key.contains(&0);
         let mut walk = match self.walks.remove(&set).filter(|_| !is_odd) {
             Some(walk) => walk,
@@ -213,7 +213,7 @@ impl Pages<'_> {
         let mut is_full = false;
         let mut noncurrent = walk.of_object(operation, newest, behind).await?;
         while !is_full && let Some((place, head)) = noncurrent.next().await? {
-            is_full = self.push(&key, &head, (place, false));
+            is_full = self.push(&key, &head, place, false);
         }
         self.walks.insert(set, walk);
         Ok(is_full)

@@ -1,4 +1,4 @@
-//! The versions of an object besides the newest one, from the youngest to the oldest.
+//! Iterates over the noncurrent versions of an object, newest first.
 
 use crate::error::StoreError;
 use crate::list::set_cursor::{SetCursor, after};
@@ -10,7 +10,7 @@ use bytes::Bytes;
 use openlake_drive::{Head, Key, Space};
 use std::rc::Rc;
 
-/// Walks the kept versions of the objects of one erasure set. Objects must be asked for in their order.
+/// Walks the noncurrent versions of the objects of one erasure set. Objects must be asked for in their order.
 pub(crate) struct NoncurrentVersions {
     cursor: SetCursor,
     rows: usize,
@@ -21,7 +21,7 @@ pub(crate) struct NoncurrentOfObject<'walk> {
     walk: &'walk mut NoncurrentVersions,
     object: Bytes,
     newest: VersionPlace,
-    /// The null version comes first, and is told where its age belongs.
+    /// The null version sorts first, but is returned at the position of its age.
     null: Option<(VersionPlace, Head)>,
 }
 
@@ -99,7 +99,7 @@ impl NoncurrentOfObject<'_> {
             };
             match noncurrent_version_of(name) {
                 Some((object, id)) if object == self.object => return Ok(Some(id)),
-                // If keys have zero bytes, the names of other objects can lie between.
+                // If keys have zero bytes, the names of other objects can sort in between.
                 _ if name.starts_with(&prefix) => drop(self.walk.cursor.pop()),
                 _ => return Ok(None),
             }

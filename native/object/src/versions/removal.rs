@@ -1,10 +1,10 @@
-//! Removes one version of an object for good (protocol.md, "Object versioning").
+//! Permanently deletes one version of an object (protocol.md, "Object versioning").
 //!
 //! ```text
 //! a kept version     prepare it; have its object's key promise a higher ballot, and see that it is not the newest; propose a tombstone
 //! the newest one     prepare the object's key; see that the next older version is still there; propose that one in its place
 //! ```
-//! So of two removals that meet, the one that comes second to the object's key looks again.
+//! So of two concurrent removals, the second one to reach the object's key retries.
 
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
@@ -28,12 +28,12 @@ use std::rc::Rc;
 
 /// How often to begin again because others changed the object meanwhile.
 const TRIES: u32 = 16;
-/// Kept versions that are asked for to find the next older one.
+/// Noncurrent versions that are asked for to find the next older one.
 const FEW_ROWS: usize = 8;
 /// The cluster version from which drives count a restored version once.
 const RESTORED_SINCE: u8 = 3;
 
-/// Says whether a version may go, by its record.
+/// Decides from its record whether a version may be removed.
 pub(crate) type MayGo = Rc<dyn Fn(&Head) -> Result<(), StoreError>>;
 
 /// A version that was removed.
@@ -51,7 +51,7 @@ pub(crate) async fn remove(object: &Rc<Operation>, version: VersionId, may_go: &
         }
         object.restart_clock();
         match remove_once(object, version, may_go).await {
-            // Another look tells whether it took effect.
+            // The next attempt shows whether it took effect.
             Err(StoreError::Unknown(_)) => unknown = true,
             Err(StoreError::ConditionalConflict) => {}
             // An earlier round may have changed something.
@@ -99,7 +99,7 @@ async fn remove_noncurrent(object: &Rc<Operation>, version: VersionId, may_go: &
 
 async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlace, may_go: &MayGo) -> Result<Option<Removed>, StoreError> {
     may_go(newest)?;
-    // What this one's record says of another removal is not said any more afterwards.
+    // This record's note of another unfinished removal is about to be lost.
     finish_removal(object, newest).await?;
     let next = next_older(object, place).await?;
     let write = object.sibling(object.key.clone())?;
@@ -137,7 +137,7 @@ async fn remove_newest(object: &Rc<Operation>, newest: &Head, place: VersionPlac
             // Drives of older releases would count the record without regard to the mark, and keep that count.
             let is_marked = head.kind == Kind::Data && object.coordinator.cluster_version() >= RESTORED_SINCE;
             let metadata = if is_marked { as_restored(&metadata) } else { metadata };
-            let copied = copy_version(&noncurrent, located, &write, (write_id, metadata), &Condition::None).await;
+            let copied = copy_version(&noncurrent, located, &write, write_id, metadata, &Condition::None).await;
             copied.map_err(|error| match error {
                 ReadError::Vanished => StoreError::ConditionalConflict,
                 ReadError::Failed(error) => error,
@@ -164,7 +164,7 @@ async fn next_older(object: &Rc<Operation>, newest: VersionPlace) -> Result<Opti
     }
 }
 
-/// `ConditionalConflict` if a kept version is being removed. Written again on top of itself, it has a removal that was prepared before refused.
+/// `ConditionalConflict` if a noncurrent version is being removed. Re-proposing it makes drives refuse a removal that was prepared earlier.
 async fn must_be_there(noncurrent: &Rc<Operation>, origin: Ballot) -> Result<(), StoreError> {
     match repropose_on_top(noncurrent).await? {
         Some(located) if located.head.origin == origin => Ok(()),

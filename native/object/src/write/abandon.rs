@@ -1,9 +1,9 @@
-//! What a client hears of a write that did not succeed: "nothing was changed" if that is so and stays so, otherwise "unknown" (protocol.md,
-//! "Definite failures").
+//! Classifies a failed write: a definite failure if it had no effect and never will, otherwise an unknown outcome
+//! (protocol.md, "Definite failures").
 //!
-//! If enough drives refused, no reader can have committed the write. But if one of them is replaced, the blank drive does not remember
-//! that, and a reader may commit it after all. So before a client hears "nothing was changed", a committed version must lie above the
-//! write. Usually another writer's does; if not, whatever the key holds is re-proposed on top.
+//! If enough drives refused, no reader can have committed the write. But if one of them is replaced, the blank drive has no record of that,
+//! and a reader may commit it after all. So before a definite failure is reported, a committed version must be above the write. Usually
+//! another writer's is; if not, whatever the key holds is re-proposed on top.
 
 use crate::error::StoreError;
 use crate::protocol::decide::{Effect, effect};
@@ -26,8 +26,8 @@ pub(crate) fn known_effect(operation: &Operation, proposer: &Proposer, draft: &P
     effect(&writer_of(operation, proposer, draft, false, &attempts), finding)
 }
 
-/// Returns `reason` if the write had no effect and never will; that may take a proposal above it. Otherwise the error says that the outcome
-/// is unknown.
+/// Returns `reason` if the write had no effect and never will; that may take a proposal above it. Otherwise the error reports that the
+/// outcome is unknown.
 pub(crate) async fn abandon(
     operation: &Rc<Operation>,
     proposer: &mut Proposer,
@@ -58,7 +58,7 @@ pub(crate) async fn abandon_unfinished(operation: &Rc<Operation>, proposer: &mut
     abandon(operation, proposer, draft, None, reason).await
 }
 
-/// Whether the committed version of another write lies above all attempts of this write. If none does, puts one there.
+/// Whether the committed version of another write is above all attempts of this write. If none is, puts one there.
 async fn ensure_committed_above(operation: &Rc<Operation>, proposer: &mut Proposer, draft: &Proposal) -> bool {
     proposer.abandon_prepare();
     operation.extend(operation.coordinator.deadline / 2);

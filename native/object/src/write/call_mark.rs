@@ -1,8 +1,8 @@
-//! How a repeated conditional write recognises its first try.
+//! Makes retries of a conditional write idempotent.
 //!
-//! SDKs repeat a request by themselves if its outcome is unknown. The repetition of a conditional write then meets what the first try wrote,
-//! and its condition fails. So the first half of such a write's id says which call it belongs to; the rest is random, as the whole id is for
-//! all other writes. Drives and older nodes see no difference.
+//! SDKs retry a request automatically if its outcome is unknown. The retry of a conditional write then meets what the first attempt wrote,
+//! and its condition fails. So the first half of such a write's id identifies the call; the rest is random, like the entire id of other
+//! writes. Drives and older nodes see no difference.
 
 use openlake_checksum::{Algorithm, Hasher};
 use openlake_drive::{Head, WriteId};

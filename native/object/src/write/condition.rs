@@ -25,8 +25,8 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// Whether it holds for an object with this ETag and part count; `None`: there is no object. `Version` cannot be judged by these, only
-    /// by the store: here it needs any object.
+    /// Whether it holds for an object with this ETag and part count; `None`: there is no object. `Version` cannot be evaluated from these,
+    /// only by the store: here it needs any object.
     pub fn holds(&self, object: Option<([u8; 16], u16)>) -> bool {
         match self {
             Condition::None => true,

@@ -74,7 +74,7 @@ pub(crate) async fn write_if(
             Evaluation::Done(origin) => return Ok(origin),
             Evaluation::Propose(proposal, goal) => (proposal, goal),
             Evaluation::Again => continue,
-            // A slow drive may tell next time.
+            // A slow drive may answer next time.
             Evaluation::Unknown if !out_of_looks => {
                 proposer.wait_for_contention();
                 continue;
@@ -116,7 +116,7 @@ enum Evaluation {
     Propose(Proposal, Goal),
     /// The version found was overwritten meanwhile.
     Again,
-    /// The promises do not tell what the key holds, and no attempt can take effect.
+    /// The promises do not determine the key's version, and no attempt can take effect.
     Unknown,
 }
 

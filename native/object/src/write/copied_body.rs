@@ -1,4 +1,4 @@
-//! The bytes of a stored version on their way into another record.
+//! A stored version as the body of a copy.
 
 use crate::body::stored::StoredBytes;
 use crate::body::stream::{Body, Finish};
@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 
-/// All bytes of a version that is not in parts. Drives copy them where they lie, if they can.
+/// All bytes of a single-part version. Drives copy them locally if they can.
 pub(crate) struct CopiedBody {
     pub reader: StripeReader,
     pub length: u64,

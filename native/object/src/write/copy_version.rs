@@ -17,23 +17,24 @@ use bytes::Bytes;
 use openlake_drive::{Ballot, Head, Key, Kind, Space, WriteId};
 use std::rc::Rc;
 
-/// Whether its shards lie inside its records.
+/// Whether its shards are inside its records.
 fn is_inline(head: &Head) -> bool {
     Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64
 }
 
-/// Whether it is a large object that is not in parts.
+/// Whether it is a large single-part object.
 pub(crate) fn is_bulk(head: &Head) -> bool {
     head.kind == Kind::Data && !is_inline(head) && !head.coding.manifest
 }
 
-/// Writes a version that lies under the key of `from` under that of `to`, with other metadata. Large shards are shared, small ones are read
+/// Writes a version stored under the key of `from` under that of `to`, with other metadata. Large shards are shared, small ones are read
 /// and written; full drives take both. `Vanished`: it was overwritten meanwhile.
 pub(crate) async fn copy_version(
     from: &Rc<Operation>,
     located: Located,
     to: &Rc<Operation>,
-    (write_id, metadata): (WriteId, Bytes),
+    write_id: WriteId,
+    metadata: Bytes,
     condition: &Condition,
 ) -> Result<Ballot, ReadError> {
     let head = located.head.clone();
@@ -41,7 +42,7 @@ pub(crate) async fn copy_version(
         let draft = Proposal::tombstone(to, write_id, false).with_metadata(metadata);
         return propose_tombstone(to, draft, condition).await.map_err(ReadError::Failed);
     }
-    // Full drives take what lies beside an upload.
+    // Full drives accept what is staged under an upload's key.
     let upload = Key {
         space: Space::Upload,
         ..noncurrent_key(&to.key, VersionId::Null)
@@ -61,7 +62,7 @@ pub(crate) async fn copy_version(
     };
     if !is_inline(&head) && may_share(to, &source) {
         let staged = stage_share(to, write_id, &source).await?;
-        let body = ReceivedBody::of_staged(write_id, (head.coding, head.payload_size), label, staged);
+        let body = ReceivedBody::of_staged(write_id, head.coding, head.payload_size, label, staged);
         let proposed = body.propose(to, condition, Ballot::ZERO).await;
         return proposed.map(|(origin, _)| origin).map_err(ReadError::Failed);
     }

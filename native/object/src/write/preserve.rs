@@ -1,7 +1,7 @@
-//! Keeps the version that a write takes the place of, where the bucket wants that (protocol.md, "Object versioning").
+//! Preserves the version that a write replaces as a noncurrent version (protocol.md, "Object versioning").
 //!
-//! The newest version of a key lies under the key itself, all others beside it in the space `Version`. So a write first puts what it found
-//! there. It does so between its prepare and its proposal: if the key changes meanwhile, the proposal is refused, and the write looks again.
+//! The current version is stored under the object's key, all others in the space `Version`. A write copies the current one there between
+//! its prepare and its proposal: if the key changes meanwhile, the proposal is refused and the write retries.
 
 use crate::body::stripe::shards_needed;
 use crate::error::StoreError;
@@ -39,7 +39,7 @@ pub(crate) fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) 
                 Ok(true)
             }
             Err(ReadError::Vanished | ReadError::Failed(StoreError::ConditionalConflict)) => Ok(false),
-            // Nobody can read it any more: there is nothing to keep, and the key must not stay as it is for ever.
+            // It is unrecoverable: there is nothing to preserve, and the key must not stay blocked forever.
             Err(ReadError::Failed(_)) if is_lost(&source, &head).await => Ok(true),
             // The write itself has proposed nothing for this.
             Err(ReadError::Failed(error)) => Err(error.before_any_write()),
@@ -86,7 +86,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
         holders,
         shards: Vec::new(),
     };
-    copy_version(source, located, &noncurrent, (write_id, metadata), &Condition::None)
+    copy_version(source, located, &noncurrent, write_id, metadata, &Condition::None)
         .await
         .map(drop)
 }
@@ -94,7 +94,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
 /// What copying one version takes at most, as large ones go piece by piece.
 const MOST_BYTES: usize = 4 << 20;
 
-/// Whether the same version lies there already, as after a write that was cut short.
+/// Whether the same version is already preserved, as after an interrupted write.
 async fn is_preserved(noncurrent: &Rc<Operation>, head: &Head, metadata: &Bytes) -> Result<bool, StoreError> {
     let found = locate(noncurrent, Need::Head).await?;
     Ok(found.is_some_and(|found| found.head.metadata == *metadata && (found.head.etag, found.head.size) == (head.etag, head.size)))
@@ -109,7 +109,7 @@ async fn is_lost(object: &Rc<Operation>, head: &Head) -> bool {
     answers.answers.len() == object.quorum.slots() && found.is_some_and(|found| count(found.holders) < shards_needed(head))
 }
 
-/// Has changes of a kept version take effect only while it is not the newest one: a removal may be about to put it there.
+/// Lets changes of a version take effect only while it is noncurrent: a removal may be about to make it current.
 pub(crate) fn only_while_preserved(
     noncurrent: &Operation,
     object: &Rc<Operation>,

@@ -1,4 +1,4 @@
-//! Prepares a key for a write, and tells what the promises show.
+//! Runs the prepare phase of a write, and evaluates the promises.
 
 use crate::body::stripe::shards_needed;
 use crate::error::StoreError;
@@ -20,14 +20,14 @@ pub(crate) enum Promises {
     None,
 }
 
-/// After so many prepares without enough answers, the write gives up.
+/// After this many prepares without enough answers, the write gives up.
 const SILENT_ROUNDS: u32 = 4;
 
 /// Prepares with higher and higher ballots until W drives have promised. If that is not `enough`, slow drives get a while.
 pub(crate) async fn promises(operation: &Rc<Operation>, proposer: &mut Proposer, enough: impl Fn(&Proposer) -> bool) -> Promises {
     let mut silent = 0;
     if proposer.take_unresolved() {
-        // Writes that failed fill the key. They go when a committed version lies above them. If this fails, the next round tells.
+        // Failed writes fill the key. They are dropped once a committed version is above them. If this fails, the next round shows it.
         proposer.abandon_prepare();
         let _ = repropose_on_top_once(operation, proposer.min_ballot()).await;
     }
@@ -78,7 +78,7 @@ pub(crate) fn writer_of<'writer>(
     }
 }
 
-/// Has a ballot promised that will lie below all proposals of a shared write.
+/// Obtains promises for a ballot below all proposals of a shared write.
 pub(crate) async fn begin_shared(operation: &Rc<Operation>) -> Result<Ballot, StoreError> {
     let mut proposer = Proposer::new(operation.clone(), Ballot::ZERO);
     match promises(operation, &mut proposer, |_| true).await {
@@ -90,8 +90,8 @@ pub(crate) async fn begin_shared(operation: &Rc<Operation>) -> Result<Ballot, St
     }
 }
 
-/// The key's newest version, such that no record that `is_feared` can take its place any more: drives have promised a higher ballot, and if one
-/// may have such a record, whatever the key holds lies on top of it.
+/// The key's newest version, such that no record that `is_feared` can take its place any more: drives have promised a higher ballot, and if
+/// one may have such a record, whatever the key holds is re-proposed on top of it.
 pub(crate) async fn newest_without(operation: &Rc<Operation>, is_feared: impl Fn(&Head) -> bool) -> Result<Option<Head>, StoreError> {
     operation.restart_clock();
     let slots = operation.quorum.slots();

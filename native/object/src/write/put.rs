@@ -24,7 +24,7 @@ use bytes::{Bytes, BytesMut};
 use openlake_drive::{Ballot, Coding, Key, Kind, Record, Shard, WriteId};
 use std::rc::Rc;
 
-/// What a version says of itself besides its bytes.
+/// The attributes of a version other than its bytes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Label {
     pub etag: [u8; 16],
@@ -38,7 +38,7 @@ pub(crate) struct Label {
     pub is_copy: bool,
 }
 
-/// A client's body that was received whole and verified, and is not proposed yet.
+/// A client's body that was completely received and verified, and is not proposed yet.
 pub(crate) struct ReceivedBody {
     write_id: WriteId,
     length: u64,
@@ -127,7 +127,7 @@ pub(crate) async fn receive_body(operation: &Rc<Operation>, write_id: WriteId, b
     })
 }
 
-/// A body whose length only its end tells: reads as much as a small one can have, and stages it if there is more.
+/// A body of unknown length: reads as much as a small one can have, and stages it if there is more.
 async fn receive_open(operation: &Rc<Operation>, write_id: WriteId, body: &mut dyn Body) -> Result<ReceivedBytes, StoreError> {
     let mut beginning = BytesMut::new();
     while is_small(operation, beginning.len() as u64) {
@@ -147,7 +147,7 @@ async fn receive_open(operation: &Rc<Operation>, write_id: WriteId, body: &mut d
 
 impl ReceivedBody {
     /// A payload of this coding and length that the drives have staged.
-    pub fn of_staged(write_id: WriteId, (coding, length): (Coding, u64), label: Label, staged: Staged) -> ReceivedBody {
+    pub fn of_staged(write_id: WriteId, coding: Coding, length: u64, label: Label, staged: Staged) -> ReceivedBody {
         ReceivedBody {
             write_id,
             length,
@@ -162,7 +162,7 @@ impl ReceivedBody {
             staged.discard(operation);
         }
     }
-    /// Makes it a version, whose origin lies above `min_ballot`.
+    /// Makes it a version, whose origin is above `min_ballot`.
     pub async fn propose(
         self,
         operation: &Rc<Operation>,
@@ -171,14 +171,16 @@ impl ReceivedBody {
     ) -> Result<(Ballot, Label), StoreError> {
         operation.restart_clock();
         let (write_id, label) = (self.write_id, self.label);
+        let bounds = Bounds { min_ballot, shared: None };
         let origin = match &self.bytes {
-            ReceivedBytes::Small(payload) => put_payload_above(operation, write_id, payload, &label, condition, min_ballot).await?,
+            ReceivedBytes::Small(payload) => {
+                let label = &label;
+                PayloadDraft { write_id, payload, label }.put(operation, condition, bounds).await?
+            }
             ReceivedBytes::Staged(coding, staged) => {
-                let draft = Proposal::new(
-                    template(operation, write_id, (*coding, self.length), &label, condition),
-                    staged.shards.clone(),
-                );
-                propose_staged(operation, draft, condition, staged, (min_ballot, None)).await?
+                let template = template(operation, write_id, *coding, self.length, &label, condition);
+                let draft = Proposal::new(template, staged.shards.clone());
+                propose_staged(operation, draft, condition, staged, bounds).await?
             }
         };
         Ok((origin, label))
@@ -207,20 +209,7 @@ pub(crate) async fn put_payload(
     label: &Label,
     condition: &Condition,
 ) -> Result<Ballot, StoreError> {
-    put_payload_above(operation, write_id, payload, label, condition, Ballot::ZERO).await
-}
-
-/// The same as a version whose origin lies above `min_ballot`.
-async fn put_payload_above(
-    operation: &Rc<Operation>,
-    write_id: WriteId,
-    payload: &Bytes,
-    label: &Label,
-    condition: &Condition,
-    min_ballot: Ballot,
-) -> Result<Ballot, StoreError> {
-    let draft = PayloadDraft { write_id, payload, label };
-    draft.put(operation, condition, (min_ballot, None)).await
+    put_payload_shared(operation, write_id, payload, label, condition, None).await
 }
 
 /// The same for a write that other coordinators may propose under the same write id.
@@ -233,7 +222,8 @@ pub(crate) async fn put_payload_shared(
     shared: Option<SharedWrite>,
 ) -> Result<Ballot, StoreError> {
     let draft = PayloadDraft { write_id, payload, label };
-    draft.put(operation, condition, (Ballot::ZERO, shared)).await
+    let min_ballot = Ballot::ZERO;
+    draft.put(operation, condition, Bounds { min_ballot, shared }).await
 }
 
 /// Bytes in memory that are to become a version.
@@ -243,16 +233,20 @@ struct PayloadDraft<'write> {
     label: &'write Label,
 }
 
-/// What a new version must lie above, and what is known of others that propose it.
-type Bounds = (Ballot, Option<SharedWrite>);
+/// The ballot that a new version must exceed, and what is known of other coordinators that propose it.
+#[derive(Default)]
+struct Bounds {
+    min_ballot: Ballot,
+    shared: Option<SharedWrite>,
+}
 
 impl PayloadDraft<'_> {
     async fn put(&self, operation: &Rc<Operation>, condition: &Condition, bounds: Bounds) -> Result<Ballot, StoreError> {
         let (payload, length) = (self.payload, self.payload.len() as u64);
         let coding = operation.coding(length, self.label.manifest_of.is_some());
-        let template = template(operation, self.write_id, (coding, length), self.label, condition);
+        let template = template(operation, self.write_id, coding, length, self.label, condition);
         if Geometry::new(coding, length).shard_length(0) > INLINE_BYTES as u64 {
-            // Drives go by the key when they look for space.
+            // Drives prioritize by the key when they allocate space.
             let place = match &self.label.manifest_of {
                 Some(record) => operation.sibling(record.clone())?,
                 None => operation.clone(),
@@ -281,10 +275,11 @@ async fn propose_staged(
     draft: Proposal,
     condition: &Condition,
     staged: &Rc<Staged>,
-    (min_ballot, shared): Bounds,
+    mut bounds: Bounds,
 ) -> Result<Ballot, StoreError> {
-    let is_shared = shared.is_some();
-    let result = propose(operation, draft, condition, (min_ballot.max(staged.min_ballot), shared)).await;
+    let is_shared = bounds.shared.is_some();
+    bounds.min_ballot = bounds.min_ballot.max(staged.min_ballot);
+    let result = propose(operation, draft, condition, bounds).await;
     match &result {
         // The bytes are not needed any more.
         Err(error) if !matches!(error, StoreError::Unknown(_)) => staged.discard(operation),
@@ -325,18 +320,13 @@ pub(crate) async fn put_tombstone_as(operation: &Rc<Operation>, write_id: WriteI
 
 /// The same with metadata.
 pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal, condition: &Condition) -> Result<Ballot, StoreError> {
-    propose(operation, draft, condition, (Ballot::ZERO, None)).await
+    propose(operation, draft, condition, Bounds::default()).await
 }
 
-async fn propose(
-    operation: &Rc<Operation>,
-    draft: Proposal,
-    condition: &Condition,
-    (min_ballot, shared): Bounds,
-) -> Result<Ballot, StoreError> {
+async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Condition, bounds: Bounds) -> Result<Ballot, StoreError> {
     // One write at a time for each key. The body was read before, so a slow client blocks no other write.
-    let turn = operation.coordinator.key_queue.acquire(&operation.key);
-    let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), turn).await else {
+    let queued = operation.coordinator.key_queue.acquire(&operation.key);
+    let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), queued).await else {
         return Err(operation.unavailable("write: timed out behind other writes of the same key"));
     };
     operation.restart_clock();
@@ -345,12 +335,12 @@ async fn propose(
     }
     match condition {
         // What depends on the version found may not count as overwritten by another write.
-        Condition::None if !operation.preservation.depends_on_found() => write(operation, draft, min_ballot, shared).await,
-        condition => write_if(operation, draft, condition, min_ballot, shared).await,
+        Condition::None if !operation.preservation.depends_on_found() => write(operation, draft, bounds.min_ballot, bounds.shared).await,
+        condition => write_if(operation, draft, condition, bounds.min_ballot, bounds.shared).await,
     }
 }
 
-/// Whether W slots can be reached. If too few answered lately, asks all once more, before anything is proposed: a refusal here changes
+/// Whether W slots can be reached. If too few answered recently, asks all once more, before anything is proposed: a refusal here changes
 /// nothing.
 async fn reaches_write_quorum(operation: &Rc<Operation>) -> bool {
     let coordinator = &operation.coordinator;
@@ -362,7 +352,7 @@ async fn reaches_write_quorum(operation: &Rc<Operation>) -> bool {
     Gather::all(operation).await.answers.len() >= operation.quorum.write()
 }
 
-fn template(operation: &Operation, write_id: WriteId, (coding, length): (Coding, u64), label: &Label, condition: &Condition) -> Record {
+fn template(operation: &Operation, write_id: WriteId, coding: Coding, length: u64, label: &Label, condition: &Condition) -> Record {
     let metadata = match operation.preservation.versioning() {
         Versioning::Enabled => as_new_version(&label.metadata, false),
         Versioning::Off | Versioning::Suspended => label.metadata.clone(),

@@ -1,7 +1,7 @@
-//! Sends a large body to all slots, stripe by stripe, where no reader sees it yet. Accepting the record later makes it a version.
+//! Stages a large body: sends it to all slots, stripe by stripe, invisible to readers. Accepting the record later makes it a version.
 //!
-//! A few stripes are on their way at once, if there is memory for them. A slot that falls behind gets a while, then it is left out. The
-//! write goes on as long as W slots take every stripe.
+//! A few stripes are in flight at once, if memory allows. A slot that falls behind is dropped after a grace period. The write continues as
+//! long as W slots accept every stripe.
 
 use crate::body::memory::Hold;
 use crate::body::stream::{Body, check_length};
@@ -21,9 +21,9 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A slot may be so many stripes behind before the body waits for it: enough to hide a round trip.
+/// A slot may be this many stripes behind before the body waits for it: enough to hide a round trip.
 const IN_FLIGHT_STRIPES: usize = 3;
-/// A body is received in pieces of so many blocks.
+/// A body is received in pieces of this many blocks.
 const PIECE_BLOCKS: usize = 2;
 /// How long the body waits for slots that are behind.
 const STRAGGLER_WAIT: Duration = Duration::from_secs(2);
@@ -39,7 +39,7 @@ pub(crate) struct Staged {
     write_id: WriteId,
     /// The form for the record of each slot. `None`: the slot did not take all of it.
     pub shards: Vec<Option<Shard>>,
-    /// The highest floor that any slot reported.
+    /// The highest minimum ballot that any slot reported.
     pub min_ballot: Ballot,
 }
 
@@ -155,7 +155,7 @@ async fn feed(lanes: &mut Lanes, write_id: WriteId, coding: Coding, body: &mut d
 }
 
 impl Lanes {
-    /// `cut`: how the whole body is, once its length is known.
+    /// `cut`: the geometry of the entire body, once its length is known.
     fn send(&mut self, write_id: WriteId, coding: Coding, cut: Option<&Geometry>, index: u64, stripe: &Bytes) -> Result<(), StoreError> {
         let blocks = encode_stripe(&self.operation, coding, stripe)?;
         for (slot, bytes) in self.operation.slots().zip(blocks) {
@@ -201,7 +201,7 @@ impl Lanes {
         self.holds.len()
     }
 
-    /// Waits for the body, and keeps requests moving meanwhile: they only go on when they are polled.
+    /// Waits for the body, and keeps polling the requests so that they progress.
     async fn while_sending<T>(&mut self, body: impl Future<Output = T>) -> Result<T, StoreError> {
         let mut body = pin!(body);
         loop {

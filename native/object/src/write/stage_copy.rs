@@ -1,5 +1,5 @@
-//! Stages an object whose bytes lie in the same erasure set already, cut in the same way: each drive copies its own shard, and nothing is
-//! sent or encoded again.
+//! Stages a copy of an object in the same erasure set with the same geometry: each drive copies its own shard, and nothing is sent or
+//! encoded again.
 
 use crate::body::stored::StoredBytes;
 use crate::body::stripe::Geometry;

@@ -1,4 +1,4 @@
-//! Removes what is kept of versions that are gone: a writer may have kept one while another request removed it, or replaced it.
+//! Removes leftover noncurrent records: a writer may have preserved a version while another request removed or replaced it.
 
 use crate::error::StoreError;
 use crate::metadata::version_id::{VersionId, VersionPlace, removed_below};
@@ -26,7 +26,7 @@ async fn newest_of(object: &Rc<Operation>) -> Result<Option<Head>, StoreError> {
     }
 }
 
-/// `ConditionalConflict` unless the record first proposed at `origin` is the newest one. Whoever removes a kept version knows that it is not.
+/// `ConditionalConflict` unless the record first proposed at `origin` is the newest one. The remover of a noncurrent version checks this.
 pub(crate) async fn must_hold(object: &Rc<Operation>, origin: Ballot) -> Result<(), StoreError> {
     match newest_of(object).await? {
         Some(newest) if newest.origin == origin => Ok(()),
@@ -34,7 +34,7 @@ pub(crate) async fn must_hold(object: &Rc<Operation>, origin: Ballot) -> Result<
     }
 }
 
-/// `ConditionalConflict` if a version of this id may be kept, as the newest record stands.
+/// `ConditionalConflict` if, according to the newest record, a noncurrent version with this id may exist.
 async fn must_be_gone(object: &Rc<Operation>, version: VersionId) -> Result<(), StoreError> {
     match newest_of(object).await?.as_ref().and_then(VersionPlace::of) {
         Some(newest) if newest.keeps(version) => Err(StoreError::ConditionalConflict),
@@ -42,7 +42,7 @@ async fn must_be_gone(object: &Rc<Operation>, version: VersionId) -> Result<(), 
     }
 }
 
-/// Removes what is kept of a version whose removal was cut short, as the newest record says.
+/// Removes the noncurrent record of a version whose removal, according to the newest record, was interrupted.
 pub(crate) async fn finish_removal(object: &Rc<Operation>, newest: &Head) -> Result<(), StoreError> {
     match removed_below(newest) {
         Some(removed) => forget(object, removed).await,
@@ -50,8 +50,8 @@ pub(crate) async fn finish_removal(object: &Rc<Operation>, newest: &Head) -> Res
     }
 }
 
-/// Removes what is kept of a version, and has every earlier proposal of it refused. One that reached a single drive may still be found by a
-/// reader, so a tombstone lies on top of it afterwards. None is needed if every drive says that it has nothing.
+/// Removes the noncurrent record of a version, and has every earlier proposal of it refused. A reader may still find one that reached a
+/// single drive, so a tombstone is written on top, unless every drive reports that it has nothing.
 ///
 /// If others wrote since, they have done this before, and there may be another version of this id.
 pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result<(), StoreError> {
@@ -72,7 +72,7 @@ pub(crate) async fn forget(object: &Rc<Operation>, version: VersionId) -> Result
     }
 }
 
-/// To be called when a client's write has succeeded. In a suspended bucket it replaced the null version, which may have been a kept one.
+/// To be called when a client's write has succeeded. In a suspended bucket it replaced the null version, which may have been noncurrent.
 pub(crate) fn end_write(operation: &Rc<Operation>) {
     if operation.preservation.versioning() != Versioning::Suspended {
         return;

@@ -40,8 +40,8 @@ enum Goal {
     CommitFound,
 }
 
-/// Proposes `draft` until it is committed, or its outcome stays unknown. `min_ballot`: the highest floor that staging met. `shared`: others may
-/// propose it too, so it always begins with a prepare. Returns when the version was first proposed.
+/// Proposes `draft` until it is committed, or its outcome stays unknown. `min_ballot`: the highest minimum ballot that staging met.
+/// `shared`: others may propose it too, so it always begins with a prepare. Returns when the version was first proposed.
 pub(crate) async fn write(
     operation: &Rc<Operation>,
     draft: Proposal,
@@ -141,10 +141,10 @@ enum Next {
     Propose(Proposal, Goal, Option<Found>),
 }
 
-/// How often to prepare again if the promises do not decide the question. Late answers or other writers may decide it.
+/// How often to prepare again if the promises are inconclusive. Late answers or other writers may settle it.
 const LOOKS: u32 = 4;
 
-/// Prepares, and does what the table in protocol.md, "Refused writes", says.
+/// Prepares, and follows the table in protocol.md, "Refused writes".
 async fn after_prepare(operation: &Rc<Operation>, proposer: &mut Proposer, draft: &Proposal, first: Ballot) -> Result<Next, StoreError> {
     for look in 0..LOOKS {
         if look > 0 {
@@ -178,7 +178,7 @@ async fn after_prepare(operation: &Rc<Operation>, proposer: &mut Proposer, draft
             (Decision::Propose, Some(found)) if must_commit_first(operation, &finding) => {
                 match reproposal_of(operation, found, ballot).await {
                     Ok(proposal) => Next::Propose(proposal, Goal::CommitFound, None),
-                    // If even with all drives there are too few shards, nobody can ever read that version, and there is nothing to keep.
+                    // If even all drives have too few shards, that version is unrecoverable, and there is nothing to preserve.
                     Err(ReadError::Failed(_)) if look + 1 == LOOKS && proposer.answers().len() == operation.quorum.slots() => {
                         Next::Propose(reusing().proposed_at(ballot, base), Goal::Propose, None)
                     }

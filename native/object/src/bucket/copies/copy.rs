@@ -8,10 +8,10 @@ use openlake_drive::{Ballot, Head};
 
 const COPY_OF: &str = "copy-of";
 const REMOVED_AT: &str = "removed-at";
-/// The copy under this name says that every record of its home set was copied. No record has the name.
+/// The copy under this name marks that every record of its home set was copied. No record has the name.
 pub(super) const COMPLETE: &str = "complete";
 
-/// The version of a record that a copy stands for. A later one compares as greater.
+/// The version of the record that a copy represents. A later one compares as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Source {
     pub origin: Ballot,
@@ -41,7 +41,7 @@ impl Source {
     }
 }
 
-/// The head of the record that a copy stands for; `None`: it was removed.
+/// The head of the record that a copy represents; `None`: it was removed.
 pub(super) fn original_head(copy: Head) -> Option<Head> {
     let Source { origin, is_removed } = Source::of(&copy);
     (!is_removed).then_some(Head { origin, ..copy })

@@ -24,7 +24,7 @@ pub(crate) async fn read_head(coordinator: &Rc<Coordinator>, name: &str) -> Resu
     }
 }
 
-/// A record whose home set failed with `error`, as its copies have it. Returns that error if they cannot tell either.
+/// Reads a record from its copies after its home set failed with `error`. Returns that error if they are inconclusive too.
 pub(crate) async fn read_after_failure(
     coordinator: &Rc<Coordinator>,
     name: &str,
@@ -49,20 +49,16 @@ pub(super) async fn are_complete(coordinator: &Rc<Coordinator>, home: usize) -> 
 }
 
 /// A page of the records whose names begin with `prefix` and follow `after`. It may have more or fewer rows than `limit`.
-pub(crate) async fn read_page(
-    coordinator: &Rc<Coordinator>,
-    (prefix, after): (&str, &str),
-    limit: usize,
-) -> Result<RecordPage, StoreError> {
+pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
     let sets = coordinator.slots.layout().sets.len();
-    match list_page(coordinator, (prefix, after), limit).await {
+    match list_page(coordinator, prefix, after, limit).await {
         Err(error) if error.is_outage() && sets > 1 => {}
         listed => return listed,
     }
-    let page_of = async |home| match list_page_in_set(coordinator, home, (prefix, after), limit).await {
+    let page_of = async |home| match list_page_in_set(coordinator, home, prefix, after, limit).await {
         Err(error) if error.is_outage() => match join(
             are_complete(coordinator, home),
-            copied_page(coordinator, home, (prefix, after), limit),
+            copied_page(coordinator, home, prefix, after, limit),
         )
         .await
         {
@@ -78,13 +74,21 @@ pub(crate) async fn read_page(
 
 /// All records whose names begin with `prefix`.
 pub(crate) async fn read_all(coordinator: &Rc<Coordinator>, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
-    RecordPage::all(async |after| read_page(coordinator, (prefix, &after), PAGE_ROWS).await).await
+    RecordPage::all(async |after| read_page(coordinator, prefix, &after, PAGE_ROWS).await).await
 }
 
 /// A page of the records of one set, by the newest copy of each.
-async fn copied_page(coordinator: &Rc<Coordinator>, home: usize, range: (&str, &str), limit: usize) -> Result<RecordPage, StoreError> {
+async fn copied_page(
+    coordinator: &Rc<Coordinator>,
+    home: usize,
+    prefix: &str,
+    after: &str,
+    limit: usize,
+) -> Result<RecordPage, StoreError> {
     let sets = copy_sets(&coordinator.slots.layout(), home);
-    let pages = sets.into_iter().map(|set| list_copies(coordinator, (home, set), range, limit));
+    let pages = sets
+        .into_iter()
+        .map(|set| list_copies(coordinator, home, set, prefix, after, limit));
     let RecordPage { mut rows, next } = joined(try_join_all(pages).await?);
     rows.sort_by_cached_key(|(_, copy)| Source::of(copy));
     let newest: BTreeMap<String, Head> = rows.into_iter().collect();
@@ -98,14 +102,16 @@ async fn copied_page(coordinator: &Rc<Coordinator>, home: usize, range: (&str, &
 /// A page of the copies that `set` holds for `home`, under the names of their records.
 pub(super) async fn list_copies(
     coordinator: &Rc<Coordinator>,
-    (home, set): (usize, usize),
-    (prefix, after): (&str, &str),
+    home: usize,
+    set: usize,
+    prefix: &str,
+    after: &str,
     limit: usize,
 ) -> Result<RecordPage, StoreError> {
     let base = copy_prefix(&coordinator.slots.layout(), home);
     // `!` sorts behind the blank before the salt, and before all characters of names.
     let range = (format!("{base}{prefix}"), format!("{base}{after}!"));
-    let page = list_page_in_set(coordinator, set, (&range.0, &range.1), limit).await?;
+    let page = list_page_in_set(coordinator, set, &range.0, &range.1, limit).await?;
     let name_of = |key: String| without_salt(key.strip_prefix(&base).unwrap_or(&key)).to_owned();
     Ok(RecordPage {
         rows: page.rows.into_iter().map(|(key, head)| (name_of(key), head)).collect(),

@@ -30,14 +30,14 @@ pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: usize) ->
     for prefix in COPIED {
         let mut copies: Vec<Heads> = Vec::new();
         for set in copy_sets(&coordinator.slots.layout(), home) {
-            let page = async |after: String| list_copies(coordinator, (home, set), (prefix, &after), PAGE_ROWS).await;
+            let page = async |after: String| list_copies(coordinator, home, set, prefix, &after, PAGE_ROWS).await;
             copies.push(RecordPage::all(page).await?.into_iter().collect());
         }
         let records: Heads = list_in_set(coordinator, home, prefix).await?.into_iter().collect();
         let names: BTreeSet<&String> = records.keys().chain(copies.iter().flat_map(Heads::keys)).collect();
         let repair = |name: &String| {
             let found = copies.iter().map(|copies| copies.get(name)).collect();
-            repair_record(coordinator, (home, name.clone()), records.get(name), found)
+            repair_record(coordinator, home, name.clone(), records.get(name), found)
         };
         let mut repairs = stream::iter(names).map(repair).buffer_unordered(RECORDS_AT_ONCE);
         while let Some(repaired) = repairs.next().await {
@@ -62,7 +62,8 @@ pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: usize) ->
 
 async fn repair_record(
     coordinator: &Rc<Coordinator>,
-    (home, name): (usize, String),
+    home: usize,
+    name: String,
     record: Option<&Head>,
     copies: Vec<Option<&Head>>,
 ) -> Result<(), StoreError> {

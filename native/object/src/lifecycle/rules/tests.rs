@@ -68,7 +68,7 @@ fn a_rule_is_about_what_all_of_its_filter_fits() {
 fn older_versions_go_when_enough_newer_ones_are_there_and_their_time_is_over() {
     let rules = Rules::parse("rule\nstatus Enabled\nprefix \nnoncurrent-days 1\nnewer-noncurrent 2\n");
     let head = version(0, 1, &[]);
-    let goes = |since_ms, newer, now_ms| rules.is_noncurrent_expired(b"key", &head, (since_ms, newer), now_ms);
+    let goes = |since_ms, newer, now_ms| rules.is_noncurrent_expired(b"key", &head, since_ms, newer, now_ms);
     assert!(goes(HOUR_MS, 2, 2 * DAY_MS));
     assert!(!goes(HOUR_MS, 1, 2 * DAY_MS));
     assert!(!goes(HOUR_MS, 2, 2 * DAY_MS - 1));

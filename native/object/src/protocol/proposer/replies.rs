@@ -1,4 +1,4 @@
-//! Sends the requests of both phases, and notes their answers.
+//! Sends the requests of both phases, and records their answers.
 
 use super::{Proposer, Reply};
 use crate::set::slot_mask::bit;
