@@ -1,6 +1,6 @@
 //! Rules left out on purpose, by name: each must lead to a violation, else the model would not see that the rule is needed.
 
-/// Names of all mutations. Those without a comment concern versions: docs/internals/decisions/0005-versioned-keys.md.
+/// Names of all mutations.
 pub const NAMES: [&str; 40] = [
     // A reader returns what is in doubt without committing it.
     "no_writeback",
