@@ -1,6 +1,6 @@
 /**
- * docs/internals/on-disk-format.md is made of the drawings above the codecs, so that page and code cannot part.
- * `npm run generate` writes it; a test compares.
+ * docs/internals/on-disk-format.md is generated from the layout comments above the codecs, so that the two cannot diverge.
+ * `npm run generate` writes it; a test checks that it is current.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,70 +10,75 @@ const PAGE = 'docs/internals/on-disk-format.md';
 
 /** Codecs in reading order. */
 const codecs: readonly (readonly [string, string])[] = [
-  ['Places', '../device/location'],
+  ['Drive layout', '../device/location'],
   ['Superblock', 'superblock'],
   ['Roots', 'root'],
   ['Batch', 'batch'],
-  ['First record of a segment', 'segment_open'],
+  ['Segment header', 'segment_open'],
   ['Record', 'record'],
-  ['Mark', 'mark_record'],
-  ['Segment given back', 'freed_page'],
-  ['Manifest', 'manifest'],
-  ["Drive's state", 'state_record'],
-  ['Run of the index', '../index/run_footer'],
-  ['Block of a run', '../index/block'],
-  ['Fences of a run', '../index/fences'],
-  ['Filter of a run', '../index/filter'],
-  ['Keys of a run', '../index/run_key'],
-  ['Row of a run', '../index/row_codec'],
+  ['Commit mark and drop record', 'mark_record'],
+  ['Freed segment', 'freed_page'],
+  ['Checkpoint manifest', 'manifest'],
+  ['Drive state', 'state_record'],
+  ['Index run', '../index/run_footer'],
+  ['Run block', '../index/block'],
+  ['Fence pointers', '../index/fences'],
+  ['Bloom filter', '../index/filter'],
+  ['Run key', '../index/run_key'],
+  ['Index row', '../index/row_codec'],
   ['Version in a row', '../index/version_codec'],
-  ['Reference counts in a run', '../space/shares'],
-  ["The drive's own records", '../acceptor/own_records'],
-  ['Record of a bucket', '../../../object/src/bucket/record'],
-  ['Setting of a bucket', '../../../object/src/bucket/settings'],
-  ['Metadata of an object', '../../../object/src/metadata'],
+  ['Shard reference counts', '../space/shares'],
+  ['Internal records', '../acceptor/own_records'],
+  ['Bucket record', '../../../object/src/bucket/record'],
+  ['Bucket setting', '../../../object/src/bucket/settings'],
+  ['Object metadata', '../../../object/src/metadata'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
-  ['Key of a copy of a record', '../../../object/src/bucket/copies/place'],
-  ['Copy of a record', '../../../object/src/bucket/copies/copy'],
+  ['Key of a record copy', '../../../object/src/bucket/copies/place'],
+  ['Record copy', '../../../object/src/bucket/copies/copy'],
 ];
 
-/** Formats whose drives every later version opens, unchanged or through a tested migration; test/cluster/old-drives.test.ts holds it to that. */
+/** Commits whose drives every later version must open; test/cluster/old-drives.test.ts requires a fixture of each. */
 export const releasedFormats: readonly { readonly format: number; readonly superblock: number; readonly commit: string }[] = [
   { format: 1, superblock: 2, commit: 'cf78c5e' },
   { format: 1, superblock: 2, commit: '54ac2d92' },
 ];
 
+/** The commit that introduced each format. */
+const formatRows = releasedFormats
+  .filter(({ format }, index) => releasedFormats[index - 1]?.format !== format)
+  .map(({ format, superblock, commit }) => `| ${format} | ${superblock} | ${commit} |`);
+
 const introduction = `# On-disk format
 
-A drive is a directory on XFS or ext4, or a whole block device. Its containers are cut into segments of equal size. A segment is free, part of
-the log, or holds bulk ([space](../concepts/space.md)). The log is the truth: everything else can be rebuilt from it. All numbers are
-little-endian unless said otherwise.
+A drive is a directory on XFS or ext4, or a raw block device. Its data is divided into equal [segments](../concepts/space.md#segments),
+each of which is free, part of the log, or bulk space. The log is the source of truth, and the index can be rebuilt from it. Integers are
+little-endian unless stated otherwise.
 
-Every later version can open drives of every released format. Each part of the format has a version of its own. That of the superblock decides
-whether a program may open the drive:
+\`npm run generate\` builds this page from the comments above the codecs, mostly in \`native/drive/src/format/\` and \`index/\`.
 
-| Format | Version in the superblock | Written by commit |
+## Format versions
+
+Every release opens the drives of all earlier releases. Each structure has its own version number, and that of the superblock determines
+whether a release may open the drive. Commit cf78c5e is release 0.1.0.
+
+| Format | Superblock version | Commit |
 |---|---|---|
-${releasedFormats.map(({ format, superblock, commit }) => `| ${format} | ${superblock} | ${commit} |`).join('\n')}
+${formatRows.join('\n')}
 
-A change that older programs cannot read takes the next number in both columns, and a sample of the drives before it joins \`test/fixtures/old-data\`.
-A change that a drive begins to use at some point is a feature in the superblock instead. Programs that do not know a required feature refuse the drive:
+An incompatible change increments both numbers and adds sample drives of the previous format to \`test/fixtures/old-data\`. A change that
+a drive starts to use at run time is a feature flag in the superblock instead. A release refuses a drive with an unknown required feature.
 
-| Feature | Set | Refused by commits |
+| Feature | Set | Supported since |
 |---|---|---|
-| 1, [shared shards](protocol.md#shared-shards) | before the first record shares a shard, which takes cluster version 3; never cleared | cf78c5e, 54ac2d92 |
+| 1, [shared shards](protocol.md#shared-shards) | before the first shard is shared, which needs cluster version 3; never cleared | 0.2.0 |
 
-What records contain depends on the [cluster version](protocol.md#cluster-version). Every release reads the forms of earlier ones:
+Within format 1, the contents of records depend on the [cluster version](protocol.md#cluster-version). Every release reads all earlier ones.
 
-| Cluster version | Commit | Adds |
+| Cluster version | Introduced by | Adds |
 |---|---|---|
-| 1 | cf78c5e | objects, multipart uploads, records of buckets |
-| 2 | 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in an object's metadata; wrapped data keys of form 1; settings of buckets, such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record for each access key and role; usage in the manifest |
-| 3 | later commits | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; \`openlake-restored\`; identities in a root and pages; copies of records; the record \`cluster-version\` |
-
-Users, roles and policies are settings of hidden buckets: see [how identities are stored](identities.md#root-pages-and-records).
-
-This page is generated from the comments above the codecs, most of them in \`native/drive/src/format/\` and \`index/\` (\`npm run generate\`).
+| 1 | commit cf78c5e | objects, multipart uploads, bucket records |
+| 2 | commit 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
+| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; the record \`cluster-version\` |
 `;
 
 /** The page as it should be. */

@@ -1,5 +1,5 @@
 /**
- * docs/internals/wire-protocol.md shows the drawings above the codecs of native/peer, so that page and code cannot part.
+ * docs/internals/wire-protocol.md shows the drawings above the codecs of native/peer, so that the two cannot diverge.
  * `npm run generate` puts them there; tests compare, and look for every message number of the codecs in its drawing.
  */
 import { writeFileSync } from 'node:fs';
