@@ -1,5 +1,6 @@
 /** What the access log tells of a request of IAM or STS: whom and what it was about. Names alone, so never a secret, a token or a document. */
-import { lineOf } from '../policy/statement.ts';
+
+import { escapedLines } from '../text/lines.ts';
 import type { XmlContent, XmlValue } from '../xml/writer.ts';
 import type { Form } from './parameters.ts';
 
@@ -34,7 +35,7 @@ export function aboutLines(form: Form, result: XmlContent = {}): string {
     Subject: result['SubjectFromWebIdentityToken'],
   };
   const lines = Object.entries(about).map(([name, value]) =>
-    typeof value === 'string' ? lineOf(name, value.slice(0, MOST_CHARACTERS)) : '',
+    typeof value === 'string' ? escapedLines.encode([name, value.slice(0, MOST_CHARACTERS)]) : '',
   );
   return lines.join('');
 }

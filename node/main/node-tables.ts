@@ -5,8 +5,7 @@ import { DEFAULT_LOG_DELIVERY_SECONDS, DEFAULT_SLOW_REQUEST_MS } from '../config
 import type { NodeConfig } from '../config/schema.ts';
 import type { Tables } from '../engine/tables.ts';
 import { accountIdOf } from '../policy/account-id.ts';
-import { ERROR_TEMPLATE } from '../s3/error-template.ts';
-import { s3ErrorTable } from '../s3/errors.ts';
+import { ERROR_TEMPLATE, s3ErrorTable } from '../s3/errors.ts';
 import { headerRules } from '../s3/request/header-rules.ts';
 
 /** A batch delete of 1,000 keys of 1,024 bytes, each written as a reference like `&quot;`, has 6 MiB of XML. */

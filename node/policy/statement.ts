@@ -2,6 +2,7 @@
  * Statements, and the only encoder of their stored format. `native/policy/src/codec.rs` describes the format and is its only decoder. A record
  * is a header followed by statements; encoded statements may be concatenated, but nothing may follow them.
  */
+import { escapedLines, type Line, verbatimLines } from '../text/lines.ts';
 
 /** Whom a statement is about: everyone, the owner, or somebody by name. */
 export type Who = '*' | 'root' | `user ${string}` | `role ${string}`;
@@ -21,33 +22,15 @@ export type Statement = {
   readonly conditions: readonly Condition[];
 };
 
-const ESCAPES = { '%': '%25', '\n': '%0A', '\r': '%0D' } as const;
-
-/** A text within one line. */
-export function lineOf(word: string, text: string): string {
-  return `${word} ${text.replace(/[%\n\r]/g, (character) => ESCAPES[character as keyof typeof ESCAPES])}\n`;
-}
-
-/** The text of the first line that begins with a word, if there is one. */
-export function textOf(word: string, lines: string): string | undefined {
-  return textsOf(word, lines)[0];
-}
-
-/** The texts of all lines that begin with a word. */
-export function textsOf(word: string, lines: string): readonly string[] {
-  const found = lines.split('\n').filter((line) => line.startsWith(`${word} `));
-  return found.map((line) => line.slice(word.length + 1).replace(/%(25|0A|0D)/g, (escape) => decodeURIComponent(escape)));
-}
-
 function choiceLines(word: string, { isNot, values }: Choice): string {
-  return values.map((value) => lineOf(isNot ? `${word}-not` : word, value)).join('');
+  return values.map((value) => escapedLines.encode([isNot ? `${word}-not` : word, value])).join('');
 }
 
 /** Keywords with their values, or alone. The values are stored verbatim, so this throws for one that could end its line. */
-export function encodeHeader(lines: readonly (readonly [keyword: string, value?: string])[]): string {
+export function encodeHeader(lines: readonly Line[]): string {
   const broken = lines.find(([, value = '']) => /[\n\r]/.test(value));
   if (broken !== undefined) throw new Error(`The value of "${broken[0]}" in the header of a record has a line break`);
-  return lines.map((line) => `${line.join(' ')}\n`).join('');
+  return verbatimLines.encode(...lines);
 }
 
 export function encodeStatements(statements: readonly Statement[]): string {
@@ -60,6 +43,8 @@ function statementLines({ effect, who, actions, resources, conditions }: Stateme
     who === undefined ? '' : choiceLines('who', who),
     choiceLines('action', actions),
     choiceLines('resource', resources),
-    ...conditions.map(({ operator, key, values }) => lineOf(`if ${operator}`, key) + values.map((value) => lineOf('is', value)).join('')),
+    ...conditions.map(({ operator, key, values }) =>
+      escapedLines.encode([`if ${operator}`, key], ...values.map((value): Line => ['is', value])),
+    ),
   ].join('');
 }

@@ -8,6 +8,7 @@
 
 import { EngineError } from '../engine/errors.ts';
 import { XmlError } from '../xml/reader.ts';
+import { buildErrorXml } from '../xml/writer.ts';
 
 type ErrorEntry = {
   readonly status: number;
@@ -196,3 +197,24 @@ export function toS3Error(error: unknown): S3Error | undefined {
   const more = { allow: 'DELETE', 'last-modified': new Date(marker.lastModifiedMs).toUTCString() };
   return new S3Error(code, message, { ResourceType: 'DeleteMarker' }, { ...headers, ...more });
 }
+
+/** Names the argument in the elements that S3 has for this, which clients display. `message` states what is expected. */
+export function invalidArgument(name: string, value: string, message: string): S3Error {
+  return new S3Error('InvalidArgument', message, { ArgumentName: name, ArgumentValue: value });
+}
+
+export function malformedXml(message: string): S3Error {
+  return new S3Error('MalformedXML', message);
+}
+
+export function invalidRequest(message: string): S3Error {
+  return new S3Error('InvalidRequest', message);
+}
+
+/** The error document for the data plane, which escapes and fills in the placeholders. `{elements}` is what S3 adds to some codes. */
+export const ERROR_TEMPLATE: string = buildErrorXml({
+  code: '{code}',
+  message: '{message}',
+  resource: '{resource}',
+  requestId: '{request_id}',
+}).replace('<Resource>', '{elements}<Resource>');

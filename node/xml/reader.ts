@@ -109,7 +109,7 @@ export class XmlElement {
   }
 }
 
-/** Returns the root element, which must be `root` if that is given. Requests go through `parseDocument`, which validates them. */
+/** Returns the root element, which must be `root` if that is given. Request bodies are also validated: `node/s3/request/xml-schema.ts`. */
 export function parseXml(body: Buffer, root?: string): XmlElement {
   const tree = new Tree();
   readMarkup(decodeBytes(body), tree);

@@ -5,7 +5,14 @@
  */
 
 import type { XmlValue } from '../../xml/writer.ts';
+import { type Schema, TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import type { S3Service } from '../service.ts';
+
+/** Clients that derive from MinIO's repeat the attribute `xsi:type` in an element `Type`, and some add an empty `Email`. The attribute decides. */
+export const GRANTS_SCHEMA: Schema = {
+  Grant: [{ Grantee: texts('ID', 'DisplayName', 'EmailAddress', 'URI', 'Type', 'Email'), Permission: TEXT }],
+};
+export const ACL_DOCUMENT = xmlDocument('AccessControlPolicy', { Owner: texts('ID', 'DisplayName'), AccessControlList: GRANTS_SCHEMA });
 
 type Owner = S3Service['owner'];
 

@@ -6,10 +6,8 @@
  */
 import type { ControlRequest } from '../../engine/requests.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import { S3Error, toS3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
-import { parseDocument } from '../request/xml-documents.ts';
-import { type AccessList, CANNED_LISTS, GROUP_PREFIX, GROUPS, type Grant, PERMISSIONS, type Permission } from './acl.ts';
+import { invalidArgument, S3Error, toS3Error } from '../errors.ts';
+import { ACL_DOCUMENT, type AccessList, CANNED_LISTS, GROUP_PREFIX, GROUPS, type Grant, PERMISSIONS, type Permission } from './acl.ts';
 import { firstDenial, s3Arn } from './authorization.ts';
 
 const GRANT_LIMIT = 100;
@@ -98,7 +96,7 @@ function readGrants(
 
 function readDocument(body: Buffer, ownerId: string): AccessList {
   try {
-    const policy = parseDocument(body, 'AccessControlPolicy');
+    const policy = ACL_DOCUMENT.parse(body);
     findGrantee({ kind: 'id', value: policy.only('Owner').only('ID').ownText(), argument: 'CanonicalUser/ID' }, ownerId);
     const grants = policy.only('AccessControlList').all('Grant');
     if (grants.length > GRANT_LIMIT)

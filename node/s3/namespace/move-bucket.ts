@@ -1,7 +1,7 @@
 /** Gives an existing bucket to a namespace, or to none, and takes from the previous one all that it had granted. It can be repeated. */
 import { EngineError } from '../../engine/errors.ts';
 import { revokeBucket } from '../../identity/namespace-users.ts';
-import { textOf } from '../../policy/statement.ts';
+import { escapedLines } from '../../text/lines.ts';
 import { PRIVATE_LIST } from '../access/acl.ts';
 import { S3Error, toS3Error } from '../errors.ts';
 import type { S3Service } from '../service.ts';
@@ -43,7 +43,7 @@ async function removeGrants(bucket: string, namespace: string, service: S3Servic
   const remove = (setting: string): Promise<void> => primitives.writeBucketSettings(bucket, setting, undefined);
   if ((await primitives.readBucketSettings(bucket, 'policy')) !== undefined) await remove('policy');
   await changeBucketAccess(bucket, primitives, ({ ownership }) => ({ ownership, list: PRIVATE_LIST }));
-  const target = textOf('bucket', (await primitives.readBucketSettings(bucket, LOGGING_SETTING))?.text ?? '');
+  const target = escapedLines.value((await primitives.readBucketSettings(bucket, LOGGING_SETTING))?.text ?? '', 'bucket');
   if (target === undefined || target === bucket) return;
   const targetNamespace = await readNamespace(target, service).catch((error: unknown) => {
     if (toS3Error(error)?.code !== 'NoSuchBucket') throw error;

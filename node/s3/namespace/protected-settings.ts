@@ -9,7 +9,7 @@ import { isAllowed } from '../../engine/access.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../names/namespace-protocol.ts';
-import { textOf } from '../../policy/statement.ts';
+import { escapedLines } from '../../text/lines.ts';
 import { s3Arn } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
 import { ENCRYPTION_SETTING } from '../settings/encryption.ts';
@@ -17,6 +17,7 @@ import { LOGGING_SETTING } from '../settings/logging.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
 import { ACCESS_SETTING, parseAccess } from '../settings/ownership.ts';
 import { PUBLIC_ACCESS_SETTING } from '../settings/public-access-block.ts';
+import { writeIfUnchanged } from '../settings/setting.ts';
 import {
   type Author,
   type Authors,
@@ -25,7 +26,6 @@ import {
   readAuthors,
   recordAuthors,
   writeAsAdministrator,
-  writeIfUnchanged,
 } from './setting-authors.ts';
 
 const VERSIONING = 'versioning';
@@ -171,7 +171,7 @@ async function readSetting({ bucket, primitives }: Caller, setting: string): Pro
 }
 
 function hasDeny(setting: string): boolean {
-  const source = textOf('source', setting) ?? '{}';
+  const source = escapedLines.value(setting, 'source') ?? '{}';
   const { Statement = [] } = JSON.parse(source.trim()) as { readonly Statement?: object | readonly object[] };
   return [Statement].flat().some((statement) => 'Effect' in statement && statement.Effect !== 'Allow');
 }

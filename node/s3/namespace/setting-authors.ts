@@ -3,8 +3,10 @@
  * a line was written by a node that recorded no authors.
  */
 import { EngineError } from '../../engine/errors.ts';
-import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
+import type { Primitives } from '../../engine/primitives.ts';
+import { verbatimLines } from '../../text/lines.ts';
 import { S3Error } from '../errors.ts';
+import { writeIfUnchanged } from '../settings/setting.ts';
 
 /** The setting whose text is the name of the bucket's namespace. */
 export const NAMESPACE_SETTING = 'namespace';
@@ -34,7 +36,7 @@ export async function recordAuthors(
     const found = await primitives.readBucketSettings(bucket, AUTHORS_SETTING);
     const before = parseAuthors(found?.text);
     const after = new Map([...before, ...(await decide(before))]);
-    const text = [...after].map(([setting, author]) => `${setting} ${author}\n`).join('');
+    const text = verbatimLines.encode(...after);
     if (text === (found?.text ?? '')) return;
     if (await writeIfUnchanged(bucket, primitives, { setting: AUTHORS_SETTING, found, text })) return;
   }
@@ -65,22 +67,6 @@ export async function writeAsAdministrator(
     if (error instanceof EngineError ? error.code !== 'ServiceUnavailable' : !(error instanceof S3Error)) throw error;
   }
   throw new S3Error('ServiceUnavailable', 'The outcome is unknown: the namespace may be able to change this setting. Repeat the request.');
-}
-
-/** Returns false, and writes nothing, if the setting is no longer as it was `found`. */
-export async function writeIfUnchanged(
-  bucket: string,
-  primitives: Primitives,
-  { setting, found, text }: { readonly setting: string; readonly found: BucketSettings | undefined; readonly text: string | undefined },
-): Promise<boolean> {
-  const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
-  try {
-    await primitives.writeBucketSettings(bucket, setting, text, unchanged);
-    return true;
-  } catch (error) {
-    if (error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict')) return false;
-    throw error;
-  }
 }
 
 export function concurrentChange(): S3Error {

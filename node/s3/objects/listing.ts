@@ -5,10 +5,10 @@ import type { ListPage, ListRow } from '../../engine/list-page.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import type { RowVersion } from '../../engine/version-page.ts';
 import { escapeText, type XmlValue } from '../../xml/writer.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument } from '../errors.ts';
 import type { BucketRequest } from '../operation.ts';
 import { isoTime, type S3Service } from '../service.ts';
-import { urlEncode } from './url-encoding.ts';
+import { urlEncode } from './url.ts';
 
 /** AWS's page, and ours. */
 const PAGE_LIMIT = 1000;

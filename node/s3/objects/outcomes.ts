@@ -1,5 +1,5 @@
 /** What replies tell the logs about objects. No client sees these headers (`native/http`, forward.rs). */
-import { lineOf } from '../../policy/statement.ts';
+import { escapedLines } from '../../text/lines.ts';
 
 /** `version`: the one that was named, or the delete marker that was created. */
 export type ObjectOutcome = {
@@ -11,7 +11,9 @@ export type ObjectOutcome = {
 
 /** A line for each object that the body of a request names. */
 export function objectOutcomes(outcomes: readonly ObjectOutcome[]): Readonly<Record<string, string>> {
-  const lines = outcomes.map(({ status, code = '', version = '', key }) => lineOf(`${status} ${code} ${word(version)}`, key));
+  const lines = outcomes.map(({ status, code = '', version = '', key }) =>
+    escapedLines.encode([`${status} ${code} ${word(version)}`, key]),
+  );
   return { 'openlake-objects': lines.join('') };
 }
 

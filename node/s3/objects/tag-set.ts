@@ -4,8 +4,11 @@
  */
 import type { Tag } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
+
+export const TAG_SCHEMA = texts('Key', 'Value');
+export const TAGGING = xmlDocument('Tagging', { TagSet: { Tag: [TAG_SCHEMA] } });
 
 /** How many tags there can be, and what S3 says to more. */
 const LIMITS = {
@@ -34,7 +37,7 @@ export function readTagSet(tagging: XmlElement, owner: keyof typeof LIMITS): rea
 
 /** The document that shows them. */
 export function buildTagSet(tags: readonly Tag[]): string {
-  return buildXml('Tagging', { TagSet: { Tag: tags.map(({ key, value }) => ({ Key: key, Value: value })) } });
+  return TAGGING.build({ TagSet: { Tag: tags.map(({ key, value }) => ({ Key: key, Value: value })) } });
 }
 
 /** One tag. Throws InvalidTag for a wrong one. */

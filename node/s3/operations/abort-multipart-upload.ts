@@ -1,10 +1,9 @@
 /** AbortMultipartUpload: gives an upload and its parts up; where the client names a time, only an upload that began then. */
 import { wallMs } from '../../engine/clock.ts';
 import type { Primitives, UploadPlace } from '../../engine/primitives.ts';
-import { S3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
+import { uploadOf } from '../objects/upload.ts';
 import type { Operation } from '../operation.ts';
-import { uploadOf } from '../request/upload-id.ts';
 import { emptyReply, isoTime } from '../service.ts';
 
 const BEGUN = 'x-amz-if-match-initiated-time';

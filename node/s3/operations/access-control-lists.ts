@@ -1,50 +1,46 @@
 /** Access control lists. Those of buckets can grant something to everybody where the bucket's ownership allows it; an object is its owner's. */
-import { accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access/acl.ts';
+import { ACL_DOCUMENT, accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access/acl.ts';
 import { authorizeGrants, LIST_HEADERS, readAskedList } from '../access/requested-acl.ts';
 import { S3Error } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
-import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { changeBucketAccess, readBucketAccess, refuseBlockedList } from '../settings/ownership.ts';
 import { isBlocked } from '../settings/public-access-block.ts';
+import { bucketSetting } from '../settings/setting.ts';
 
 const selector = { name: 'acl', value: '' } as const;
 
 export const accessControlLists = [
-  {
-    name: 'GetBucketAcl',
-    method: 'GET',
-    target: 'bucket',
-    selector,
-    parameters: [],
-    handler: async ({ bucket }, { primitives, owner }) => {
-      const { list } = await readBucketAccess(bucket, primitives);
-      // S3 shows what is in force.
-      const isIgnored = await isBlocked(bucket, 'ignore-acls', primitives);
-      const inForce = list.filter(({ grantee }) => grantee === 'owner' || !isIgnored);
-      return xmlReply('AccessControlPolicy', accessControlPolicy(owner, inForce));
+  ...bucketSetting('acl', {
+    GET: {
+      name: 'GetBucketAcl',
+      action: 's3:GetBucketAcl',
+      handler: async ({ bucket }, { primitives, owner }) => {
+        const { list } = await readBucketAccess(bucket, primitives);
+        // S3 shows what is in force.
+        const isIgnored = await isBlocked(bucket, 'ignore-acls', primitives);
+        const inForce = list.filter(({ grantee }) => grantee === 'owner' || !isIgnored);
+        return xmlReply('AccessControlPolicy', accessControlPolicy(owner, inForce));
+      },
     },
-  },
-  {
-    name: 'PutBucketAcl',
-    method: 'PUT',
-    target: 'bucket',
-    selector,
-    parameters: [],
-    ownHeaders: LIST_HEADERS,
-    handler: async (request, { primitives, owner }) => {
-      const { bucket } = request;
-      const list = readAskedList(request, owner.id);
-      authorizeGrants(request, list);
-      await changeBucketAccess(bucket, primitives, async (current) => {
-        if (current.ownership === 'BucketOwnerEnforced') throw aclsDisabled();
-        await refuseBlockedList(bucket, primitives, list);
-        return { ...current, list };
-      });
-      return emptyReply(200);
+    PUT: {
+      name: 'PutBucketAcl',
+      action: 's3:PutBucketAcl',
+      ownHeaders: LIST_HEADERS,
+      handler: async (request, { primitives, owner }) => {
+        const { bucket } = request;
+        const list = readAskedList(request, owner.id);
+        authorizeGrants(request, list);
+        await changeBucketAccess(bucket, primitives, async (current) => {
+          if (current.ownership === 'BucketOwnerEnforced') throw aclsDisabled();
+          await refuseBlockedList(bucket, primitives, list);
+          return { ...current, list };
+        });
+        return emptyReply(200);
+      },
     },
-  },
+  }),
   {
     name: 'GetObjectAcl',
     method: 'GET',
@@ -79,7 +75,7 @@ async function refuseOtherLists({ bucket, headers, body }: BucketRequest, { prim
   if (body.length === 0 && !headers.has('x-amz-acl')) {
     throw new S3Error('MissingSecurityHeader', 'The request needs the header x-amz-acl, or a list as its body.');
   }
-  const grants = body.length === 0 ? [] : parseDocument(body, 'AccessControlPolicy').only('AccessControlList').all('Grant');
+  const grants = body.length === 0 ? [] : ACL_DOCUMENT.parse(body).only('AccessControlList').all('Grant');
   const isOwners = grants.map((grant) => grant.only('Grantee').text('ID') === owner.id && grant.text('Permission') === 'FULL_CONTROL');
   // With ACLs disabled, S3 accepts this canned ACL and its equivalent in XML, and no other.
   if (body.length === 0 ? headers.get('x-amz-acl') === 'bucket-owner-full-control' : isOwners.length > 0 && !isOwners.includes(false))

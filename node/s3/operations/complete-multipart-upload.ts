@@ -1,21 +1,27 @@
 /** CompleteMultipartUpload: the named parts, in order, become the object. */
 import { EngineError } from '../../engine/errors.ts';
-import type { ChecksumKind, ChecksumType } from '../../engine/list-page.ts';
+import { CHECKSUM_ALGORITHMS, type ChecksumKind, type ChecksumType } from '../../engine/list-page.ts';
 import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
 import { replaceUnprintable } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import { locationOf } from '../objects/location.ts';
 import { objectSize } from '../objects/outcomes.ts';
+import { uploadOf } from '../objects/upload.ts';
+import { locationOf } from '../objects/url.ts';
 import type { Operation } from '../operation.ts';
 import { checksumElements, readCompletionChecksum, readPartChecksum } from '../request/checksum.ts';
 import { lacksCustomerKey } from '../request/notes.ts';
-import { uploadOf } from '../request/upload-id.ts';
 import { versionHeader } from '../request/version-id.ts';
-import { parseDocument } from '../request/xml-documents.ts';
+import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { encryptionHeaders } from '../settings/encryption.ts';
 
+/** Repeatable, because several checksums in one part have an error of their own. */
+const CHECKSUMS = Object.fromEntries(CHECKSUM_ALGORITHMS.map((name) => [`Checksum${name}`, [TEXT] as const]));
+/** Some clients send back the parts as ListParts returned them, with size and time. */
+const DOCUMENT = xmlDocument('CompleteMultipartUpload', {
+  Part: [{ ...texts('PartNumber', 'ETag', 'Size', 'LastModified'), ...CHECKSUMS }],
+});
 const PART_LIMIT = 10_000;
 
 export const completeMultipartUpload = {
@@ -28,7 +34,7 @@ export const completeMultipartUpload = {
     const { bucket, key } = request;
     const place = { bucket, key, upload: uploadOf(request) };
     const condition = readCondition(request.headers);
-    const elements = parseDocument(request.body, 'CompleteMultipartUpload').all('Part');
+    const elements = DOCUMENT.parse(request.body).all('Part');
     if (elements.length === 0 || elements.length > PART_LIMIT) throw new S3Error('MalformedXML');
     // Without the customer's key no checksum is shown, or compared, which would confirm a guess. S3 ignores them in such an upload too.
     const isSecret = lacksCustomerKey(request);

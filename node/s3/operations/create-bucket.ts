@@ -7,15 +7,20 @@ import { XmlElement } from '../../xml/reader.ts';
 import { CREATOR_SETTING } from '../access/access-log-bucket.ts';
 import { type AccessList, isPublic, PRIVATE_LIST } from '../access/acl.ts';
 import { authorizeGrants, LIST_HEADERS, readListHeaders } from '../access/requested-acl.ts';
-import { S3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
-import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
+import { buildTagSet, readTagSet, TAG_SCHEMA } from '../objects/tag-set.ts';
 import type { Operation } from '../operation.ts';
-import { parseDocument } from '../request/xml-documents.ts';
+import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import { emptyReply } from '../service.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../settings/ownership.ts';
 
+const DOCUMENT = xmlDocument('CreateBucketConfiguration', {
+  LocationConstraint: TEXT,
+  Location: texts('Name', 'Type'),
+  Bucket: texts('DataRedundancy', 'Type'),
+  Tags: { Tag: [TAG_SCHEMA] },
+});
 /** The region in which creating one's own bucket again succeeds; AWS kept this for compatibility. */
 const LENIENT_REGION = 'us-east-1';
 
@@ -144,7 +149,7 @@ type Configuration = { readonly constraint: string | undefined; readonly tags: s
 
 function readConfiguration(body: Buffer): Configuration {
   if (body.length === 0) return { constraint: undefined, tags: undefined };
-  const configuration = parseDocument(body, 'CreateBucketConfiguration');
+  const configuration = DOCUMENT.parse(body);
   for (const name of ['Location', 'Bucket']) {
     if (configuration.all(name).length > 0)
       throw new S3Error('NotImplemented', `CreateBucketConfiguration with ${name} is not implemented.`);

@@ -8,10 +8,11 @@ import { deletionBatches } from '../objects/deletion-order.ts';
 import { type ObjectOutcome, objectOutcomes } from '../objects/outcomes.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { checkVersion } from '../request/version-id.ts';
-import { parseDocument } from '../request/xml-documents.ts';
+import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import { type S3Service, xmlReply } from '../service.ts';
 import { bypassesGovernance } from '../settings/object-lock.ts';
 
+const DOCUMENT = xmlDocument('Delete', { Object: [texts('Key', 'VersionId', 'ETag', 'LastModifiedTime', 'Size')], Quiet: TEXT });
 const KEY_LIMIT = 1000;
 const KEY_BYTES = 1024;
 /** Deletes of one request that run side by side: enough to fill a group commit, few enough to leave room for others. */
@@ -25,7 +26,7 @@ export const deleteObjects = {
   parameters: [],
   needsDigest: true,
   handler: async (request, service) => {
-    const document = parseDocument(request.body, 'Delete');
+    const document = DOCUMENT.parse(request.body);
     const objects = document.all('Object');
     if (objects.length === 0 || objects.length > KEY_LIMIT) throw new S3Error('MalformedXML');
     const names = objects.map(readKey);

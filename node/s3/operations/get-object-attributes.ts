@@ -1,8 +1,7 @@
 /** GetObjectAttributes: what is known of an object and its parts, without its bytes. */
 import type { ObjectHead, ObjectParts } from '../../engine/primitives.ts';
 import type { XmlValue } from '../../xml/writer.ts';
-import { S3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
 import { DEFAULT_STORAGE_CLASS, readCountText } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
 import { checksumElement, checksumElements } from '../request/checksum.ts';

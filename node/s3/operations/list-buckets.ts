@@ -1,6 +1,6 @@
 /** ListBuckets: all buckets by name, in pages where the client asks for them. */
 
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument } from '../errors.ts';
 import { decodeToken, encodeToken } from '../objects/continuation-token.ts';
 import type { Operation } from '../operation.ts';
 import { isoTime, xmlReply } from '../service.ts';

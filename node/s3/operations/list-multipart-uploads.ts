@@ -1,12 +1,11 @@
 /** ListMultipartUploads: the uploads of a bucket that are under way, by key and id, in pages. */
 import type { UploadPage } from '../../engine/primitives.ts';
 import { replaceUnprintable } from '../../xml/writer.ts';
-import { invalidArgument } from '../invalid-argument.ts';
-import { initiatorElement } from '../objects/initiator.ts';
+import { invalidArgument } from '../errors.ts';
 import { DEFAULT_STORAGE_CLASS, KEY_BYTES, lastName, listPrefixes, placeBehind, readListParameters } from '../objects/listing.ts';
+import { initiatorElement, isUploadId } from '../objects/upload.ts';
 import type { Operation } from '../operation.ts';
 import { checksumKindElements } from '../request/checksum.ts';
-import { isUploadId } from '../request/upload-id.ts';
 import { isoTime, xmlReply } from '../service.ts';
 
 const NOTHING: UploadPage = { rows: [], prefixes: [], next: undefined };

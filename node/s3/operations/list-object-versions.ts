@@ -4,7 +4,7 @@
  */
 import type { VersionQuery } from '../../engine/primitives.ts';
 import type { VersionPage } from '../../engine/version-page.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument } from '../errors.ts';
 import {
   KEY_BYTES,
   LIST_PARAMETERS,

@@ -1,12 +1,11 @@
 /** ListParts: the parts of an open upload, by number, in pages. */
 
 import { replaceUnprintable } from '../../xml/writer.ts';
-import { initiatorElement } from '../objects/initiator.ts';
 import { DEFAULT_STORAGE_CLASS, readCount } from '../objects/listing.ts';
+import { initiatorElement, uploadOf } from '../objects/upload.ts';
 import type { Operation } from '../operation.ts';
 import { checksumElement, checksumKindElements } from '../request/checksum.ts';
 import { initiatorOf, lacksCustomerKey } from '../request/notes.ts';
-import { uploadOf } from '../request/upload-id.ts';
 import { isoTime, xmlReply } from '../service.ts';
 
 const PAGE_LIMIT = 1000;

@@ -4,10 +4,12 @@ import type { ControlRequest } from '../../engine/requests.ts';
 import { S3Error } from '../errors.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
 import { VERSION_PARAMETER, versionOf } from '../request/version-id.ts';
-import { parseDocument } from '../request/xml-documents.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
 import { emptyReply, type S3Service, xmlReply } from '../service.ts';
 import { bypassesGovernance, LOCK_SETTING, readMode } from '../settings/object-lock.ts';
 
+const RETENTION = xmlDocument('Retention', texts('Mode', 'RetainUntilDate'));
+const LEGAL_HOLD = xmlDocument('LegalHold', texts('Status'));
 const parameters = [VERSION_PARAMETER] as const;
 const retentionSelector = { name: 'retention', value: '' } as const;
 const holdSelector = { name: 'legal-hold', value: '' } as const;
@@ -33,14 +35,14 @@ function placeOf(request: ObjectRequest): ObjectPlace {
 
 /** Undefined: an empty document, which removes the retention. */
 function readRetention({ body }: ControlRequest): Retention | undefined {
-  const document = parseDocument(body, 'Retention');
+  const document = RETENTION.parse(body);
   if (document.children.length === 0) return undefined;
   const mode = readMode(document);
   return { mode, until: document.only('RetainUntilDate').ownText().trim() };
 }
 
 function readLegalHold({ body }: ControlRequest): 'ON' | 'OFF' {
-  const status = parseDocument(body, 'LegalHold').text('Status')?.trim();
+  const status = LEGAL_HOLD.parse(body).text('Status')?.trim();
   if (status === 'ON' || status === 'OFF') return status;
   throw new S3Error('MalformedXML', `Status is ${JSON.stringify(status ?? '')}, expected ON or OFF.`);
 }

@@ -4,10 +4,9 @@ import type { ObjectHead, Tag } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import { requestTagFacts } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
-import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
+import { buildTagSet, readTagSet, TAGGING } from '../objects/tag-set.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
-import { parseDocument } from '../request/xml-documents.ts';
 import { documentReply, emptyReply, type S3Service } from '../service.ts';
 
 const selector = { name: 'tagging', value: '' } as const;
@@ -49,7 +48,7 @@ export const objectTagging = [
 ] as const satisfies readonly Operation[];
 
 function readTags({ body }: ControlRequest): readonly Tag[] {
-  return readTagSet(parseDocument(body, 'Tagging'), 'object');
+  return readTagSet(TAGGING.parse(body), 'object');
 }
 
 async function replaceTags(request: ObjectRequest, { primitives }: S3Service, tags: readonly Tag[]): Promise<ObjectHead> {

@@ -9,10 +9,9 @@ import { wallMs } from '../../engine/clock.ts';
 import type { ControlReply } from '../../engine/requests.ts';
 import { buildPostResponse } from '../../xml/writer.ts';
 import { judgeForm, readPolicy } from '../access/post-policy.ts';
-import { locationOf } from '../objects/location.ts';
-import { readTagSet } from '../objects/tag-set.ts';
+import { readTagSet, TAGGING } from '../objects/tag-set.ts';
+import { locationOf } from '../objects/url.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
-import { parseDocument } from '../request/xml-documents.ts';
 import { emptyReply } from '../service.ts';
 
 const FIELD = 'field-';
@@ -43,7 +42,7 @@ function allowedSizes({ bucket, accessKey }: ObjectRequest, fields: ReadonlyMap<
 /** Tags as the header of PutObject has them. */
 function readTags(document: string | undefined): string {
   if (document === undefined || document === '') return '';
-  const tags = readTagSet(parseDocument(Buffer.from(document), 'Tagging'), 'object');
+  const tags = readTagSet(TAGGING.parse(Buffer.from(document)), 'object');
   return new URLSearchParams(tags.map(({ key, value }): [string, string] => [key, value])).toString();
 }
 

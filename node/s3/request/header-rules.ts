@@ -4,8 +4,7 @@
  */
 import { accountIdOf } from '../../policy/account-id.ts';
 import { CANNED_LISTS, NO_OBJECT_ACLS } from '../access/acl.ts';
-import { S3Error, type S3ErrorCode } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument, S3Error, type S3ErrorCode } from '../errors.ts';
 
 export type HeaderRule = {
   /** In lower case. With `*` at its end it means every header that begins so. */

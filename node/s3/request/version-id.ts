@@ -1,7 +1,7 @@
 /** The version of an object that a request names, and how replies name theirs. */
 import type { ObjectHead } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument } from '../errors.ts';
 
 /** The query parameter that names it. */
 export const VERSION_PARAMETER = 'versionId';

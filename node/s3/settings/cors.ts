@@ -1,20 +1,21 @@
-/**
- * The rules of a bucket for requests that browsers make for pages of other sites (CORS): S3's document, and the text that is stored.
- *
- * The data plane judges by that text, and knows no XML: `native/http/src/request/cross_origin.rs` describes it. Words that only GET needs
- * (`id`) stand there too.
- */
+/** The CORS configuration of a bucket. `native/http/src/request/cross_origin.rs` describes the stored text and evaluates it. */
 
+import { type Line, splitRules, verbatimLines } from '../../text/lines.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import { buildXml } from '../../xml/writer.ts';
-import { S3Error } from '../errors.ts';
+import { invalidRequest, malformedXml, S3Error } from '../errors.ts';
+import { TEXT, xmlDocument } from '../request/xml-schema.ts';
+import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
+const SETTING = 'cors';
+const DOCUMENT = xmlDocument('CORSConfiguration', {
+  CORSRule: [{ ID: TEXT, AllowedHeader: [TEXT], AllowedMethod: [TEXT], AllowedOrigin: [TEXT], ExposeHeader: [TEXT], MaxAgeSeconds: TEXT }],
+});
 const RULE_LIMIT = 100;
 const ID_CHARACTERS = 255;
 const METHODS: ReadonlySet<string> = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
 
-/** Elements of a rule, in the order of S3's schema, and the word of each in the text. */
-const WORDS = [
+/** Elements of a rule, in the order of S3's schema, and the keyword of each in the stored text. */
+const KEYWORDS = [
   ['ID', 'id'],
   ['AllowedHeader', 'header'],
   ['AllowedMethod', 'method'],
@@ -23,42 +24,45 @@ const WORDS = [
   ['MaxAgeSeconds', 'age'],
 ] as const;
 
-type ElementName = (typeof WORDS)[number][0];
+type ElementName = (typeof KEYWORDS)[number][0];
 
-/** The text of a document. Throws MalformedXML or InvalidRequest for the first thing that is wrong. */
-export function rulesText(configuration: XmlElement): string {
+export const cors = bucketSetting('cors', {
+  GET: { name: 'GetBucketCors', action: 's3:GetBucketCORS', handler: getSetting(SETTING, 'NoSuchCORSConfiguration', toDocument) },
+  PUT: {
+    name: 'PutBucketCors',
+    action: 's3:PutBucketCORS',
+    needsDigest: true,
+    bodyLimitBytes: 64 * 1024,
+    handler: putSetting(SETTING, ({ body }) => toText(DOCUMENT.parse(body))),
+  },
+  DELETE: { name: 'DeleteBucketCors', action: 's3:PutBucketCORS', handler: deleteSetting(SETTING) },
+});
+
+function toText(configuration: XmlElement): string {
   const rules = configuration.all('CORSRule');
-  if (rules.length === 0 || rules.length > RULE_LIMIT) {
-    throw new S3Error('MalformedXML', `The body has ${rules.length} elements CORSRule, expected 1 to ${RULE_LIMIT}.`);
-  }
-  return rules.map((rule) => `rule\n${ruleLines(rule).join('')}`).join('');
+  if (rules.length === 0 || rules.length > RULE_LIMIT)
+    throw malformedXml(`The body has ${rules.length} elements CORSRule, expected 1 to ${RULE_LIMIT}.`);
+  return rules.map((rule) => verbatimLines.encode(['rule']) + ruleText(rule)).join('');
 }
 
-/** The values of all lines of a rule that begin with a word. */
-const valuesOf = (rule: string, word: string): readonly string[] =>
-  rule
-    .split('\n')
-    .filter((line) => line.startsWith(`${word} `))
-    .map((line) => line.slice(word.length + 1));
-
-/** The document of a text. */
-export function rulesDocument(text: string): string {
-  const rules = `\n${text}`.split('\nrule\n').slice(1);
-  return buildXml('CORSConfiguration', {
-    CORSRule: rules.map((rule) => Object.fromEntries(WORDS.map(([element, word]) => [element, valuesOf(rule, word)]))),
+function toDocument(text: string): string {
+  const [, ...rules] = splitRules(text);
+  return DOCUMENT.build({
+    CORSRule: rules.map((rule) => Object.fromEntries(KEYWORDS.map(([element, keyword]) => [element, verbatimLines.values(rule, keyword)]))),
   });
 }
 
-function ruleLines(rule: XmlElement): readonly string[] {
+function ruleText(rule: XmlElement): string {
   for (const element of ['AllowedOrigin', 'AllowedMethod'] as const) {
-    if (rule.all(element).length === 0) throw new S3Error('MalformedXML', `A CORSRule has no ${element}, expected at least one.`);
+    if (rule.all(element).length === 0) throw malformedXml(`A CORSRule has no ${element}, expected at least one.`);
   }
-  return WORDS.flatMap(([element, word]) => rule.all(element).map((one) => `${word} ${checked(element, one.ownText())}\n`));
+  return verbatimLines.encode(
+    ...KEYWORDS.flatMap(([element, keyword]) => rule.texts(element).map((value): Line => [keyword, checked(element, value)])),
+  );
 }
 
 function checked(element: ElementName, value: string): string {
-  const refuse = (expectation: string): S3Error =>
-    new S3Error('InvalidRequest', `${element} is ${JSON.stringify(value)}, expected ${expectation}.`);
+  const refuse = (expectation: string): S3Error => invalidRequest(`${element} is ${JSON.stringify(value)}, expected ${expectation}.`);
   if (element === 'AllowedMethod' && !METHODS.has(value)) {
     throw new S3Error('InvalidRequest', `Found unsupported HTTP method in CORS config. Unsupported method is ${value}`);
   }
@@ -68,12 +72,12 @@ function checked(element: ElementName, value: string): string {
     throw new S3Error('InvalidRequest', `${element} "${value}" can not have more than one wildcard.`);
   }
   if ((element === 'ExposeHeader' || element === 'AllowedHeader') && !/^[\w!#$%&'*+.^`|~-]+$/.test(value)) {
-    // S3 says AllowedHeader in both cases.
+    // S3 reports AllowedHeader in both cases.
     const detail = `${element} is ${JSON.stringify(value)}, expected the name of a header.`;
     throw new S3Error('InvalidRequest', `AllowedHeader "${value}" contains invalid character.`, { Detail: detail });
   }
   if (element === 'ExposeHeader' && stars > 0) throw refuse('the name of a header, without a wildcard');
-  // S3 takes negative numbers too. Browsers then remember nothing.
+  // S3 accepts negative numbers too. Browsers then cache nothing.
   if (element === 'MaxAgeSeconds' && !/^-?\d{1,9}$/.test(value)) throw refuse('a number of seconds');
   if (element === 'ID' && value.length > ID_CHARACTERS) throw refuse(`at most ${ID_CHARACTERS} characters`);
   return value;

@@ -1,22 +1,37 @@
 /**
- * How the new objects of a bucket are encrypted: S3's document, and the text that is stored, whose first line is the algorithm. The data plane
- * goes by it (`native/object/src/store/encryption.rs`). Also what replies about one object tell of its encryption.
+ * The default encryption of a bucket, which applies to new objects only, and the encryption headers of responses. The first line of the stored
+ * text is the algorithm; `native/object/src/store/encryption.rs` reads it.
  */
 
+import { hasLine, type Line, verbatimLines } from '../../text/lines.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import type { XmlValue } from '../../xml/writer.ts';
-import { S3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
+import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
+import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
-/** The name under which it is stored. */
 export const ENCRYPTION_SETTING = 'encryption';
 const DEFAULT = 'ApplyServerSideEncryptionByDefault';
+const DOCUMENT = xmlDocument('ServerSideEncryptionConfiguration', {
+  Rule: { [DEFAULT]: texts('SSEAlgorithm', 'KMSMasterKeyID'), BucketKeyEnabled: TEXT, BlockedEncryptionTypes: { EncryptionType: [TEXT] } },
+});
 const BUCKET_KEY = 'bucket-key';
 const KMS = 'aws:kms';
-const KEY_LINE = 'key ';
 
-/** The text of a document. Throws for the first thing that is wrong, or is not there. `hasKeyService`: whether the cluster has a KMS. */
-export function encryptionText(configuration: XmlElement, hasKeyService: boolean): string {
+export const encryption = bucketSetting('encryption', {
+  GET: {
+    name: 'GetBucketEncryption',
+    action: 's3:GetEncryptionConfiguration',
+    handler: getSetting(ENCRYPTION_SETTING, 'ServerSideEncryptionConfigurationNotFoundError', toDocument),
+  },
+  PUT: {
+    name: 'PutBucketEncryption',
+    action: 's3:PutEncryptionConfiguration',
+    handler: putSetting(ENCRYPTION_SETTING, ({ body }, { hasKeyService }) => toText(DOCUMENT.parse(body), hasKeyService?.() === true)),
+  },
+  DELETE: { name: 'DeleteBucketEncryption', action: 's3:PutEncryptionConfiguration', handler: deleteSetting(ENCRYPTION_SETTING) },
+});
+
+function toText(configuration: XmlElement, hasKeyService: boolean): string {
   const rule = configuration.only('Rule');
   refuseBlocking(rule);
   const byDefault = rule.only(DEFAULT);
@@ -35,12 +50,10 @@ export function encryptionText(configuration: XmlElement, hasKeyService: boolean
   }
   if (key !== undefined && !/^[!-~]{0,2048}$/.test(key))
     throw invalidArgument('KMSMasterKeyID', key, 'expected the name of a key, without blanks');
-  const lines = [
-    algorithm,
-    ...(key === undefined || key === '' ? [] : [KEY_LINE + key]),
-    ...(rule.boolean('BucketKeyEnabled') === true ? [BUCKET_KEY] : []),
-  ];
-  return `${lines.join('\n')}\n`;
+  const lines: Line[] = [[algorithm]];
+  if (key !== undefined && key !== '') lines.push(['key', key]);
+  if (rule.boolean('BucketKeyEnabled') === true) lines.push([BUCKET_KEY]);
+  return verbatimLines.encode(...lines);
 }
 
 /** A bucket can't refuse customers' keys. */
@@ -50,12 +63,9 @@ function refuseBlocking(rule: XmlElement): void {
   if (other !== undefined) throw new S3Error('NotImplemented', `Blocking encryption of the type ${other} is not implemented here.`);
 }
 
-/** S3's document for a text. */
-export function encryptionContent(text: string): { readonly [name: string]: XmlValue } {
-  const [algorithm = '', ...rest] = text.split('\n');
-  const key = rest.find((line) => line.startsWith(KEY_LINE))?.slice(KEY_LINE.length);
-  const byDefault = { SSEAlgorithm: algorithm, ...(key === undefined ? {} : { KMSMasterKeyID: key }) };
-  return { Rule: { [DEFAULT]: byDefault, BucketKeyEnabled: String(rest.includes(BUCKET_KEY)) } };
+function toDocument(text: string): string {
+  const byDefault = { SSEAlgorithm: text.split('\n', 1)[0], KMSMasterKeyID: verbatimLines.value(text, 'key') };
+  return DOCUMENT.build({ Rule: { [DEFAULT]: byDefault, BucketKeyEnabled: hasLine(text, BUCKET_KEY) } });
 }
 
 /** The headers of a finished object that tell how it is encrypted. */

@@ -1,25 +1,64 @@
-/**
- * Where a bucket has a log of its requests delivered: S3's document, and the text that is stored. The data plane goes by that text
- * (`native/http/src/logs/bucket_log.rs`).
- */
-import { lineOf, textOf } from '../../policy/statement.ts';
+/** Server access logging of a bucket. `native/http/src/logs/bucket_log.rs` describes the stored text and delivers the logs. */
+
+import { isAllowed } from '../../engine/access.ts';
+import { accountIdOf } from '../../policy/account-id.ts';
+import { LOG_DELIVERY } from '../../policy/principals.ts';
+import { escapedLines, type Line } from '../../text/lines.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import type { XmlValue } from '../../xml/writer.ts';
-import { S3Error } from '../errors.ts';
+import type { XmlContent } from '../../xml/writer.ts';
+import { GRANTS_SCHEMA } from '../access/acl.ts';
+import { firstDenial, s3Arn } from '../access/authorization.ts';
+import { invalidArgument, S3Error, toS3Error } from '../errors.ts';
+import type { BucketRequest } from '../operation.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
+import { documentReply, type S3Service } from '../service.ts';
+import { PUBLIC_ACCESS_SETTING } from './public-access-block.ts';
+import { bucketSetting, putSetting } from './setting.ts';
 
-/** The name under which it is stored. */
 export const LOGGING_SETTING = 'logging';
-/** With account, region, bucket and date behind it, a name still fits in a key. */
-const PREFIX_BYTES = 512;
 const FORMAT = 'TargetObjectKeyFormat';
-
-/** Dates in the names of objects, by S3's words for them. */
+const DOCUMENT = xmlDocument('BucketLoggingStatus', {
+  LoggingEnabled: {
+    ...texts('TargetBucket', 'TargetPrefix'),
+    TargetGrants: GRANTS_SCHEMA,
+    [FORMAT]: { SimplePrefix: {}, PartitionedPrefix: texts('PartitionDateSource') },
+  },
+});
+/** Leaves room in an object key for account, region, bucket and date. */
+const PREFIX_BYTES = 512;
+/** The values of PartitionDateSource, and how they are stored. */
 const DATE_SOURCES = { EventTime: 'event', DeliveryTime: 'delivery' } as const;
+/** Resembles the names of log objects. Permission to write the prefix itself, as one object, is not enough. */
+const ANY_NAME = '0000-00-00-00-00-00-0000000000000000';
 
-export type LogTarget = { readonly bucket: string; readonly prefix: string; readonly names: string | undefined };
+type LogTarget = { readonly bucket: string; readonly prefix: string; readonly names: string | undefined };
 
-/** What a document asks for; undefined: no log. */
-export function readLogTarget(status: XmlElement): LogTarget | undefined {
+export const logging = bucketSetting('logging', {
+  GET: {
+    name: 'GetBucketLogging',
+    action: 's3:GetBucketLogging',
+    handler: async ({ bucket }, { primitives }) => {
+      const settings = await primitives.readBucketSettings(bucket, LOGGING_SETTING);
+      return documentReply(DOCUMENT.build(settings === undefined ? {} : toContent(settings.text)));
+    },
+  },
+  PUT: { name: 'PutBucketLogging', action: 's3:PutBucketLogging', handler: putSetting(LOGGING_SETTING, toText) },
+});
+
+async function toText(request: BucketRequest, service: S3Service): Promise<string | undefined> {
+  const target = readLogTarget(DOCUMENT.parse(request.body));
+  if (target === undefined) return undefined;
+  const lines: Line[] = [
+    ['bucket', target.bucket],
+    ['id', await findTarget(target, request, service)],
+    ['prefix', target.prefix],
+  ];
+  if (target.names !== undefined) lines.push(['names', target.names]);
+  return escapedLines.encode(...lines);
+}
+
+/** Undefined if the document disables logging. */
+function readLogTarget(status: XmlElement): LogTarget | undefined {
   if (status.all('LoggingEnabled').length === 0) return undefined;
   const enabled = status.only('LoggingEnabled');
   if (enabled.all('TargetGrants').some((grants) => grants.children.length > 0)) {
@@ -32,17 +71,13 @@ export function readLogTarget(status: XmlElement): LogTarget | undefined {
   if (bucket === '') throw new S3Error('MalformedXML', 'LoggingEnabled has no TargetBucket.');
   const prefix = enabled.text('TargetPrefix') ?? '';
   if (Buffer.byteLength(prefix) > PREFIX_BYTES || /\p{Cc}/u.test(prefix)) {
-    throw new S3Error('InvalidArgument', `TargetPrefix must have at most ${PREFIX_BYTES} bytes, and no control characters.`, {
-      ArgumentName: 'TargetPrefix',
-      ArgumentValue: prefix.slice(0, 100),
-    });
+    throw invalidArgument(
+      'TargetPrefix',
+      prefix.slice(0, 100),
+      `TargetPrefix must have at most ${PREFIX_BYTES} bytes, and no control characters.`,
+    );
   }
   return { bucket, prefix, names: enabled.all(FORMAT).map(namesOf)[0] };
-}
-
-/** The text to store. `id`: that of the target bucket. */
-export function loggingText({ bucket, prefix, names }: LogTarget, id: string): string {
-  return [lineOf('bucket', bucket), lineOf('id', id), lineOf('prefix', prefix), names === undefined ? '' : lineOf('names', names)].join('');
 }
 
 function namesOf(format: XmlElement): string {
@@ -55,16 +90,37 @@ function namesOf(format: XmlElement): string {
   return DATE_SOURCES[source as keyof typeof DATE_SOURCES];
 }
 
-/** S3's document for a text. */
-export function loggingContent(text: string): { readonly [name: string]: XmlValue } {
-  const names = textOf('names', text);
-  const source = Object.entries(DATE_SOURCES).find(([, word]) => word === names)?.[0];
+function toContent(text: string): XmlContent {
+  const [TargetBucket = '', TargetPrefix = '', names] = ['bucket', 'prefix', 'names'].map((keyword) => escapedLines.value(text, keyword));
+  const source = Object.entries(DATE_SOURCES).find(([, stored]) => stored === names)?.[0];
   const format = source === undefined ? { SimplePrefix: '' } : { PartitionedPrefix: { PartitionDateSource: source } };
-  return {
-    LoggingEnabled: {
-      TargetBucket: textOf('bucket', text) ?? '',
-      TargetPrefix: textOf('prefix', text) ?? '',
-      ...(names === undefined ? {} : { [FORMAT]: format }),
-    },
-  };
+  return { LoggingEnabled: { TargetBucket, TargetPrefix, [FORMAT]: names === undefined ? undefined : format } };
+}
+
+/** The id of the bucket that gets the log, if the client may have it written there. */
+async function findTarget(target: LogTarget, request: BucketRequest, service: S3Service): Promise<string> {
+  try {
+    // Asked first: if another bucket gets the name meanwhile, and is judged, nothing is delivered.
+    const id = await service.primitives.headBucket(target.bucket);
+    await checkTarget(target, request, service);
+    return id;
+  } catch (error) {
+    throw toS3Error(error)?.code === 'NoSuchBucket' ? new S3Error('InvalidTargetBucketForLogging') : error;
+  }
+}
+
+/**
+ * The caller must be allowed to write into the target, or its policy must allow S3's log delivery to. Otherwise the log of one bucket could fill
+ * another team's.
+ */
+async function checkTarget({ bucket, prefix }: LogTarget, request: BucketRequest, { primitives, owner }: S3Service): Promise<void> {
+  const { terms } = request;
+  if (terms === undefined) return;
+  const [policy, acl, publicAccess] = await Promise.all(
+    ['policy', 'acl', PUBLIC_ACCESS_SETTING].map(async (name) => (await primitives.readBucketSettings(bucket, name))?.text),
+  );
+  const write = { action: 's3:PutObject', resource: s3Arn(bucket, prefix + ANY_NAME) };
+  const denial = firstDenial({ ...terms, resource: { policy, acl, publicAccess } }, [write]);
+  const facts = ['aws:SourceArn', s3Arn(request.bucket), 'aws:SourceAccount', accountIdOf(owner.id)];
+  if (denial !== undefined && !isAllowed({ principal: LOG_DELIVERY, facts, resource: { policy } }, write)) throw denial;
 }

@@ -1,14 +1,16 @@
 /**
- * The setting of a bucket whose versions can be locked: S3's document, and the text that is stored. The data plane gives new versions their
- * default retention by that text; `native/object/src/bucket/object_lock.rs` describes it.
+ * The Object Lock configuration of a bucket; once enabled, it cannot be disabled. `native/object/src/bucket/object_lock.rs` describes the
+ * stored text, and applies the default retention to new versions.
  */
+
+import { verbatimLines } from '../../text/lines.ts';
 import { readInteger } from '../../text/number.ts';
 import type { XmlElement } from '../../xml/reader.ts';
-import { buildXml } from '../../xml/writer.ts';
-import { S3Error } from '../errors.ts';
-import { invalidArgument } from '../invalid-argument.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
+import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
+import { emptyReply } from '../service.ts';
+import { bucketSetting, getSetting } from './setting.ts';
 
-/** The name under which it is stored. */
 export const LOCK_SETTING = 'object-lock';
 /** Without a default retention. */
 export const LOCK_ENABLED = 'enabled\n';
@@ -17,6 +19,28 @@ const PERIODS = [
   { element: 'Days', word: 'days', most: 36_500 },
   { element: 'Years', word: 'years', most: 100 },
 ] as const;
+const DOCUMENT = xmlDocument('ObjectLockConfiguration', {
+  ObjectLockEnabled: TEXT,
+  Rule: { DefaultRetention: texts('Mode', 'Days', 'Years') },
+});
+
+export const objectLock = bucketSetting('object-lock', {
+  GET: {
+    name: 'GetObjectLockConfiguration',
+    action: 's3:GetBucketObjectLockConfiguration',
+    handler: getSetting(LOCK_SETTING, 'ObjectLockConfigurationNotFoundError', toDocument),
+  },
+  PUT: {
+    name: 'PutObjectLockConfiguration',
+    action: 's3:PutBucketObjectLockConfiguration',
+    needsDigest: true,
+    handler: async ({ bucket, body }, { primitives }) => {
+      if (body.length === 0) throw new S3Error('MissingRequestBodyError');
+      await primitives.writeObjectLock(bucket, toText(DOCUMENT.parse(body)));
+      return emptyReply(200);
+    },
+  },
+});
 
 /** Whether a client asks to get past a retention of mode GOVERNANCE. */
 export function bypassesGovernance(headers: ReadonlyMap<string, string>): boolean {
@@ -32,8 +56,7 @@ export function readMode(retention: XmlElement): string {
   return mode;
 }
 
-/** The text of a document. Throws MalformedXML or InvalidArgument for the first thing that is wrong. */
-export function lockText(configuration: XmlElement): string {
+function toText(configuration: XmlElement): string {
   const enabled = configuration.text('ObjectLockEnabled')?.trim();
   if (enabled !== 'Enabled') {
     throw new S3Error('MalformedXML', `ObjectLockEnabled is ${JSON.stringify(enabled ?? '')}, expected Enabled: a lock stays.`);
@@ -47,7 +70,7 @@ export function lockText(configuration: XmlElement): string {
   const [period] = periods;
   if (period === undefined || periods.length > 1) throw new S3Error('MalformedXML', 'DefaultRetention needs either Days or Years.');
   const count = readCount(retention, period);
-  return `${LOCK_ENABLED}default ${mode} ${count} ${period.word}\n`;
+  return LOCK_ENABLED + verbatimLines.encode(['default', mode, String(count), period.word]);
 }
 
 function readCount(retention: XmlElement, { element, most }: (typeof PERIODS)[number]): number {
@@ -59,10 +82,9 @@ function readCount(retention: XmlElement, { element, most }: (typeof PERIODS)[nu
   return count;
 }
 
-/** The document of a text. */
-export function lockDocument(text: string): string {
-  const [mode, count, word] = /^default (.*)$/m.exec(text)?.[1]?.split(' ') ?? [];
+function toDocument(text: string): string {
+  const [mode, count, word] = verbatimLines.value(text, 'default')?.split(' ') ?? [];
   const period = PERIODS.find((known) => known.word === word);
   const rule = period === undefined ? {} : { Rule: { DefaultRetention: { Mode: mode, [period.element]: count } } };
-  return buildXml('ObjectLockConfiguration', { ObjectLockEnabled: 'Enabled', ...rule });
+  return DOCUMENT.build({ ObjectLockEnabled: 'Enabled', ...rule });
 }

@@ -1,15 +1,16 @@
 /**
- * Who owns the objects of a bucket, and its access control list: both are one setting, as S3 allows a list that grants something to others
- * only under some kinds of ownership.
- *
- * The data plane judges requests by the statements in the text (`native/policy`). Lines before them are for this file.
+ * Object Ownership and the ACL of a bucket. They are stored together, because S3 allows grants to others only under some kinds of ownership.
+ * The bucket owner always owns the objects. The data plane evaluates the statements in the stored text; the lines before them are for this file.
  */
-import { EngineError } from '../../engine/errors.ts';
-import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
+import type { BucketSettings, Primitives } from '../../engine/primitives.ts';
 import { encodeStatements, type Statement } from '../../policy/statement.ts';
-import { type AccessList, GROUPS, type Grant, type Group, isPublic, PERMISSIONS, type Permission, PRIVATE_LIST } from '../access/acl.ts';
+import { type Line, verbatimLines } from '../../text/lines.ts';
+import { type AccessList, GROUPS, type Group, isPublic, PERMISSIONS, type Permission, PRIVATE_LIST } from '../access/acl.ts';
 import { S3Error } from '../errors.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
+import { documentReply, emptyReply } from '../service.ts';
 import { isBlocked } from './public-access-block.ts';
+import { bucketSetting, writeIfUnchanged } from './setting.ts';
 
 export const OWNERSHIPS = ['BucketOwnerEnforced', 'BucketOwnerPreferred', 'ObjectWriter'] as const;
 /** `none`: it was deleted. ACLs are allowed then. */
@@ -22,12 +23,54 @@ export const DEFAULT_ACCESS: BucketAccess = { ownership: 'BucketOwnerEnforced', 
 export const ACCESS_SETTING = 'acl';
 /** Each attempt fails only because another change was made. */
 const ATTEMPTS = 10;
+const DOCUMENT = xmlDocument('OwnershipControls', { Rule: texts('ObjectOwnership') });
 
-export async function readBucketAccess(bucket: string, primitives: Primitives): Promise<BucketAccess> {
-  return parseAccess((await readSetting(bucket, primitives))?.text);
+export const ownershipControls = bucketSetting('ownershipControls', {
+  GET: {
+    name: 'GetBucketOwnershipControls',
+    action: 's3:GetBucketOwnershipControls',
+    handler: async ({ bucket }, { primitives }) => {
+      const { ownership } = await readBucketAccess(bucket, primitives);
+      if (ownership === 'none') throw new S3Error('OwnershipControlsNotFoundError');
+      return documentReply(DOCUMENT.build({ Rule: { ObjectOwnership: ownership } }));
+    },
+  },
+  PUT: {
+    name: 'PutBucketOwnershipControls',
+    action: 's3:PutBucketOwnershipControls',
+    handler: async ({ bucket, body }, { primitives }) => {
+      const ownership = readOwnership(body);
+      await changeBucketAccess(bucket, primitives, ({ list }) => {
+        if (ownership === 'BucketOwnerEnforced' && isPublic(list)) {
+          throw new S3Error('InvalidBucketAclWithObjectOwnership', 'Make the ACL of the bucket private first.');
+        }
+        return { ownership, list };
+      });
+      return emptyReply(200);
+    },
+  },
+  DELETE: {
+    name: 'DeleteBucketOwnershipControls',
+    action: 's3:PutBucketOwnershipControls',
+    handler: async ({ bucket }, { primitives }) => {
+      await changeBucketAccess(bucket, primitives, ({ list }) => ({ ownership: 'none', list }));
+      return emptyReply(204);
+    },
+  },
+});
+
+function readOwnership(body: Buffer): (typeof OWNERSHIPS)[number] {
+  const text = DOCUMENT.parse(body).only('Rule').only('ObjectOwnership').ownText().trim();
+  const ownership = OWNERSHIPS.find((known) => known === text);
+  if (ownership !== undefined) return ownership;
+  throw new S3Error('MalformedXML', `ObjectOwnership is ${JSON.stringify(text)}, expected one of ${OWNERSHIPS.join(', ')}.`);
 }
 
-async function readSetting(bucket: string, primitives: Primitives): Promise<BucketSettings | undefined> {
+export async function readBucketAccess(bucket: string, primitives: Primitives): Promise<BucketAccess> {
+  return parseAccess((await readStored(bucket, primitives))?.text);
+}
+
+async function readStored(bucket: string, primitives: Primitives): Promise<BucketSettings | undefined> {
   const found = await primitives.readBucketSettings(bucket, ACCESS_SETTING);
   // A served folder has no settings, and says so for any name.
   if (found === undefined) await primitives.headBucket(bucket);
@@ -41,17 +84,9 @@ export async function changeBucketAccess(
   change: (current: BucketAccess) => BucketAccess | Promise<BucketAccess>,
 ): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const found = await readSetting(bucket, primitives);
+    const found = await readStored(bucket, primitives);
     const text = accessText(bucket, await change(parseAccess(found?.text)));
-    if (text === found?.text) return;
-    const unchanged: Condition = found === undefined ? { kind: 'absent' } : { kind: 'matches', etag: found.etag };
-    try {
-      await primitives.writeBucketSettings(bucket, ACCESS_SETTING, text, unchanged);
-      return;
-    } catch (error) {
-      const isLate = error instanceof EngineError && (error.code === 'PreconditionFailed' || error.code === 'ConditionalRequestConflict');
-      if (!isLate) throw error;
-    }
+    if (text === found?.text || (await writeIfUnchanged(bucket, primitives, { setting: ACCESS_SETTING, found, text }))) return;
   }
   throw new S3Error('OperationAborted', 'Others keep changing ownership or ACL of this bucket. Nothing was changed; try again.');
 }
@@ -79,10 +114,10 @@ const CONDITIONS: Readonly<Record<Group, Statement['conditions']>> = {
 /** The setting; undefined for the default. */
 export function accessText(bucket: string, { ownership, list }: BucketAccess): string | undefined {
   if (ownership === 'BucketOwnerEnforced') return undefined;
-  const grants = list.map(({ grantee, permission }) => `grant ${grantee} ${permission}\n`);
+  const grants = list.map(({ grantee, permission }): Line => ['grant', grantee, permission]);
   // The owner may do everything anyway.
   const statements = GROUPS.flatMap((group) => statementsFor(bucket, group, list));
-  return [`ownership ${ownership}\n`, ...grants, encodeStatements(statements)].join('');
+  return verbatimLines.encode(['ownership', ownership], ...grants) + encodeStatements(statements);
 }
 
 function statementsFor(bucket: string, group: Group, list: AccessList): readonly Statement[] {
@@ -105,9 +140,10 @@ function statementsFor(bucket: string, group: Group, list: AccessList): readonly
 /** What a setting says. */
 export function parseAccess(text: string | undefined): BucketAccess {
   if (text === undefined) return DEFAULT_ACCESS;
-  const lines = text.split('\n');
   const grantees = ['owner', ...GROUPS] as const;
   const known: AccessList = grantees.flatMap((grantee) => PERMISSIONS.map((permission) => ({ grantee, permission })));
-  const list = lines.flatMap((line): readonly Grant[] => known.filter((grant) => line === `grant ${grant.grantee} ${grant.permission}`));
-  return { ownership: OWNERSHIPS.find((ownership) => lines.includes(`ownership ${ownership}`)) ?? 'none', list };
+  const list = verbatimLines
+    .values(text, 'grant')
+    .flatMap((value) => known.filter((grant) => value === `${grant.grantee} ${grant.permission}`));
+  return { ownership: OWNERSHIPS.find((ownership) => ownership === verbatimLines.value(text, 'ownership')) ?? 'none', list };
 }

@@ -1,4 +1,4 @@
-/** The operations on a bucket's policy. The data plane judges requests by its statements; the user's own text is kept beside them. */
+/** The bucket policy. The stored text has the user's document, and the compiled statements that the data plane evaluates. */
 import { nobody } from '../../identity/identities.ts';
 import { BINDING_VERSION, type Bindings, findPerson, type Person, withCurrentPrincipals } from '../../identity/people.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
@@ -7,79 +7,67 @@ import { PolicyError } from '../../policy/policy-error.ts';
 import type { Name, People } from '../../policy/principals.ts';
 import { isPublic } from '../../policy/public.ts';
 import { requireAllNodesEvaluate } from '../../policy/rolling-upgrade.ts';
-import { encodeStatements, lineOf, type Statement, textOf, textsOf } from '../../policy/statement.ts';
+import { encodeStatements, type Statement } from '../../policy/statement.ts';
+import { escapedLines, hasLine, type Line } from '../../text/lines.ts';
+import { buildXml } from '../../xml/writer.ts';
 import { S3Error } from '../errors.ts';
-import type { BucketRequest, Operation } from '../operation.ts';
-import { emptyReply, type S3Service, xmlReply } from '../service.ts';
-import { settingRemoval } from '../setting-removal.ts';
+import type { BucketRequest } from '../operation.ts';
+import type { S3Service } from '../service.ts';
 import { isBlocked } from './public-access-block.ts';
+import { bucketSetting, deleteSetting, getSetting, putSetting, readSetting } from './setting.ts';
 
 const SETTING = 'policy';
 /** The line of a policy that allows something to everyone. */
 const PUBLIC = 'public';
 /** A line that binds a principal to its unique id: the id, the principal as the document has it, and as the statements have it. */
 const BOUND = 'bound';
-const selector = { name: 'policy', value: '' } as const;
 
-export const bucketPolicy = [
-  {
-    name: 'GetBucketPolicy',
-    method: 'GET',
-    target: 'bucket',
-    selector,
-    parameters: [],
-    handler: async ({ bucket }, service) => {
-      const body = await currentDocument(await readSetting(bucket, service), service);
-      return { status: 200, headers: { 'content-type': 'application/json' }, body };
+export const policy = [
+  ...bucketSetting('policy', {
+    GET: {
+      name: 'GetBucketPolicy',
+      action: 's3:GetBucketPolicy',
+      handler: async ({ bucket }, service) => {
+        const body = await currentDocument(await readSetting(bucket, service, SETTING, 'NoSuchBucketPolicy'), service);
+        return { status: 200, headers: { 'content-type': 'application/json' }, body };
+      },
     },
-  },
-  {
-    name: 'GetBucketPolicyStatus',
-    method: 'GET',
-    target: 'bucket',
-    selector: { name: 'policyStatus', value: '' },
-    parameters: [],
-    handler: async ({ bucket }, service) => {
-      const lines = (await readSetting(bucket, service)).split('\n');
-      return xmlReply('PolicyStatus', { IsPublic: String(lines.includes(PUBLIC)) });
+    PUT: {
+      name: 'PutBucketPolicy',
+      action: 's3:PutBucketPolicy',
+      // S3's limit is 20 KB without white space.
+      bodyLimitBytes: 200_000,
+      handler: putSetting(SETTING, toText, 204),
     },
-  },
-  {
-    name: 'PutBucketPolicy',
-    method: 'PUT',
-    target: 'bucket',
-    selector,
-    parameters: [],
-    // S3 counts no white space, and takes 20 KB of the rest.
-    bodyLimitBytes: 200_000,
-    handler: async (request, service) => {
-      const { bucket } = request;
-      const source = readText(request.body);
-      const { statements, people } = await readStatements(source, request, service);
-      if (isPublic(statements) && (await isBlocked(bucket, 'block-policy', service.primitives))) {
-        const reason = 'because public policies are blocked by the BlockPublicPolicy block public access setting.';
-        throw new S3Error('AccessDenied', `Not authorized to perform: s3:PutBucketPolicy on resource: "arn:aws:s3:::${bucket}" ${reason}`);
-      }
-      const bindings = [...people].map(([principal, { id, who }]) => lineOf(BOUND, `${id} ${principal} ${who}`));
-      const lines = [lineOf('source', source), isPublic(statements) ? `${PUBLIC}\n` : '', ...bindings, encodeStatements(statements)];
-      await service.primitives.writeBucketSettings(bucket, SETTING, lines.join(''));
-      return emptyReply(204);
+    DELETE: { name: 'DeleteBucketPolicy', action: 's3:DeleteBucketPolicy', handler: deleteSetting(SETTING) },
+  }),
+  ...bucketSetting('policyStatus', {
+    GET: {
+      name: 'GetBucketPolicyStatus',
+      action: 's3:GetBucketPolicyStatus',
+      handler: getSetting(SETTING, 'NoSuchBucketPolicy', (text) => buildXml('PolicyStatus', { IsPublic: hasLine(text, PUBLIC) })),
     },
-  },
-  settingRemoval('DeleteBucketPolicy', selector, SETTING),
-] as const satisfies readonly Operation[];
+  }),
+];
 
-async function currentDocument(record: string, { owner, identities }: S3Service): Promise<string> {
-  const source = textOf('source', record) ?? '';
-  if (identities === undefined || !/^who(-not)? (user|role) /m.test(record)) return source;
-  const bindings: Bindings = Object.fromEntries(textsOf(BOUND, record).map((line) => line.split(' ', 2).toReversed()));
-  return withCurrentPrincipals({ identities: await identities.read(), account: accountIdOf(owner.id) }, source, bindings);
+async function toText(request: BucketRequest, service: S3Service): Promise<string> {
+  const { bucket } = request;
+  const source = readText(request.body);
+  const { statements, people } = await readStatements(source, request, service);
+  if (isPublic(statements) && (await isBlocked(bucket, 'block-policy', service.primitives))) {
+    const reason = 'because public policies are blocked by the BlockPublicPolicy block public access setting.';
+    throw new S3Error('AccessDenied', `Not authorized to perform: s3:PutBucketPolicy on resource: "arn:aws:s3:::${bucket}" ${reason}`);
+  }
+  const bindings = [...people].map(([principal, { id, who }]): Line => [BOUND, `${id} ${principal} ${who}`]);
+  const flags: readonly Line[] = isPublic(statements) ? [[PUBLIC]] : [];
+  return escapedLines.encode(['source', source], ...flags, ...bindings) + encodeStatements(statements);
 }
 
-async function readSetting(bucket: string, { primitives }: S3Service): Promise<string> {
-  const settings = await primitives.readBucketSettings(bucket, SETTING);
-  if (settings === undefined) throw new S3Error('NoSuchBucketPolicy');
-  return settings.text;
+async function currentDocument(record: string, { owner, identities }: S3Service): Promise<string> {
+  const source = escapedLines.value(record, 'source') ?? '';
+  if (identities === undefined || !/^who(-not)? (user|role) /m.test(record)) return source;
+  const bindings: Bindings = Object.fromEntries(escapedLines.values(record, BOUND).map((line) => line.split(' ', 2).toReversed()));
+  return withCurrentPrincipals({ identities: await identities.read(), account: accountIdOf(owner.id) }, source, bindings);
 }
 
 function readText(body: Buffer): string {

@@ -1,11 +1,13 @@
 /**
- * What a bucket's owner forbids to all policies and lists of the bucket at once (S3's "Block Public Access"). The setting has one line for each
- * option that is on. `native/policy` obeys those about requests, PutBucketPolicy and the operations on lists the others.
+ * Block Public Access for a bucket. The stored text has one line for each enabled option. `native/policy` enforces the options that restrict
+ * requests; PutBucketPolicy and the ACL operations enforce the others.
  */
 import type { Primitives } from '../../engine/primitives.ts';
+import { hasLine, type Line, verbatimLines } from '../../text/lines.ts';
 import type { XmlElement } from '../../xml/reader.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
+import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
-/** The name under which it is stored. */
 export const PUBLIC_ACCESS_SETTING = 'public-access';
 /** Elements of S3's document, and their lines. */
 const OPTIONS = [
@@ -14,22 +16,31 @@ const OPTIONS = [
   ['BlockPublicPolicy', 'block-policy'],
   ['RestrictPublicBuckets', 'restrict'],
 ] as const;
+const DOCUMENT = xmlDocument('PublicAccessBlockConfiguration', texts(...OPTIONS.map(([element]) => element)));
 
-export type PublicAccessOption = (typeof OPTIONS)[number][1];
+export const publicAccessBlock = bucketSetting('publicAccessBlock', {
+  GET: {
+    name: 'GetPublicAccessBlock',
+    action: 's3:GetBucketPublicAccessBlock',
+    handler: getSetting(PUBLIC_ACCESS_SETTING, 'NoSuchPublicAccessBlockConfiguration', toDocument),
+  },
+  PUT: {
+    name: 'PutPublicAccessBlock',
+    action: 's3:PutBucketPublicAccessBlock',
+    handler: putSetting(PUBLIC_ACCESS_SETTING, ({ body }) => toText(DOCUMENT.parse(body))),
+  },
+  DELETE: { name: 'DeletePublicAccessBlock', action: 's3:PutBucketPublicAccessBlock', handler: deleteSetting(PUBLIC_ACCESS_SETTING) },
+});
 
-/** The text of a document. */
-export function publicAccessText(document: XmlElement): string {
-  return OPTIONS.map(([element, line]) => (document.boolean(element) === true ? `${line}\n` : '')).join('');
+function toText(document: XmlElement): string {
+  return verbatimLines.encode(...OPTIONS.filter(([element]) => document.boolean(element) === true).map(([, line]): Line => [line]));
 }
 
-/** The content of the document for a text. */
-export function publicAccessContent(text: string): Readonly<Record<string, string>> {
-  const lines = text.split('\n');
-  return Object.fromEntries(OPTIONS.map(([element, line]) => [element, String(lines.includes(line))]));
+function toDocument(text: string): string {
+  return DOCUMENT.build(Object.fromEntries(OPTIONS.map(([element, line]) => [element, hasLine(text, line)])));
 }
 
-/** Whether an option of a bucket is on. */
-export async function isBlocked(bucket: string, option: PublicAccessOption, primitives: Primitives): Promise<boolean> {
-  const settings = await primitives.readBucketSettings(bucket, PUBLIC_ACCESS_SETTING);
-  return settings?.text.split('\n').includes(option) === true;
+/** Whether an option is enabled for a bucket. */
+export async function isBlocked(bucket: string, option: (typeof OPTIONS)[number][1], primitives: Primitives): Promise<boolean> {
+  return hasLine((await primitives.readBucketSettings(bucket, PUBLIC_ACCESS_SETTING))?.text ?? '', option);
 }

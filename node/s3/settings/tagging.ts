@@ -1,21 +1,18 @@
-/** PutBucketTagging: replaces all tags of a bucket. */
+/** The tags of a bucket. The data plane does not read them, so the stored text is the XML document itself. */
+import { buildTagSet, readTagSet, TAGGING } from '../objects/tag-set.ts';
+import type { BucketRequest } from '../operation.ts';
+import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
-import { buildTagSet, readTagSet } from '../objects/tag-set.ts';
-import type { Operation } from '../operation.ts';
-import { parseDocument } from '../request/xml-documents.ts';
-import { emptyReply } from '../service.ts';
+const SETTING = 'tagging';
 
-export const putBucketTagging = {
-  name: 'PutBucketTagging',
-  method: 'PUT',
-  target: 'bucket',
-  selector: { name: 'tagging', value: '' },
-  parameters: [],
-  needsDigest: true,
-  handler: async ({ bucket, body }, { primitives }) => {
-    const tags = readTagSet(parseDocument(body, 'Tagging'), 'bucket');
-    // In S3 a bucket with an empty tag set has none.
-    await primitives.writeBucketSettings(bucket, 'tagging', tags.length === 0 ? undefined : buildTagSet(tags));
-    return emptyReply(204);
-  },
-} as const satisfies Operation;
+export const tagging = bucketSetting('tagging', {
+  GET: { name: 'GetBucketTagging', action: 's3:GetBucketTagging', handler: getSetting(SETTING, 'NoSuchTagSet', (text) => text) },
+  PUT: { name: 'PutBucketTagging', action: 's3:PutBucketTagging', needsDigest: true, handler: putSetting(SETTING, toText, 204) },
+  DELETE: { name: 'DeleteBucketTagging', action: 's3:PutBucketTagging', handler: deleteSetting(SETTING) },
+});
+
+function toText({ body }: BucketRequest): string | undefined {
+  const tags = readTagSet(TAGGING.parse(body), 'bucket');
+  // In S3, an empty tag set is the same as none.
+  return tags.length === 0 ? undefined : buildTagSet(tags);
+}

@@ -1,67 +1,83 @@
 /**
- * Settings that no bucket has here yet. Each is read as S3 answers for a bucket where nobody made it, since tools read the state of a bucket
- * before they touch it; removed, which changes nothing; and replaced only by what it says anyway. A setting that gets built leaves this table
- * for a file of its own.
+ * Bucket settings that are not implemented. Tools read the whole state of a bucket before they change it, so GET returns what S3 returns for
+ * an unconfigured bucket, DELETE changes nothing, and PUT accepts only the default. An implemented setting moves to a file of its own.
  */
 import type { ControlReply } from '../../engine/requests.ts';
 import { parseXml } from '../../xml/reader.ts';
-import { buildXml, type XmlValue } from '../../xml/writer.ts';
-import { S3Error, type S3ErrorCode } from '../errors.ts';
-import type { BucketRequest, Operation } from '../operation.ts';
+import { buildXml, type XmlContent } from '../../xml/writer.ts';
+import { S3Error } from '../errors.ts';
+import type { BucketRequest } from '../operation.ts';
 import { emptyReply, xmlReply } from '../service.ts';
+import { bucketSetting, type SettingHandler } from './setting.ts';
 
-type Answer = (request: BucketRequest) => ControlReply;
-type Document = { readonly root: string; readonly content: { readonly [name: string]: XmlValue } };
+type Document = { readonly root: string; readonly content: XmlContent };
 
-/** An operation on the setting that the query parameter `selector` names. The bucket must exist. */
-function setting<Name extends string>([method, selector]: readonly [Operation['method'], string], name: Name, answer: Answer) {
-  return {
-    name,
-    method,
-    target: 'bucket',
-    selector: { name: selector, value: '' },
-    parameters: [],
-    handler: async (request, { primitives }) => {
-      await primitives.headBucket(request.bucket);
-      return answer(request);
-    },
-  } as const satisfies Operation;
+/** The bucket must exist. */
+function respond(reply: (request: BucketRequest) => ControlReply): SettingHandler {
+  return async (request, { primitives }) => {
+    await primitives.headBucket(request.bucket);
+    return reply(request);
+  };
 }
 
-const fails =
-  (code: S3ErrorCode): Answer =>
-  () => {
-    throw new S3Error(code);
-  };
-const nothingToRemove: Answer = () => emptyReply(204);
-const says =
-  ({ root, content }: Document): Answer =>
-  () =>
-    xmlReply(root, content);
+const getDefault = ({ root, content }: Document): SettingHandler => respond(() => xmlReply(root, content));
 
-/** Replaces a setting by itself. `why` tells what others would need. */
-const accepts =
-  ({ root, content }: Document, why = ''): Answer =>
-  ({ body }) => {
-    const current = parseXml(Buffer.from(buildXml(root, content)), root);
-    if (parseXml(body, root).isSameAs(current)) return emptyReply(200);
-    throw new S3Error('NotImplemented', `A ${root} other than the one that can be read is not implemented here.${why}`);
-  };
+const putDefault = ({ root, content }: Document, hint = ''): SettingHandler =>
+  respond(({ body }) => {
+    if (parseXml(body, root).isSameAs(parseXml(Buffer.from(buildXml(root, content)), root))) return emptyReply(200);
+    throw new S3Error('NotImplemented', `A ${root} other than the default is not implemented here.${hint}`);
+  });
+
+const getNoReplication = respond(() => {
+  throw new S3Error('ReplicationConfigurationNotFoundError');
+});
+
+/** An empty list of configurations. With an `id`, the same request reads one of them. */
+function emptyList<Kind extends string>(subresource: string, kind: Kind, root: string) {
+  const handler = respond(({ query }) => {
+    if (query.has('id')) throw new S3Error('NoSuchConfiguration');
+    return xmlReply(root, { IsTruncated: false });
+  });
+  const names = { name: `ListBucket${kind}Configurations`, action: `s3:Get${kind}Configuration` } as const;
+  return bucketSetting(subresource, { GET: { ...names, parameters: ['id', 'continuation-token'], handler } });
+}
 
 const notification: Document = { root: 'NotificationConfiguration', content: {} };
 const payment: Document = { root: 'RequestPaymentConfiguration', content: { Payer: 'BucketOwner' } };
 
-export const bucketSettings = [
-  setting(['GET', 'replication'], 'GetBucketReplication', fails('ReplicationConfigurationNotFoundError')),
-  setting(['DELETE', 'replication'], 'DeleteBucketReplication', nothingToRemove),
-  setting(['GET', 'accelerate'], 'GetBucketAccelerateConfiguration', says({ root: 'AccelerateConfiguration', content: {} })),
-  setting(['GET', 'abac'], 'GetBucketAbac', says({ root: 'AbacStatus', content: { Status: 'Disabled' } })),
-  setting(['GET', 'notification'], 'GetBucketNotificationConfiguration', says(notification)),
-  setting(
-    ['PUT', 'notification'],
-    'PutBucketNotificationConfiguration',
-    accepts(notification, ' Buckets send no notifications; a list shows new objects.'),
-  ),
-  setting(['GET', 'requestPayment'], 'GetBucketRequestPayment', says(payment)),
-  setting(['PUT', 'requestPayment'], 'PutBucketRequestPayment', accepts(payment)),
-] as const;
+export const unsupported = [
+  ...bucketSetting('replication', {
+    GET: { name: 'GetBucketReplication', action: 's3:GetReplicationConfiguration', handler: getNoReplication },
+    DELETE: { name: 'DeleteBucketReplication', action: 's3:PutReplicationConfiguration', handler: respond(() => emptyReply(204)) },
+  }),
+  ...bucketSetting('accelerate', {
+    GET: {
+      name: 'GetBucketAccelerateConfiguration',
+      action: 's3:GetAccelerateConfiguration',
+      handler: getDefault({ root: 'AccelerateConfiguration', content: {} }),
+    },
+  }),
+  ...bucketSetting('abac', {
+    GET: {
+      name: 'GetBucketAbac',
+      action: 's3:GetBucketAbac',
+      handler: getDefault({ root: 'AbacStatus', content: { Status: 'Disabled' } }),
+    },
+  }),
+  ...bucketSetting('notification', {
+    GET: { name: 'GetBucketNotificationConfiguration', action: 's3:GetBucketNotification', handler: getDefault(notification) },
+    PUT: {
+      name: 'PutBucketNotificationConfiguration',
+      action: 's3:PutBucketNotification',
+      handler: putDefault(notification, ' Buckets send no event notifications; list the bucket to find new objects.'),
+    },
+  }),
+  ...bucketSetting('requestPayment', {
+    GET: { name: 'GetBucketRequestPayment', action: 's3:GetBucketRequestPayment', handler: getDefault(payment) },
+    PUT: { name: 'PutBucketRequestPayment', action: 's3:PutBucketRequestPayment', handler: putDefault(payment) },
+  }),
+  ...emptyList('analytics', 'Analytics', 'ListBucketAnalyticsConfigurationResult'),
+  ...emptyList('intelligent-tiering', 'IntelligentTiering', 'ListBucketIntelligentTieringConfigurationsOutput'),
+  ...emptyList('inventory', 'Inventory', 'ListInventoryConfigurationsResult'),
+  ...emptyList('metrics', 'Metrics', 'ListMetricsConfigurationsResult'),
+];

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type Condition, encodeStatements, lineOf, type Statement, textOf } from '../../../node/policy/statement.ts';
+import { type Condition, encodeStatements, type Statement } from '../../../node/policy/statement.ts';
 import { fits } from '../../../node/policy/wildcards.ts';
+import { escapedLines } from '../../../node/text/lines.ts';
 import { ACCOUNT, policyWith, statementsOf } from './policies.ts';
 
 /** Reads lines as the data plane does: by the first blank. */
@@ -67,10 +68,10 @@ test('the lines of any policy read back as its statements', () => {
 test('any text comes back from its line, whatever stands around it', () => {
   fc.assert(
     fc.property(awkward, awkward, (one, other) => {
-      assert.equal(textOf('source', lineOf('other', other) + lineOf('source', one)), one);
+      assert.equal(escapedLines.value(escapedLines.encode(['other', other], ['source', one]), 'source'), one);
     }),
   );
-  assert.equal(textOf('source', 'sources a\n'), undefined);
+  assert.equal(escapedLines.value('sources a\n', 'source'), undefined);
 });
 
 test('a pattern fits what a regular expression says', () => {

@@ -88,7 +88,7 @@ test('a setting that is not built is refused by the name of its operation', asyn
   ] as const) {
     const reply = await send(controlRequest('PUT', `/bucket?${setting}`, { body }));
     assert.equal(reply.status, 501, setting);
-    assert.equal(String(documentOf(reply)['Message']).includes('no notifications'), setting === 'notification');
+    assert.equal(String(documentOf(reply)['Message']).includes('no event notifications'), setting === 'notification');
   }
 });
 

@@ -1,6 +1,5 @@
-/** Where an object is found, as a URL for the client that just made it. */
+/** Object keys in URLs. */
 import type { ObjectRequest } from '../operation.ts';
-import { urlEncode } from './url-encoding.ts';
 
 /**
  * In path style, under the host that the client used. Where something in front of this server ends the client's TLS, the header
@@ -9,4 +8,11 @@ import { urlEncode } from './url-encoding.ts';
 export function locationOf({ bucket, key, headers }: ObjectRequest): string {
   const scheme = headers.get('x-forwarded-proto')?.toLowerCase() === 'https' ? 'https' : 'http';
   return `${scheme}://${headers.get('host') ?? ''}/${bucket}/${urlEncode(key)}`;
+}
+
+/** Percent-encoding of all but unreserved characters and `/`: what every client's decoder gives back as it was. */
+export function urlEncode(name: string): string {
+  return encodeURIComponent(name)
+    .replaceAll('%2F', '/')
+    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 }

@@ -2,39 +2,30 @@
  * Which Kubernetes namespace a bucket belongs to: the operator lets nobody else's resources near it. These operations are of our own, and only
  * for the owner's keys, whatever a policy allows.
  */
-import { S3Error } from '../errors.ts';
+import { invalidArgument, S3Error } from '../errors.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
-import type { Operation } from '../operation.ts';
-import { parseDocument } from '../request/xml-documents.ts';
-import { emptyReply, xmlReply } from '../service.ts';
-import { afterCreation, makeBucket } from './create-bucket.ts';
+import { afterCreation, makeBucket } from '../operations/create-bucket.ts';
+import { texts, xmlDocument } from '../request/xml-schema.ts';
+import { documentReply, emptyReply } from '../service.ts';
+import { bucketSetting, readSetting } from './setting.ts';
 
-const ROOT = 'BucketNamespace';
-const selector = { name: 'namespace', value: '' } as const;
+const DOCUMENT = xmlDocument('BucketNamespace', texts('Name', 'Create'));
 
-export const bucketNamespace = [
-  {
+export const namespace = bucketSetting('namespace', {
+  GET: {
     name: 'GetBucketNamespace',
-    method: 'GET',
-    target: 'bucket',
-    selector,
-    parameters: [],
-    handler: async ({ bucket, principal }, { primitives }) => {
-      requireOwner(principal);
-      const settings = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
-      if (settings === undefined) throw new S3Error('NoSuchConfiguration');
-      return xmlReply(ROOT, { Name: settings.text });
+    action: undefined,
+    handler: async ({ bucket, principal }, service) => {
+      requireRoot(principal);
+      return documentReply(DOCUMENT.build({ Name: await readSetting(bucket, service, NAMESPACE_SETTING, 'NoSuchConfiguration') }));
     },
   },
-  {
+  PUT: {
     name: 'PutBucketNamespace',
-    method: 'PUT',
-    target: 'bucket',
-    selector,
-    parameters: [],
+    action: undefined,
     handler: async ({ bucket, body, principal }, service) => {
-      requireOwner(principal);
+      requireRoot(principal);
       const { primitives } = service;
       const { name, isNew } = readNamespace(body);
       // In one request, so that hardly anything can come between, and leave a bucket that is nobody's.
@@ -49,27 +40,24 @@ export const bucketNamespace = [
       return emptyReply(200);
     },
   },
-  {
+  DELETE: {
     name: 'DeleteBucketNamespace',
-    method: 'DELETE',
-    target: 'bucket',
-    selector,
-    parameters: [],
+    action: undefined,
     handler: async ({ bucket, principal }, service) => {
-      requireOwner(principal);
+      requireRoot(principal);
       await moveBucket(bucket, undefined, service);
       return emptyReply(204);
     },
   },
-] as const satisfies readonly Operation[];
+});
 
-function requireOwner(principal: string): void {
+function requireRoot(principal: string): void {
   if (principal !== 'root') throw new S3Error('AccessDenied');
 }
 
 /** `isNew`: the bucket is to be made, and must not be there yet. Throws MalformedXML or InvalidArgument. */
 function readNamespace(body: Buffer): { readonly name: string; readonly isNew: boolean } {
-  const document = parseDocument(body, ROOT);
+  const document = DOCUMENT.parse(body);
   const name = document.text('Name')?.trim() ?? '';
   const create = document.text('Create')?.trim() ?? 'false';
   for (const [element, value, form, expected] of [
@@ -77,7 +65,7 @@ function readNamespace(body: Buffer): { readonly name: string; readonly isNew: b
     ['Create', create, /^(true|false)$/, 'true or false'],
   ] as const) {
     if (form.test(value)) continue;
-    throw new S3Error('InvalidArgument', `${element} is '${value}', expected ${expected}`, { ArgumentName: element, ArgumentValue: value });
+    throw invalidArgument(element, value, `${element} is '${value}', expected ${expected}`);
   }
   return { name, isNew: create === 'true' };
 }
