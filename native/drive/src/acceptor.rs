@@ -1,4 +1,4 @@
-//! The acceptor of the per-key protocol (protocol.md): what is promised, accepted, collected and filled.
+//! The acceptor of the per-key protocol (protocol.md): prepare, accept, tombstone collection and fill.
 
 pub mod accept;
 pub mod collect;
@@ -29,7 +29,7 @@ use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// What a drive promised and accepted beyond what its rows say, and the parts that it decides with.
+/// A drive's acceptor state in addition to its rows, and the components that it uses.
 pub(crate) struct Acceptor {
     runtime: Runtime,
     io: Rc<DriveIo>,
@@ -41,11 +41,11 @@ pub(crate) struct Acceptor {
     reader: Rc<ShardReader>,
     stager: ShardStager,
     marks: Rc<Marks>,
-    /// Drive floor and boot as they hold now; the bound as last appended.
+    /// The current drive minimum ballot and boot number; the bound as last appended.
     state: Cell<AcceptorState>,
     /// The bound's clock as it is durable.
     durable_bound: Cell<u64>,
-    /// The drive's floor as it was last made durable for a barrier or a collection.
+    /// The drive's minimum ballot as it was last made durable for a barrier or a collection.
     raised_min_ballot: Cell<Ballot>,
     /// Promises for keys without a row.
     promises: RefCell<Table<Key, Ballot>>,
@@ -85,7 +85,7 @@ impl Acceptor {
             gaps: Gaps::default(),
         }
     }
-    /// What holds for the drive as a whole.
+    /// The drive-wide state.
     pub fn state(&self) -> AcceptorState {
         self.state.get()
     }

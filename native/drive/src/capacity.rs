@@ -1,5 +1,5 @@
-//! Whether there is space for a request, and the wait for it. [Who comes first](crate::space::rules) is a matter of the space itself;
-//! here it meets what the log and the index take, and what cleaning could still gain.
+//! Admission of requests by free space, and backpressure. Combines the [priorities](crate::space::rules) with what the log and the index
+//! use and what cleaning could still reclaim.
 
 pub mod gains;
 pub mod log_supply;
@@ -66,7 +66,7 @@ impl Capacity {
             is_eager: Cell::new(is_eager),
         }
     }
-    /// What there is beside the free segments.
+    /// Space other than the free segments.
     pub fn supply(&self) -> Supply {
         Supply {
             ready: self.log.borrow().ready_segments() as u32,
@@ -90,7 +90,7 @@ impl Capacity {
     pub fn is_awaited(&self) -> bool {
         self.waiting.get() > 0
     }
-    /// Whether the log may go on in another segment for a claim.
+    /// Whether the log may continue in another segment for a claim.
     pub fn may_roll(&self, claim: Claim) -> bool {
         let supply = self.supply();
         self.volume.space().may_roll(claim, supply)
@@ -108,7 +108,7 @@ impl Capacity {
     pub fn set_eager(&self, is_eager: bool) {
         self.is_eager.set(is_eager);
     }
-    /// As if so many waited.
+    /// As if this many waited.
     #[cfg(test)]
     pub fn set_waiting(&self, waiting: u32) {
         self.waiting.set(waiting);

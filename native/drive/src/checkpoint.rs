@@ -1,11 +1,11 @@
-//! Checkpoints: from time to time everything that is in memory and in no run is written, so that a start needs no older log.
+//! Checkpoints: periodically writes all changed rows to a run, so that a start needs no older log.
 //!
-//! In one step the rows that changed are frozen and images taken of the space, with the log's durable end W: exactly what the log
-//! says up to there. Then, while the drive works on: the frozen rows and bitmaps go into a run, a manifest names all runs, W and
-//! the log's segments; both are flushed; a root names the manifest, durably. Only then does the run count.
+//! In one step the rows that changed are frozen and images taken of the space, with the log's durable end W: exactly the log's state up to
+//! there. Then, while the drive keeps serving: the frozen rows and bitmaps go into a run, a manifest names all runs, W and the log's
+//! segments; both are flushed; a root names the manifest, durably. Only then does the run count.
 //!
-//! Two checkpoints are kept: what the newest needs and what the one before it needs (runs, manifests, log segments) is not used
-//! for anything else, so a start can go back to the one before. Only where a checkpoint finds no space, the older one is given up for it.
+//! Two checkpoints are retained: what the newest needs and what the one before it needs (runs, manifests, log segments) is not used for
+//! anything else, so a start can fall back to the one before. Only where a checkpoint finds no space, the older one is given up for it.
 
 pub mod freeze;
 pub mod reclaim;
@@ -34,7 +34,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// So much log is written at most between checkpoints; a start reads no more than about twice that.
+/// This much log is written at most between checkpoints; a start reads no more than about twice that.
 pub(crate) const LOG_BYTES_BETWEEN: u64 = 256 << 20;
 /// After a failed checkpoint.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -106,7 +106,7 @@ impl Checkpoints {
         self.retained.borrow_mut().clear();
         self.emptied.borrow_mut().clear();
     }
-    /// Log segments that the checkpoint of this start says nothing lives in, with their generations.
+    /// Log segments without live records according to this start's checkpoint, with their generations.
     pub fn set_emptied(&self, segments: Vec<(u32, u64)>) {
         *self.emptied.borrow_mut() = segments;
     }
@@ -150,7 +150,8 @@ impl Checkpoints {
             Either::Right(_) => None,
         }
     }
-    /// Makes one checkpoint, and further ones while log segments wait for them; returns when it is durable. An error says why there is none.
+    /// Makes one checkpoint, and further ones while log segments wait for them; returns when it is durable. An error explains why there is
+    /// none.
     pub async fn checkpoint(self: &Rc<Checkpoints>) -> Result<(), String> {
         while self.running.replace(true) {
             self.index.due.changed.until(|| (!self.running.get()).then_some(())).await;

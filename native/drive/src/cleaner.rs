@@ -1,9 +1,9 @@
-//! The cleaner: gives segments of the log back whose records are mostly superseded.
+//! The cleaner compacts the log: it frees segments whose records are mostly superseded.
 //!
-//! A victim is read from its start; what still lives in it is appended to the log again, and when the copy is durable the index points
-//! there. A segment in which nothing lives, which has no readers and which the log has left for good is *retired*: it is used
-//! again once a checkpoint that began later is durable, as a start then needs nothing of it. A crash at any point leaves two valid
-//! copies, of which the later one wins, or a segment that is simply cleaned again.
+//! A victim segment is read from its start; its live records are appended to the log again, and once a copy is durable the index points
+//! there. A segment without live records or readers, which the log has left, is *retired*: it is reused once a checkpoint that began later
+//! is durable, because a start then needs nothing of it. A crash at any point leaves two valid copies, of which the later one wins, or a
+//! segment that is cleaned again.
 
 pub mod bulk;
 pub mod count_usage;
@@ -30,7 +30,7 @@ use std::time::Duration;
 
 /// How often an idle drive looks whether there is something to clean; a drive that lacks space does not wait.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
-/// So long a drive that lacks space waits for what others must do first.
+/// How long a drive that lacks space waits for other tasks.
 const SHORT_PAUSE: Duration = Duration::from_millis(10);
 
 /// Moves what still lives out of segments that are mostly dead.

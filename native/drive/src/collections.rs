@@ -1,4 +1,4 @@
-//! Tables and caches that never stop their core for long.
+//! Tables and caches that never block their core for long.
 
 pub mod cache;
 pub mod table;

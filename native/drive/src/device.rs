@@ -1,4 +1,4 @@
-//! Where a drive lies, and its bytes: a directory or a block device, its superblocks, roots and containers.
+//! The storage under a drive: a directory or a block device, its superblocks, roots and containers.
 
 pub mod block_device;
 pub mod directory;

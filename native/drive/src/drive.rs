@@ -1,4 +1,4 @@
-//! The drive's public face: open, ask, watch, close.
+//! The drive's public interface: open, requests, status, close.
 
 pub mod healing;
 pub mod membership;
@@ -28,7 +28,7 @@ pub struct DriveStatus {
     pub state: DriveState,
     pub durability_class: DurabilityClass,
     pub storage: StorageInfo,
-    /// What people should know of the place it lies on; the drive serves all the same.
+    /// Warnings about its underlying storage; the drive serves regardless.
     pub warnings: Vec<String>,
     pub boot: u32,
     pub keys: u64,
@@ -83,8 +83,8 @@ impl Drive {
     pub fn open_tuned(runtime: &Runtime, options: DriveOptions, tuning: Tuning) -> LocalBoxFuture<'_, Result<Drive, OpenError>> {
         Box::pin(async move { Ok(Drive::of(open(runtime, options, tuning, Handover::Whole).await?)) })
     }
-    /// As [`Drive::open`], but without waiting where the index has to be rebuilt from the whole log or the device is slow: such a drive says
-    /// who it is, and fails every request until [`Drive::serving`]. One that does not even say that is given up after a while.
+    /// Like [`Drive::open`], but does not wait for an index rebuild or a slow device: such a drive reports its identity, and fails every
+    /// request until [`Drive::serving`]. One that does not even report that times out.
     pub fn open_early(runtime: &Runtime, options: DriveOptions) -> LocalBoxFuture<'_, Result<Drive, OpenError>> {
         Box::pin(async move { Drive::open_early_tuned(runtime, options, Tuning::default()).await })
     }
@@ -92,7 +92,7 @@ impl Drive {
     pub fn open_early_tuned(runtime: &Runtime, options: DriveOptions, tuning: Tuning) -> LocalBoxFuture<'_, Result<Drive, OpenError>> {
         Box::pin(async move { Ok(Drive::of(open(runtime, options, tuning, Handover::Early).await?)) })
     }
-    /// As [`Drive::open_early`] beside others that serve already: a device that hangs is waited for.
+    /// Like [`Drive::open_early`] while other drives already serve: a device that hangs is waited for.
     pub fn open_late(runtime: &Runtime, options: DriveOptions) -> LocalBoxFuture<'_, Result<Drive, OpenError>> {
         Box::pin(async move { Ok(Drive::of(open(runtime, options, Tuning::default(), Handover::Late).await?)) })
     }
@@ -116,7 +116,7 @@ impl Drive {
         self.handle.parts.health.counters.requests.add(1);
         Some(answer)
     }
-    /// Remembers who reads parts of multipart objects.
+    /// Records reads of parts of multipart objects.
     fn note_read(&self, request: &Request) {
         let parts = &self.handle.parts;
         if let Request::Read {
@@ -150,7 +150,7 @@ impl Drive {
         self.note_read(&request);
         self.handle_own(request)
     }
-    /// The same for a request of the drive's healer: that it reads parts says nothing of clients.
+    /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
     pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'_, Answer> {
         Box::pin(async move {
             if let Some(refusal) = self.why_refused(&request) {
@@ -285,8 +285,8 @@ impl Drive {
     pub fn check_place(&self) {
         self.handle.parts.check_place();
     }
-    /// Why nothing more can be expected of it, if so: it never served, another drive took its place, or its disk was taken away. One that takes no
-    /// more writes can still be read.
+    /// Why the drive is permanently out of service, if so: it never served, it was replaced, or its disk was removed. One that only rejects
+    /// writes can still be read.
     pub fn why_over(&self) -> Option<Over> {
         self.handle.parts.why_over()
     }

@@ -1,4 +1,4 @@
-//! How a drive does: whether it works, what it counts, how long its device takes, and how much its own work slows others.
+//! A drive's health: state, counters, device latency, and the impact of its background work.
 
 pub mod background_impact;
 pub mod counter;

@@ -1,6 +1,7 @@
-//! From keys to rows: a table in memory of the rows in use, and sorted immutable runs on the drive of all others.
+//! The index from keys to rows, an LSM tree: a table in memory of the rows in use, and sorted immutable runs on the drive of all others.
 //!
-//! A row is brought into memory, decided there, and written out by the next checkpoint. Nothing of it is the truth: the log is.
+//! A row is loaded into memory, changed there, and written by the next checkpoint. The index is derived data: the log is the source of
+//! truth.
 
 pub mod block;
 pub mod changed_rows;

@@ -1,6 +1,7 @@
-//! One drive: the acceptor of the per-key protocol (protocol.md) over a crash-safe log. The log is the truth, the index a cache of it.
+//! One drive: the acceptor of the per-key protocol (protocol.md) over a crash-safe log. The log is the source of truth, the index a cache
+//! of it.
 //!
-//! A drive is made of parts, wired in `parts.rs`. Each owns its state and knows only those that stand below it here:
+//! A drive is made of parts, wired in `parts.rs`. Each owns its state and knows only those below it here:
 //!
 //! ```text
 //!   drive          what other crates call; requests go to:
@@ -22,9 +23,9 @@
 //!   device         files of a directory, or a block device
 //! ```
 //!
-//! - **An accept** brings the key's row into memory (`index`), is judged by it, finds space (`capacity`), and appends a record (`log`) in the same
-//!   step in which the row takes the version in. The log's writer makes the batch durable, then `parts/effects.rs` tells all that it concerns,
-//!   and the request is answered.
+//! - **An accept** brings the key's row into memory (`index`), is evaluated against it, finds space (`capacity`), and appends a record
+//!   (`log`) in the same step in which the row takes the version in. The log's writer makes the batch durable, then `parts/effects.rs`
+//!   notifies the affected parts, and the request is answered.
 //! - **A read** finds the version in the index (`queries/read.rs`) and its bytes in the cache or on the device (`shards/read.rs`).
 //! - **A start** (`recovery/open.rs`) reads the superblock, the newest checkpoint and the log behind it, or, without a checkpoint, all of the log.
 //!   Then it begins a new boot in the log and starts the tasks of log, capacity, checkpoints, cleaner and marks.

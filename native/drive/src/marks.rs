@@ -1,5 +1,4 @@
-//! What a drive has to come back to: commit marks that are not in the log yet, versions without a commit mark, and traces of collected
-//! tombstones.
+//! A drive's deferred work: commit marks that are not in the log yet, versions without a commit mark, and traces of collected tombstones.
 
 pub mod backlog;
 pub mod commit_marks;

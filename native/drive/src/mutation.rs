@@ -1,22 +1,22 @@
-//! Mutations: rules left out on purpose, to prove that the simulation notices. Product builds lack the feature `mutations`; there the
-//! questions below are constant.
+//! Mutations: rules left out on purpose, to prove that the simulation detects it. Product builds lack the feature `mutations`; there
+//! `is_on` is constant.
 
 /// A known way to get the protocol, or a drive's log and index, wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
     /// A reader returns what may be complete without completing it.
     NoWriteBack,
-    /// A refused write is published again with a higher clock, without looking.
+    /// A refused write is proposed again with a higher clock, without looking.
     BlindRetry,
     /// W - 1 acknowledgements are taken for W.
     EarlySuccess,
-    /// A condition is judged on a plain read, followed by a write without prepare.
+    /// A condition is evaluated on a plain read, followed by a write without prepare.
     ConditionOnRead,
     /// A drive drops the older versions when it accepts a newer one.
     EarlyDiscard,
     /// A drive forgets its promises when it restarts (shows only when that happens inside a round: thousands of seeds).
     VolatilePromise,
-    /// A drive publishes bulk bytes that it has not flushed.
+    /// A drive accepts bulk bytes that it has not flushed.
     PublishBeforeFlush,
     /// A drive acknowledges a record before it is durable.
     EarlyAcknowledge,
@@ -34,11 +34,11 @@ pub enum Mutation {
     TombstoneDroppedEarly,
     /// A root names a run that was not flushed.
     EarlyRoot,
-    /// A checkpoint says that the log is in the index up to records that are not durable yet.
+    /// A checkpoint claims that the log is in the index up to records that are not durable yet.
     CheckpointAhead,
     /// Emptied log segments are used again before a checkpoint knows that they are empty.
     EarlyReuse,
-    /// A batch of the log is acknowledged although one before it is still under way.
+    /// A batch of the log is acknowledged although one before it is still in flight.
     AcknowledgeOutOfOrder,
     /// The cache knows a record by its segment, whatever generation that is in: wrong once the segment is used again.
     StaleGeneration,
@@ -50,11 +50,11 @@ pub enum Mutation {
     LazyRoot,
     /// A merge of runs takes the oldest value of a key.
     BackwardMerge,
-    /// A repeated CompleteMultipartUpload publishes again without asking what became of the first try.
+    /// A repeated CompleteMultipartUpload proposes again without asking what became of the first try.
     ForgottenComplete,
     /// What a backfilling drive lacks counts as absent.
     BlankCounts,
-    /// A blank drive is adopted without a floor, and the floors of the other drives are not raised for it.
+    /// A blank drive is adopted without a minimum ballot, and the minimum ballots of the other drives are not raised for it.
     BlankWithoutMinBallot,
     /// Heal reads without a barrier before them.
     HealWithoutBarrier,
@@ -64,29 +64,29 @@ pub enum Mutation {
     HealByForce,
     /// A blank drive is adopted although others may have been, just now, that it cannot see.
     AdoptUnseen,
-    /// A drive serves before it knows whether it was replaced while it was away.
+    /// A drive serves before it knows whether it was replaced while it was unavailable.
     ServeUnasked,
-    /// The beginning of a shard that is just being staged again is taken for the whole one that is held.
+    /// The beginning of a shard that is just being staged again is taken for the complete one that is held.
     HeldFromStage,
-    /// A segment of the log is given back although by its word alone what lies behind another one's end is no part of the log.
+    /// A log segment is freed although only its open batch excludes the data after another segment's end from the log.
     EndForgotten,
-    /// A reader uses a bucket's setting that its writer left behind before it was in force.
+    /// A reader uses a bucket's setting that its writer left behind before it was applied.
     SettingNotApplied,
     /// A node that starts serves requests for buckets that were deleted before.
     DeletedForgotten,
-    /// A drive does not tell of manifests that were replaced, so that their parts stay until a sweep finds them.
+    /// A drive does not report manifests that were replaced, so that their parts stay until a sweep finds them.
     PartsForgotten,
     /// With the parts of a replaced object go those of other uploads to its key, although these may still be completed.
     PartsOfUnfinished,
-    /// The older copy of a part is removed although a Complete that is under way may have chosen it.
+    /// The older copy of a part is removed although a Complete in progress may have chosen it.
     PartUnderComplete,
     /// After the first grant for what a peer has queued, the rest is forgotten.
     LostGrant,
-    /// A turn at a port is not given back if whoever waited for it has given up.
+    /// A grant at a port is not returned if its requester has given up.
     LeakedGrant,
     /// Memory that a peer may still write into serves for something else.
     RegionKept,
-    /// Whoever removes an older version only reads which one is the newest.
+    /// The removal of a noncurrent version only reads which one is current.
     RemovalOnRead,
     /// A version is kept without another look whether it is still the newest.
     PreservedUnchecked,

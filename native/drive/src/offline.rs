@@ -1,6 +1,6 @@
-//! Looking at a drive that no node has open: what is on it, whether it is sound, its index rebuilt. All of them take the drive's
-//! lock, so a running node is never disturbed; only [`rebuild_index`] and [`rebuild_at_start`] change anything. And looking at places that may
-//! hold a drive or anything else.
+//! Offline tools for a drive that no node has open: inspection, verification and index rebuild. All of them take the drive's lock, so a
+//! running node is never disturbed; only [`rebuild_index`] and [`rebuild_at_start`] change anything. Also identifies paths that may hold a
+//! drive or other data.
 
 pub mod place;
 pub mod verify;
@@ -42,7 +42,7 @@ pub struct Inspection {
     pub segments: u32,
     pub granule_bytes: u32,
     pub container_bytes: u64,
-    /// Containers that exist hold so many segments.
+    /// Containers that exist hold this many segments.
     pub made_segments: u32,
     pub capacity_bytes: u64,
     pub used_bytes: u64,
@@ -165,7 +165,7 @@ pub fn rebuild_index<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFuture
     Box::pin(async move { rebuild_index_within(runtime, path, INDEX_BYTES).await })
 }
 
-/// The same with so much memory for the index: with little, rows are written out on the way.
+/// The same with this much memory for the index: with little, rows are written out on the way.
 pub fn rebuild_index_within<'a>(runtime: &'a Runtime, path: &'a Path, index_bytes: u64) -> LocalBoxFuture<'a, Result<Rebuilt, OpenError>> {
     Box::pin(async move {
         let options = DriveOptions {
@@ -184,7 +184,7 @@ pub fn rebuild_index_within<'a>(runtime: &'a Runtime, path: &'a Path, index_byte
     })
 }
 
-/// Lets the next start rebuild the index, beside the work of its node. Errors as of [`Drive::open`].
+/// Makes the next start rebuild the index in the background. Errors as for [`Drive::open`].
 pub fn rebuild_at_start<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFuture<'a, Result<(), OpenError>> {
     Box::pin(async move {
         let options = stored_options(runtime, path).await?;
@@ -192,7 +192,7 @@ pub fn rebuild_at_start<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFut
     })
 }
 
-/// Writes a root that says that the index is not to be trusted.
+/// Writes a root that marks the index as untrusted.
 async fn order_rebuild(runtime: &Runtime, path: &Path, options: &DriveOptions) -> Result<(), OpenError> {
     let in_words = |error: std::io::Error| opening(path, &error);
     let (location, _) = Location::open(runtime, options).await?;
@@ -231,7 +231,7 @@ async fn inspect_root(parts: &Rc<Parts>, root: &Root) -> InspectedRoot {
     }
 }
 
-/// Options that fit whatever drive lies there.
+/// Options that match the drive at `path`.
 async fn stored_options(runtime: &Runtime, path: &Path) -> Result<DriveOptions, OpenError> {
     let mut options = DriveOptions {
         path: path.to_owned(),

@@ -1,14 +1,14 @@
-//! Whose slot a drive fills, and since when: its generation, its adoption, and what the drives of a set remember for one another, so that two
-//! replacements at one instant see each other, and a drive that was replaced while it was away learns of it before it answers anything
-//! (protocol.md, "Slot ownership").
+//! Slot ownership (protocol.md, "Slot ownership"): a drive's generation and adoption, and what the drives of a set record about each other.
+//! So concurrent replacements detect each other, and a drive that was replaced while it was unavailable learns that before it answers
+//! anything.
 //!
-//! A blank drive becomes the *slot owner* of its slot in two rounds to the other drives. `Announce` makes each of them promise to take no slot
-//! owner of an earlier round from then on, and tells the slot owners that it knows; `Take` notes the new one. Either needs so many of the others
-//! that any two such groups share a drive: of two replacements, one sees the other. A slot owner is *filled* once its drive has all that is
+//! A blank drive becomes the *slot owner* of its slot in two rounds to the other drives. `Announce` makes each of them promise to take no
+//! slot owner of an earlier round from then on, and return the slot owners that it knows; `Take` records the new one. Both need a quorum,
+//! and any two quorums intersect: of two replacements, one sees the other. A slot owner is *filled* once its drive has all that is
 //! committed.
 //!
-//! What a drive remembers is durable as a record of its own (`acceptor/own_records.rs`). A drive learns all that others tell it, and a blank one
-//! learns before it is adopted: so replacing drives one by one forgets nothing.
+//! This knowledge is durable as an internal record (`acceptor/own_records.rs`). A drive learns all that others report, and a blank one
+//! learns before it is adopted: so replacing drives one by one loses nothing.
 
 pub mod adopt;
 pub mod known_owners;
@@ -34,7 +34,7 @@ pub(crate) struct Ownership {
     identity: Identity,
     /// 0: blank, and not adopted yet.
     generation: Cell<u32>,
-    /// Another drive took its place: it answers nothing. The text says which.
+    /// Another drive took its place: it answers nothing. The text explains which.
     superseded: RefCell<Option<String>>,
     /// It has yet to learn whether another drive took its place.
     awaits_admission: Cell<bool>,
@@ -42,7 +42,7 @@ pub(crate) struct Ownership {
 }
 
 impl Ownership {
-    /// As the superblock says it.
+    /// From the superblock.
     pub fn new(io: &Rc<DriveIo>, index: &Rc<OpenIndex>, acceptor: &Rc<Acceptor>, identity: Identity) -> Ownership {
         Ownership {
             io: io.clone(),
@@ -74,7 +74,7 @@ impl Ownership {
     pub fn supersede(&self, reason: String) {
         *self.superseded.borrow_mut() = Some(reason);
     }
-    /// Whether it answers nothing until it is admitted: it may have been replaced while it was away.
+    /// Whether it answers nothing until it is admitted: it may have been replaced while it was unavailable.
     pub fn set_awaiting_admission(&self, awaits: bool) {
         self.awaits_admission.set(awaits);
     }
@@ -88,7 +88,7 @@ impl Ownership {
             owners: self.known.owners.borrow().clone(),
         }
     }
-    /// Answers a question about its set. `Refuse`: a later round began, or the slot has another slot owner.
+    /// Answers a request about its set. `Refuse`: a later round began, or the slot has another slot owner.
     pub async fn answer(self: &Rc<Ownership>, step: Step) -> Answer {
         let known = &self.known;
         if known.is_lost.get() {
@@ -125,7 +125,7 @@ impl Ownership {
         }
         Answer::SetView(self.set_view())
     }
-    /// Remembers what others know, durably.
+    /// Durably records what other drives know.
     pub async fn learn_slot_owners(self: &Rc<Ownership>, round: Ballot, owners: &[SlotOwner]) -> Result<(), Answer> {
         self.known.raise(round);
         for owner in owners {

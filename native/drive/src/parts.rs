@@ -33,7 +33,7 @@ use std::rc::Rc;
 pub(crate) struct Parts {
     pub runtime: Runtime,
     pub io: Rc<DriveIo>,
-    /// What it lies on, as it was when the drive was opened.
+    /// Its underlying storage, as of when the drive was opened.
     pub storage: Storage,
     pub health: Rc<Health>,
     /// Whether the drive serves yet.
@@ -60,7 +60,7 @@ pub(crate) struct OpenedDevice {
 }
 
 impl Parts {
-    /// A drive of which nothing is known yet but where it lies.
+    /// A drive of which only the location is known yet.
     pub fn new(runtime: &Runtime, options: &DriveOptions, tuning: &Tuning, superblock: Superblock, opened: OpenedDevice) -> Rc<Parts> {
         let Superblock {
             salt, geometry, identity, ..
@@ -142,7 +142,7 @@ impl Parts {
         self.index.forget();
         self.volume.forget();
     }
-    /// Lets others work now and then while the index is rebuilt beside them. An error says why the rebuild has to end.
+    /// Lets others work now and then while the index is rebuilt beside them. An error explains why the rebuild has to end.
     pub async fn rebuild_step(&self) -> Result<(), String> {
         self.rebuilding.step(&self.runtime, &self.health).await
     }

@@ -1,4 +1,4 @@
-//! What is said to a drive and by it: keys, ballots, versions, requests and answers. Stands on nothing else of the drive.
+//! The drive's protocol types: keys, ballots, versions, requests and answers. Depends on nothing else of the drive.
 
 pub mod ballot;
 pub mod common_prefix;

@@ -1,4 +1,4 @@
-//! What a drive holds, told: one key with its blocks, ranges of keys, digests of them.
+//! Read-only requests: one key with its blocks, key ranges, and digests.
 
 pub mod copy;
 pub mod digest;
@@ -17,7 +17,7 @@ use crate::shards::read::ShardReader;
 use crate::volume::{DeviceParts, Volume};
 use std::rc::Rc;
 
-/// Answers from the index, with what the acceptor knows beside it.
+/// Answers from the index and the acceptor's state.
 pub(crate) struct Queries {
     io: Rc<DriveIo>,
     volume: Rc<Volume>,

@@ -1,4 +1,4 @@
-//! From what lies on the device to a drive that serves.
+//! Recovery: from the bytes on the device to a drive that serves.
 
 pub mod format_blank;
 pub mod manifests;

@@ -1,4 +1,4 @@
-//! What a drive knows of its own gaps: keys that wait to be healed, and what it cannot say to be absent.
+//! A drive's known gaps: keys that wait for healing, and keys that it cannot report as absent.
 
 pub mod gaps;
 pub mod queue;

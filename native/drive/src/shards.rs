@@ -1,4 +1,4 @@
-//! The bytes of versions, on their way in and out.
+//! Reading and staging the shards of versions.
 
 pub mod read;
 pub mod stage;

@@ -1,4 +1,4 @@
-//! The space of a drive: how it is cut, what is where, what is free.
+//! A drive's space allocation.
 
 pub mod allocator;
 pub mod claim;

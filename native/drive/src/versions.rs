@@ -1,4 +1,4 @@
-//! What a drive holds of one key: its versions, and those that left their row lately.
+//! What a drive holds of one key: its versions, and those that recently left its row.
 
 pub mod effect;
 pub mod entry;

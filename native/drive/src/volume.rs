@@ -1,4 +1,4 @@
-//! Space of an open drive: who holds what of it, growing it, and the bulk bytes in it.
+//! The space of an open drive: allocations, growth, and the bulk bytes in it.
 
 pub mod blob;
 pub mod flushes;
@@ -31,7 +31,7 @@ pub(crate) struct DeviceParts<'parts> {
     pub volume: &'parts Rc<Volume>,
 }
 
-/// The space of one drive, and those who hold it beside the rows.
+/// The space of one drive, and its holders other than rows.
 pub(crate) struct Volume {
     runtime: Runtime,
     io: Rc<DriveIo>,
@@ -77,7 +77,7 @@ impl Volume {
     pub fn space_mut(&self) -> RefMut<'_, Space> {
         self.space.borrow_mut()
     }
-    /// Where sets of extents say that they can be freed.
+    /// Where extent sets report that they can be freed.
     pub fn extents(&self) -> &Rc<ExtentRegistry> {
         &self.extents
     }
@@ -101,7 +101,7 @@ impl Volume {
     pub fn retire(&self, dropped: &[Rc<Entry>]) {
         self.retired.borrow_mut().add(dropped, &self.leases, self.runtime.now());
     }
-    /// A version that left its row lately, by its write id.
+    /// A version that left its row recently, by its write id.
     pub fn retired(&self, key: &Key, write_id: WriteId) -> Option<Rc<Entry>> {
         let retired = self.retired.borrow().get(write_id);
         retired.filter(|entry| entry.key == *key && entry.is_durable())
@@ -167,7 +167,7 @@ impl Volume {
         }
         self.is_growing.set(true);
         let volume = self.clone();
-        // A task of its own: the one who asked may go away in the middle.
+        // A separate task, because the caller may be canceled.
         self.runtime.spawn(async move {
             match volume.io.make_container().await {
                 Ok(()) => volume.space_mut().set_made(volume.io.made_segments()),

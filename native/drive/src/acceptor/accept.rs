@@ -31,7 +31,7 @@ pub(crate) enum InsertPosition {
 }
 
 impl Acceptor {
-    /// Takes a record, or says why not.
+    /// Accepts a record, or returns why not.
     pub async fn accept(self: &Rc<Acceptor>, key: Key, record: Record) -> Answer {
         if let Some(text) = unfit(&key, &record) {
             return Answer::Failed(text);
@@ -49,7 +49,7 @@ impl Acceptor {
             }
             let now = self.runtime.now();
             match self.evaluate(&key, &record) {
-                // Taken, it would make the publish of the one whose turn it is be refused.
+                // Accepting it would get the lease holder's accept refused.
                 AcceptDecision::Accept if record.base.is_none() && self.contention.is_anothers(&key, record.ballot, now) => {
                     return Answer::ResolveFirst;
                 }
@@ -117,7 +117,7 @@ impl Acceptor {
             None => Row::default().evaluate_accept(min_ballot, record),
         }
     }
-    /// Appends in one step with the verdict: no await lies between. `Err`: the bytes that need room first.
+    /// Appends atomically with the decision: there is no await in between. `Err`: the bytes that need room first.
     pub fn append_record(
         &self,
         key: &Key,
@@ -212,8 +212,7 @@ impl Acceptor {
         self.marks.start_timer();
         Answer::Nothing
     }
-    /// An accepted version is durable at `place`. False: something newer was marked as committed meanwhile, and what lies below counts for
-    /// nothing.
+    /// An accepted version is durable at `place`. False: something newer was marked as committed meanwhile, which supersedes it.
     pub fn note_accepted(&self, entry: &Rc<Entry>, place: Place, (generation, sequence): (u64, u64), now: Instant) -> bool {
         let is_held = self.index.borrow_mut().change(&entry.key).is_some_and(|row| {
             row.note_generation(generation);

@@ -1,7 +1,8 @@
-//! Collecting a tombstone (protocol.md, "Collecting tombstones"): when all slots of a set hold nothing else of a key, its last record goes.
+//! Garbage collection of a tombstone (protocol.md, "Collecting tombstones"): when no slot of a set holds anything else of a key, its last
+//! record is removed.
 //!
-//! First the drive's floor rises above the tombstone, durably: whatever of the key still travels is refused by it. Then a `drop` mark takes the
-//! tombstone's place in the log (see `marks/traces.rs`).
+//! First the drive's minimum ballot rises durably above the tombstone, so requests for the key that are still in flight are refused. Then a
+//! `drop` mark replaces the tombstone in the log (see `marks/traces.rs`).
 
 use crate::acceptor::Acceptor;
 use crate::format::{MarkKind, MarkParts, Place, mark_bytes};
@@ -111,7 +112,7 @@ impl Acceptor {
             space.remove_live(place.segment(), u64::from(entry.total));
         }
         drop(space);
-        // A row that says nothing has no floor either: what was promised for its key is remembered beside the rows.
+        // An empty row has no minimum ballot either: the promise for its key is kept outside the rows.
         if let Some(promised) = promised.filter(|promised| *promised > self.state.get().drive_min_ballot) {
             self.promises.borrow_mut().insert(key.clone(), promised);
         }

@@ -1,11 +1,11 @@
-//! Turns on contended keys: who was promised a ballot gets the time that a publish takes, before a higher one is promised.
+//! Leases on contended keys: the holder of a promise gets the time that an accept takes before a higher ballot is promised.
 //!
-//! Without turns coordinators far apart may keep each other from ever succeeding: the accept of each meets the promise that the next one
-//! was given while it was on its way. So where refusals show that a key is contended, prepares wait for each other, in order of their
-//! ballots, which is the same on all drives. A turn ends with the publish, with a word that there will be none (a committed mark for a ballot
-//! that no drive holds), or after about two of the times that publishes have lately taken to follow their promises.
+//! Without leases, distant coordinators can livelock: each one's accept meets the promise that the next one obtained while it was in
+//! flight. So when refusals show that a key is contended, prepares queue in ballot order, which is the same on all drives. A lease ends
+//! with the accept, with a notice that there will be none (a commit mark for a ballot that no drive holds), or after about twice the recent
+//! delay between promise and accept.
 //!
-//! No promise and no answer means anything else than without turns: drives may always take their time. See protocol.md, "Contended keys".
+//! Leases do not affect safety, because a drive may always delay an answer. See protocol.md, "Contended keys".
 
 use crate::protocol::{Ballot, Key};
 use crate::signal::Signal;
@@ -15,19 +15,19 @@ use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A key is contended for so long after the last refusal or wait.
+/// A key is contended for this long after the last refusal or wait.
 const CONTENDED_FOR: Duration = Duration::from_secs(5);
 /// Keys in one table, and prepares that wait in it; beyond that they are answered at once.
 const KEYS_LIMIT: usize = 256;
 const WAITING_LIMIT: usize = 1_024;
-/// The least and the most that a turn takes.
+/// Minimum and maximum duration of a lease.
 const LEASE: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
-/// A prepare waits so long at most. Its coordinator gives up long before, and says so; this is for those that ended.
+/// Maximum wait of a prepare. A coordinator gives up much earlier and reports that; this limit is for those that crashed.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Promises of a key whose publishes may still come and tell how long that took.
+/// Promises per key that are tracked to measure the delay of their accepts.
 const PROMISES_LIMIT: usize = 16;
 
-/// Whose turn it is on contended keys.
+/// The leases of contended keys.
 pub(crate) struct ContentionQueue {
     enabled: bool,
     keys: RefCell<HashMap<Key, Contention>>,
@@ -36,23 +36,23 @@ pub(crate) struct ContentionQueue {
 
 struct Contention {
     until: Instant,
-    /// How long after its promise a publish came, of late at the longest.
+    /// The longest recent delay between a promise and its accept.
     gap: Duration,
     promised: VecDeque<(Ballot, Instant)>,
-    /// Whose turn it is, and how long.
+    /// The lease holder, and when its lease expires.
     holder: Option<(Ballot, Instant)>,
     waiting: BTreeSet<Ballot>,
     changed: Rc<Signal>,
 }
 
 impl Contention {
-    /// Until when a prepare or publish has to wait for another one's turn; `None`: it need not.
+    /// Until when a prepare or accept must wait for another ballot's lease; `None`: it need not.
     fn blocked_until(&self, ballot: Ballot, now: Instant) -> Option<Instant> {
         let held = self.holder.filter(|(holder, until)| *holder < ballot && *until > now);
         let first = self.waiting.first().is_none_or(|first| *first >= ballot);
         match held {
             Some((_, until)) => Some(until),
-            // The first one was woken and takes its turn at once.
+            // The first waiter was woken and takes the lease at once.
             None if !first => Some(now.after(LEASE.0)),
             None => None,
         }
@@ -117,14 +117,14 @@ impl ContentionQueue {
         }
     }
 
-    /// Whether a publish that no prepare preceded would take another one's turn away.
+    /// Whether an accept without a preceding prepare would break another ballot's lease.
     pub fn is_anothers(&self, key: &Key, ballot: Ballot, now: Instant) -> bool {
         let keys = self.keys.borrow();
         keys.get(key)
             .is_some_and(|contention| contention.blocked_until(ballot, now).is_some())
     }
 
-    /// A publish came: the turns of its ballot and of all below are over.
+    /// An accept arrived: the leases of its ballot and all lower ones end.
     pub fn note_accept(&self, key: &Key, ballot: Ballot, now: Instant) {
         let mut keys = self.keys.borrow_mut();
         let Some(contention) = keys.get_mut(key) else { return };
@@ -139,7 +139,7 @@ impl ContentionQueue {
         }
     }
 
-    /// Nothing will be published at this ballot.
+    /// No accept will follow at this ballot.
     pub fn give_up(&self, key: &Key, ballot: Ballot) {
         if let Some(contention) = self.keys.borrow_mut().get_mut(key) {
             contention.promised.retain(|(promised, _)| *promised != ballot);
@@ -150,7 +150,7 @@ impl ContentionQueue {
         }
     }
 
-    /// Takes the turn of a prepare; otherwise, until when to wait.
+    /// Takes the lease for a prepare; otherwise returns until when to wait.
     pub fn take(&self, key: &Key, ballot: Ballot, now: Instant) -> Result<(), Instant> {
         let mut keys = self.keys.borrow_mut();
         let Some(contention) = keys.get_mut(key) else { return Ok(()) };
@@ -182,7 +182,7 @@ impl ContentionQueue {
         Some((Place { queue: self, key, ballot }, contention.changed.clone()))
     }
 
-    /// Waits for the turn of a prepare and takes it. False: others were first for so long that the coordinator had better ask again.
+    /// Waits for the lease and takes it. False: the wait timed out, and the coordinator should retry.
     pub async fn wait(&self, runtime: &Runtime, key: &Key, ballot: Ballot) -> bool {
         let Some((place, changed)) = self.join(key, ballot) else {
             return false;
@@ -196,7 +196,7 @@ impl ContentionQueue {
                 Look::Wait(_) if now >= limit => return false,
                 Look::Wait(until) => until.min(limit),
             };
-            // Woken for every change: only who is first goes on.
+            // Woken by every change: only the first waiter continues.
             let mut is_woken = false;
             let woken = changed.until(|| std::mem::replace(&mut is_woken, true).then_some(()));
             let _ = runtime.timeout(until.since(now), woken).await;
@@ -217,7 +217,7 @@ impl ContentionQueue {
 enum Look {
     Taken,
     Wait(Instant),
-    /// The coordinator said meanwhile that it does not need the turn.
+    /// The coordinator has withdrawn its prepare.
     GivenUp,
 }
 
@@ -273,7 +273,7 @@ mod tests {
         leases.note_refusal(&key(), at(0));
         assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
         assert_eq!(leases.take(&key(), ballot(2), at(20)), Ok(()));
-        // It comes too late, but it tells how long such a thing takes here.
+        // It comes too late, but it measures the delay.
         leases.note_accept(&key(), ballot(1), at(100));
         assert_eq!(leases.take(&key(), ballot(3), at(100)), Ok(()));
         assert_eq!(leases.take(&key(), ballot(4), at(101)), Err(at(300)));

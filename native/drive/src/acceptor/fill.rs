@@ -1,7 +1,7 @@
-//! `fill`: a committed version that this drive lacks, put in its place (protocol.md, "Backfilling"). It never removes anything newer.
+//! `fill`: stores a committed version that this drive lacks (protocol.md, "Backfilling"). It never removes anything newer.
 //!
-//! Floors do not bar it, as complete versions are facts. One thing does: a floor of the whole drive that has risen since the healer
-//! began to look, because the version's tombstone may have been collected since.
+//! Minimum ballots do not block it, because the version is already committed. The exception is a drive minimum ballot that has risen since
+//! the healer read the key, because the version's tombstone may have been collected since.
 
 use crate::acceptor::Acceptor;
 use crate::acceptor::accept::{InsertPosition, unfit};
@@ -17,7 +17,7 @@ use std::rc::Rc;
 /// Under what terms a version is filled in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Filling {
-    /// The drive's floor when the healer began to look at the key.
+    /// The drive's minimum ballot when the healer began to look at the key.
     pub drive_min_ballot: Ballot,
     /// The drive holds the version, but its bytes are damaged: these take their place.
     pub replaces: bool,
@@ -35,7 +35,7 @@ enum Need {
 
 impl Acceptor {
     /// Takes a committed version, its bytes inline or staged before. `Ack`: held, durably, or something newer is known to be committed.
-    /// `Refuse`: look again, the drive's floor has risen.
+    /// `Refuse`: look again, the drive's minimum ballot has risen.
     pub async fn fill(self: &Rc<Acceptor>, key: Key, record: Record, filling: Filling) -> Answer {
         if let Some(text) = unfit(&key, &record) {
             return Answer::Failed(text);
@@ -178,7 +178,7 @@ impl Acceptor {
             self.volume.space_mut().remove_live(place.segment(), u64::from(before.total));
             self.reader.forget(place);
         }
-        // Readers that name its write id go on with the copy.
+        // Readers that name its write id continue with the copy.
         true
     }
 }

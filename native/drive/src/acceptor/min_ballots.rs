@@ -1,5 +1,4 @@
-//! Floors: below which ballot a drive refuses, for one key or for all, and the bound that keeps promises without a write of their own
-//! (protocol.md, "Prepare").
+//! Minimum ballots, per key and per drive, and the durable bound that lets a drive promise without a write (protocol.md, "Prepare").
 
 use crate::acceptor::Acceptor;
 use crate::format::{STATE_RECORD_BYTES, encode_state_record};
@@ -10,31 +9,31 @@ use crate::space::Claim;
 use crate::versions::{CLOCK_LIMIT_MS, Effect, clock_allows};
 use std::rc::Rc;
 
-/// The bound lies so far ahead of the ballot that moved it, milliseconds.
+/// How far the bound is ahead of the ballot that moved it.
 const BOUND_AHEAD_MS: u64 = 1_000;
 /// Without a prepare for this long the bound is not moved, milliseconds.
 const BOUND_IN_USE_MS: u64 = 10_000;
 
 /// The clock of a bound that covers `ballot` and the near future.
 ///
-/// It follows the ballots, which were judged by more clocks than this node's: a bound taken from a wrong wall clock would become the
-/// drive's floor at the next start, and keep all writes out for as long as that clock was ahead.
+/// It follows the ballots, which more clocks than this node's have validated: a bound taken from a wrong wall clock would become the
+/// drive's minimum ballot at the next start, and block all writes for as long as that clock was ahead.
 pub(crate) fn bound_clock(ballot: Ballot) -> u64 {
     ballot.clock.saturating_add(BOUND_AHEAD_MS << 16) | 0xffff
 }
 
 impl Acceptor {
-    /// What holds for a key whatever its row says.
+    /// The lower bound for a key, regardless of its row.
     pub fn min_ballot_without_row(&self, key: &Key) -> Ballot {
         let promised = self.promises.borrow().get(key).copied().unwrap_or_default();
         self.state.get().drive_min_ballot.max(promised)
     }
-    /// The floor of a key: promised or accepted, for it or for the drive.
+    /// The minimum ballot of a key: promised or accepted, for it or for the drive.
     pub fn min_ballot(&self, key: &Key) -> Ballot {
         let row = self.index.borrow().get(key).map_or(Ballot::ZERO, |row| row.min_ballot());
         self.min_ballot_without_row(key).max(row)
     }
-    /// `Clock` when a ballot lies too far ahead.
+    /// `Clock` if a ballot is too far ahead.
     pub fn check_clock(&self, key: &Key, ballot: Ballot) -> Option<Answer> {
         let now_ms = self.runtime.wall_ms();
         let newest = self
@@ -57,7 +56,7 @@ impl Acceptor {
             Err(answer) => answer,
         }
     }
-    /// Raises the floor of every key, durably. A floor that would keep all writes out for long is not taken.
+    /// Durably raises the minimum ballot of every key. A value that would block all writes for long is rejected.
     pub async fn barrier(self: &Rc<Acceptor>, min_ballot: Ballot) -> Answer {
         let now_ms = self.runtime.wall_ms();
         let highest = self.highest_ballot();
@@ -78,7 +77,7 @@ impl Acceptor {
             keys: self.index.borrow().keys(),
         }
     }
-    /// Raises the floor of every key, durably.
+    /// Raises the minimum ballot of every key, durably.
     pub async fn raise_drive_min_ballot(self: &Rc<Acceptor>, min_ballot: Ballot) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Removal).await?;
         let mut acceptor = self.state.get();
@@ -113,7 +112,7 @@ impl Acceptor {
         self.state.set(state);
         Ok(ordinal)
     }
-    /// While conditional writes go on, the bound rides along with other traffic before it runs out.
+    /// During conditional writes, the bound is piggybacked on other traffic before it runs out.
     pub fn append_bound_ahead(&self) {
         let now = self.runtime.wall_ms();
         let in_use = !self.health.is_closing() && now.saturating_sub(self.last_prepare_ms.get()) < BOUND_IN_USE_MS;
@@ -132,7 +131,7 @@ impl Acceptor {
     pub fn highest_record(&self) -> Ballot {
         self.highest_record.get()
     }
-    /// Closing: lowers the bound to what was promised, durably, so that the next run begins with no higher floor than it must.
+    /// Closing: lowers the bound to what was promised, durably, so that the next run begins with no higher minimum ballot than it must.
     pub async fn lower_bound(&self) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Mark).await?;
         let promised = self.highest_promise.get().max(self.state.get().drive_min_ballot);

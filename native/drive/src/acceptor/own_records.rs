@@ -1,4 +1,4 @@
-//! What a drive keeps for itself, as metadata of records in bucket 2^64 - 2, which no client has: log, checkpoints and cleaner treat them
+//! A drive's internal state, stored as metadata of records in bucket 2^64 - 2, which no client has: log, checkpoints and cleaner treat them
 //! like any other. Numbers are big-endian.
 //!
 //! ```text
@@ -29,7 +29,7 @@ impl Acceptor {
     pub fn backfilling_of_name(&self, bucket: u64, space: Space, name: &[u8]) -> Option<Ballot> {
         self.gaps.unknown_of(bucket, space, name, self.state.get().backfilling)
     }
-    /// Whether some key of a space up to `to` (`None`: its end) is backfilling, given that what lies before is asked for too.
+    /// Whether some key of a space up to `to` (`None`: its end) is backfilling, given that all preceding keys are requested too.
     pub fn is_backfilling_in(&self, bucket: u64, space: Space, to: Option<&Bytes>) -> bool {
         self.state.get().backfilling.is_some() && !self.gaps.is_filled_up_to(bucket, space, to) && !is_on(Mutation::BlankCounts)
     }
@@ -68,7 +68,7 @@ impl Acceptor {
         let found = metadata.and_then(|metadata| decode_cursor(&metadata));
         self.gaps.set_healed(found.filter(|(of, _)| *of == backfilling));
     }
-    /// All keys below `cursor` are filled: durable first, then told.
+    /// All keys below `cursor` are filled: durable first, then reported.
     pub async fn note_healed(self: &Rc<Acceptor>, cursor: Key) -> Result<(), Answer> {
         let Some(backfilling) = self.state.get().backfilling else {
             return Ok(());
@@ -83,7 +83,7 @@ impl Acceptor {
     pub async fn end_healing(self: &Rc<Acceptor>) -> Result<(), Answer> {
         self.capacity.await_log_room(STATE_RECORD_BYTES, Claim::Mark).await?;
         let mut acceptor = self.state.get();
-        // Told before it is durable: after a crash the drive only says less than it knows.
+        // Reported before it is durable: after a crash the drive only claims less than it knows.
         acceptor.backfilling = None;
         self.state.set(acceptor);
         self.append_bound(acceptor.bound_clock)
@@ -113,7 +113,7 @@ impl Acceptor {
         }
         Ok(())
     }
-    /// Finds what an earlier run noted. An error says why that is not known: what the drive lacks must not count as absent then.
+    /// Loads what an earlier run recorded. An error explains why that is unknown: what the drive lacks must not count as absent then.
     pub async fn restore_unrecoverable(self: &Rc<Acceptor>) -> Result<(), String> {
         let key = unrecoverable_key();
         self.index.load_or_explain(&key).await?;

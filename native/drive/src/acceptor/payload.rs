@@ -1,4 +1,4 @@
-//! The bytes of a record to be appended: they came with it, were staged, or are held for another record of the same write id.
+//! The payload of a record to be appended: inline, staged, or held for another record of the same write id.
 
 use crate::acceptor::Acceptor;
 use crate::mutation::{Mutation, is_on};
@@ -26,10 +26,9 @@ pub(crate) enum PayloadLookup {
 }
 
 impl Acceptor {
-    /// Finds the bytes of a staged or held shard. `Held` means what the row holds, or held until lately: beside it, bytes of the same write
-    /// id may be staged that are only the beginning of a shard, as others may just be supplying it. Without such a row, what is staged counts
-    /// if it is known to be whole. Whatever has to be waited for is waited for; then the caller decides again, unless the record is still
-    /// `wanted`.
+    /// Finds the bytes of a staged or held shard. `Held` means what the row holds or recently held: staged bytes of the same write id may
+    /// be only the beginning of a shard that others are supplying. Without such a row, staged bytes count if they are known to be complete.
+    /// After any wait the caller decides again, unless the record is still `wanted`.
     pub async fn find_payload(self: &Rc<Acceptor>, key: &Key, record: &Record, wanted: impl Fn(&Acceptor) -> bool) -> PayloadLookup {
         let length = match &record.shard {
             Shard::Staged { length } => Some(*length),
@@ -100,7 +99,7 @@ impl Acceptor {
         if let Err(answer) = self.index.load(key).await {
             return PayloadLookup::Answer(answer);
         }
-        // Reading may have taken time, so the caller's verdict is stale; but only the row can have changed, not these bytes.
+        // Reading may have taken time, so the caller's decision is stale; but only the row can have changed, not these bytes.
         if !wanted(self) {
             return PayloadLookup::Again;
         }

@@ -8,7 +8,7 @@ use crate::space::Claim;
 use crate::versions::may_promise;
 use std::rc::Rc;
 
-/// Promises for keys without records; beyond this the drive's floor rises over them instead.
+/// Promises for keys without records; beyond this the drive's minimum ballot rises over them instead.
 const PROMISES_LIMIT: usize = 16_384;
 
 impl Acceptor {
@@ -57,7 +57,7 @@ impl Acceptor {
                 }
                 self.log.wake();
             }
-            // Decided: from here on the promise holds. It is told when everything it says can no longer be undone.
+            // Decided: from here on the promise holds. It is sent once everything that it reports is durable.
             let (state, pending) = self.promise(&key, ballot);
             if (pending || ballot.clock > self.durable_bound.get())
                 && let Err(answer) = self.log.all_durable().await
@@ -85,7 +85,7 @@ impl Acceptor {
         promises.insert(key.to_own(), ballot);
         let mut acceptor = self.state.get();
         if promises.len() > PROMISES_LIMIT {
-            // Floors may rise at any time; all of these are below the bound, which is what a restart would make of them.
+            // Minimum ballots may rise at any time; all of these are below the bound, which is what a restart would make of them.
             acceptor.drive_min_ballot = acceptor
                 .drive_min_ballot
                 .max(promises.values().copied().max().unwrap_or(Ballot::ZERO));

@@ -57,7 +57,8 @@ impl Acceptor {
         }
     }
 
-    /// Whether a tombstone is the first record of its key. One that replaces a version which this drive missed is not, if it says so.
+    /// Whether a tombstone is the first record of its key. One that replaces a version which this drive missed is not, if its base shows
+    /// that.
     fn deletes_nothing(&self, key: &Key, record: &Record) -> bool {
         let is_first = record.origin == record.ballot && record.base.is_none_or(|base| base == Ballot::ZERO);
         is_first && self.index.borrow().get(key).is_none_or(|row| row.newest().is_none())

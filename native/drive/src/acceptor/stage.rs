@@ -1,4 +1,4 @@
-//! `Stage`: bytes of a shard before its record; the answer tells the key's floor (protocol.md, "Staging").
+//! `Stage`: bytes of a shard before its record; the answer reports the key's minimum ballot (protocol.md, "Staging").
 
 use crate::acceptor::Acceptor;
 use crate::protocol::{Answer, Key, RESERVED_BUCKET, Space};

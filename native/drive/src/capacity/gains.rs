@@ -1,4 +1,4 @@
-//! What cleaning could gain: the segment of the log that is best cleaned, and the bulk segments that are best emptied.
+//! What cleaning could reclaim: the best log segment to clean, and the best bulk segments to empty.
 
 use crate::capacity::Capacity;
 use crate::capacity::victim;

@@ -1,10 +1,10 @@
-//! Keeps the log supplied: containers on demand, and free segments to go on in.
+//! Keeps the log supplied with containers and free segments.
 
 use crate::capacity::Capacity;
 use crate::space::WITHHELD_FROM_LOG;
 use std::rc::Rc;
 
-/// Segments that wait to be gone on in, beside the one already named as next.
+/// Segments held ready for the log, in addition to the one already named as next.
 const READY_SEGMENTS: usize = 2;
 
 impl Capacity {

@@ -1,6 +1,6 @@
-//! How fast a drive works for itself: cleaning, merging, writing checkpoints. After each step it rests a multiple of the time that the
-//! step took. The multiple doubles while those who wait for the drive suffer (see `impact`) and falls again when they do not; where the
-//! drive needs the work done, because space or memory is short, it does not rest at all.
+//! Throttles a drive's background work: cleaning, merging, checkpoints. After each step it pauses for a multiple of the step's duration.
+//! The multiple doubles while foreground latency suffers (see `impact`) and falls when it does not. If space or memory is short, there is
+//! no pause.
 
 use crate::capacity::Capacity;
 use std::rc::Rc;
@@ -15,7 +15,7 @@ const LEAST_REST: f64 = 3.0;
 const MOST_REST: f64 = 99.0;
 /// Of a multiple, what remains after a step that slowed no request.
 const EASING: f64 = 0.9;
-/// Fewer waits since the last step say nothing of it.
+/// Fewer waits since the last step are not significant.
 const FEW: u64 = 4;
 /// No single rest is longer: one slow write must not stop the work.
 const LONGEST_REST: Duration = Duration::from_secs(2);
@@ -125,7 +125,7 @@ impl Drop for Pace {
 }
 
 impl Capacity {
-    /// Whether work must go on without a rest.
+    /// Whether work must continue without a rest.
     fn is_urgent(&self, work: Work) -> bool {
         self.health.is_closing()
             || match work {

@@ -1,4 +1,4 @@
-//! Which segment to clean: cost and benefit, as in log-structured filesystems (Rosenblum and Ousterhout, 1992). Pure.
+//! Chooses the segment to clean by cost and benefit, as in log-structured filesystems (Rosenblum and Ousterhout, 1992). Pure.
 
 /// A segment of the log that might be cleaned.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -1,4 +1,4 @@
-//! Waiting for space that the cleaner can make, and the refusal where it cannot.
+//! Waits for space that the cleaner can reclaim, and refuses if it cannot.
 
 use crate::capacity::Capacity;
 use crate::protocol::{Answer, Key};
@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A writer waits this long for the cleaner before it is told that the drive is full.
+/// How long a writer waits for the cleaner before the drive answers that it is full.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often it looks.
 const LOOK_AGAIN: Duration = Duration::from_millis(5);
@@ -71,7 +71,7 @@ impl Capacity {
         if is_data && self.volume.space().is_full_with(0, supply) {
             return false;
         }
-        // Cleaning a log that is packed would not make room for data; whole segments of bulk do.
+        // Cleaning a packed log would not make room for data; freeing entire bulk segments does.
         let packed = is_data && self.volume.space().is_full(supply);
         // All segments are looked at for that. Those who wait for the cleaner share one look, or it would not get to its work.
         let gains_until = &self.gains_until[usize::from(packed)];
@@ -171,7 +171,7 @@ impl Capacity {
     }
 }
 
-/// Tells the cleaner that a request waits.
+/// Signals the cleaner that a request is waiting.
 struct Waiting<'capacity>(&'capacity Capacity);
 
 impl<'capacity> Waiting<'capacity> {

@@ -1,4 +1,4 @@
-//! The one step of a checkpoint in which time stands still.
+//! The atomic step of a checkpoint, which snapshots rows and space.
 
 use crate::checkpoint::Checkpoints;
 use crate::format::{AcceptorState, LogEnd};
@@ -8,7 +8,7 @@ use crate::protocol::{Ballot, BucketUsage};
 use crate::space::{ShardStart, SpaceImage, encode_shares};
 use std::rc::Rc;
 
-/// The drive as its log says it up to one batch. The rows are frozen in the index.
+/// The drive's state as of one log batch. The rows are frozen in the index.
 pub(super) struct Frozen {
     /// The log's durable end.
     pub log: LogEnd,
@@ -26,8 +26,8 @@ pub(super) struct Frozen {
 }
 
 impl Checkpoints {
-    /// Freezes rows and space. Marks are held back before it until all that were told are durable: in memory they hold at once, and
-    /// a checkpoint must not know what the log could still lose. An error says why there is none.
+    /// Freezes rows and space. New marks are held back until all earlier ones are durable: in memory they apply at once, and a checkpoint
+    /// must not contain what the log could still lose. An error explains why there is no checkpoint.
     pub(super) async fn freeze(self: &Rc<Checkpoints>) -> Result<(Frozen, FrozenRows), String> {
         self.marks.hold();
         let flushed = self.marks.flush().await;

@@ -1,4 +1,4 @@
-//! Giving emptied segments of the log back to the space.
+//! Frees emptied log segments.
 
 use crate::checkpoint::Checkpoints;
 use crate::format::FreedPage;
@@ -12,7 +12,7 @@ impl Checkpoints {
     /// Makes retired segments free, as soon as no rebuild can take them for parts of the log: a segment is one by its first
     /// batch.
     pub fn free_retired(self: &Rc<Checkpoints>, mut segments: Vec<u32>) {
-        // Oldest first: what lies behind the end of a segment that is given back itself does no harm.
+        // Oldest first: data behind the end of a segment that is itself freed does no harm.
         segments.sort_unstable_by_key(|segment| self.volume.space().generation(*segment));
         self.to_free.borrow_mut().extend(segments);
         if self.to_free.borrow().is_empty() || self.is_freeing.replace(true) {

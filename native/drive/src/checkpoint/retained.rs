@@ -1,4 +1,4 @@
-//! Checkpoints that a start may go back to.
+//! Retained checkpoints, which a start may fall back to.
 
 use crate::format::{ManifestPlace, Place};
 use crate::index::Run;

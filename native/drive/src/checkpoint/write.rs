@@ -13,7 +13,7 @@ use crate::volume::blob::{Blob, BlobWriter};
 use openlake_checksum::crc64;
 use std::rc::Rc;
 
-/// Rows encoded between two looks at what else there is to do; few in tests, so that rows change before their turn.
+/// Rows encoded between two yields; few in tests, so that rows change before they are encoded.
 const ROWS_A_STEP: usize = if cfg!(any(test, feature = "mutations")) { 2 } else { 64 };
 
 impl Checkpoints {
@@ -160,8 +160,8 @@ impl Checkpoints {
         self.keep_checkpoints(RETAINED);
         self.index.runs_installed();
     }
-    /// Lets go of the checkpoint before the newest, whose space is needed for the next one; `false`: there is none, or a root may still
-    /// name it. A start can't go back to it then, and would read the whole log instead.
+    /// Releases the checkpoint before the newest, whose space is needed for the next one; `false`: there is none, or a root may still name
+    /// it. A start can't fall back to it then, and would read the whole log instead.
     pub(super) async fn let_go_of_older(self: &Rc<Checkpoints>) -> bool {
         if self.retained.borrow().len() < 2 {
             return false;

@@ -1,9 +1,8 @@
-//! Emptying bulk segments, where the log needs one and none is free.
+//! Defragments bulk space when the log needs a segment and none is free.
 //!
-//! Space of bulk is used again where it lies, so cleaning it would gain nothing, but for one thing: the log grows by whole segments, and
-//! a drive of which most was deleted, here and there, has none, however little it holds. Then what is left in the emptiest segments moves
-//! into the gaps of others: bytes first, and when these are durable a new record, which takes the place of the old one as that of a
-//! repaired version does. A crash at any point leaves the old copy or both.
+//! Bulk space is reused in place, so it needs no cleaning. But the log grows by entire segments, and after scattered deletes a nearly empty
+//! drive may have none. Then the data in the emptiest segments moves into the gaps of others: first the bytes, and once these are durable a
+//! new record, which replaces the old one as in a repair. A crash at any point leaves the old copy or both.
 //!
 //! A shard that several rows share is copied once, and they share the copy.
 
@@ -24,11 +23,11 @@ use std::rc::Rc;
 const STEP_ROWS: usize = 64;
 /// Versions whose bytes are flushed together.
 const VERSIONS_A_FLUSH: usize = 32;
-/// After segments were chosen and none became free, as what is left there cannot move now, the index is not read again for so many times
+/// After segments were chosen and none became free, as what is left there cannot move now, the index is not read again for this many times
 /// as long as it took.
 const REST: u64 = 10;
 
-/// A version whose bytes lie elsewhere, too.
+/// A version whose bytes are stored elsewhere, too.
 struct Copied {
     entry: Rc<Entry>,
     checksums: Bytes,
@@ -96,8 +95,7 @@ impl Cleaner {
         }
         Some(())
     }
-    /// Keys of which something lies in these segments. Rows may change meanwhile, but bring nothing new there; what is missed is found
-    /// the next time.
+    /// Keys with data in these segments. Rows may change meanwhile, but put nothing new there; the next pass finds any that are missed.
     async fn keys_in(&self, segments: &BTreeSet<u32>, pace: &mut Pace) -> Option<BTreeSet<Key>> {
         let is_stored_there = |row: &Row| {
             let sets = row.entries().iter().filter_map(|entry| entry.extents.as_ref());
@@ -145,7 +143,7 @@ impl Cleaner {
         }
         Some(keys)
     }
-    /// Copies the bytes of a key's version that lie in one of `segments`. `None` where they stay: gone, damaged, or the version is not
+    /// Copies the bytes of a key's version that are in one of `segments`. `None` where they stay: gone, damaged, or the version is not
     /// known to be committed yet, and so about to change.
     async fn copy_bulk(
         self: &Rc<Cleaner>,

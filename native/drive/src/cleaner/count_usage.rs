@@ -1,4 +1,4 @@
-//! Counting what buckets use on a drive whose last checkpoint, made by a program of the first release, does not say it.
+//! Counts bucket usage on a drive whose last checkpoint was written by 0.1.0 and lacks the counts.
 
 use crate::capacity::pace::{Pace, Work};
 use crate::cleaner::Cleaner;

@@ -1,4 +1,4 @@
-//! Evacuating a victim: read in order, batch by batch, each record judged by the index and moved if it lives.
+//! Evacuates a victim segment: reads it batch by batch, and moves each record that the index shows to be live.
 
 use crate::capacity::pace::{Pace, STEP_BYTES};
 use crate::capacity::victim::Candidate;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 /// Rows loaded at once.
 const LOADS: usize = 64;
 
-/// What one walk through a segment remembers.
+/// The state of one pass through a segment.
 #[derive(Default)]
 struct Walk {
     /// Marks whose version was copied with a flag that makes them superfluous.
@@ -34,7 +34,7 @@ impl Cleaner {
         }
         self.capacity.forget_moving();
         if walked && self.lives(victim) {
-            // Its records lie in damaged batches. They stay for who can still read them, and for the scrub to replace.
+            // Its records are in damaged batches. They stay for readers that can still use them, and for the scrub to replace.
             self.capacity.note_unreadable(victim);
         }
         walked
@@ -73,7 +73,7 @@ impl Cleaner {
         }
         true
     }
-    /// Rows that have to be read from the device, side by side. Which one fails is told when its turn comes.
+    /// Prefetches rows from the device concurrently. A failure is reported when that row is needed.
     async fn load_ahead(self: &Rc<Cleaner>, records: &[(usize, &[u8])]) {
         let keys = records
             .iter()

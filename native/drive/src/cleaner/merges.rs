@@ -1,4 +1,4 @@
-//! Merging runs of the index in the background: few runs to look into, and what is superseded goes.
+//! Background compaction of the index: merges runs, so that lookups read few of them and superseded entries are dropped.
 
 use crate::capacity::pace::{Pace, Work};
 use crate::cleaner::Cleaner;
@@ -16,7 +16,7 @@ const STEP_ENTRIES: usize = 128;
 enum Stopped {
     /// An input cannot be read.
     Run(RunError),
-    /// The merged run cannot be written, for want of space or by an error that the drive's state tells.
+    /// The merged run cannot be written, for lack of space or because of an error that the drive's state reports.
     Written,
     Closed,
 }

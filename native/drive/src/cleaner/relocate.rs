@@ -1,4 +1,4 @@
-//! Moving one record: a copy at the log's end, and, when that is durable and nothing has changed meanwhile, the index points there.
+//! Moves one record: appends a copy to the log, and points the index there once it is durable, unless the row changed meanwhile.
 
 use crate::cleaner::Cleaner;
 use crate::format::{MarkKind, MarkParts, Place, StoredMark, StoredRecord, mark_bytes};
@@ -13,12 +13,12 @@ pub(crate) enum Moving {
     /// It is dead, or lives elsewhere.
     Dead,
     Appended,
-    /// So many bytes need room first.
+    /// This many bytes need room first.
     NeedsRoom(usize),
 }
 
 impl Cleaner {
-    /// Copies a version that lies at `from`, if it lives there. `source` is the record's bytes. In one step: decided and appended.
+    /// Copies a version that is stored at `from`, if it lives there. `source` is the record's bytes. In one step: decided and appended.
     pub fn move_version(&self, entry: &Rc<Entry>, from: Place, record: &StoredRecord<'_>, source: &[u8]) -> Moving {
         let index = self.index.borrow();
         let held = |row: &&crate::versions::row::Row| row.entries().iter().any(|held| Rc::ptr_eq(held, entry));
@@ -42,7 +42,7 @@ impl Cleaner {
         let encode = |target: &mut [u8], salt| record.copy_moved(source, committed, target, salt);
         self.append_moved(source.len(), Effect::Moved(Move { entry, committed }), encode)
     }
-    /// Copies the mark about `entry` that lies at `from`, if its row needs it there.
+    /// Copies the mark about `entry` that is stored at `from`, if its row needs it there.
     pub fn move_mark(&self, entry: &Rc<Entry>, from: Place) -> Moving {
         let index = self.index.borrow();
         let needed = |row: &&crate::versions::row::Row| row.mark() == Some(from) && !entry.going.get();
@@ -60,7 +60,7 @@ impl Cleaner {
         let encode = |target: &mut [u8], salt| parts.encode(target, salt);
         self.append_moved(parts.encoded_bytes(), Effect::MarkMoved(Move { entry, committed }), encode)
     }
-    /// Copies the trace of a collected tombstone that lies at `from`, if it is needed there.
+    /// Copies the trace of a collected tombstone that is stored at `from`, if it is needed there.
     pub fn move_trace(&self, key: &Key, mark: &StoredMark<'_>, from: Place) -> Moving {
         let index = self.index.borrow();
         if index.get(key).is_none_or(|row| row.mark() != Some(from) || row.trace().is_none()) {

@@ -1,27 +1,27 @@
 //! A bounded cache: of what follows a record's head (block checksums, inline payload), and of blocks of the index.
 //!
-//! One pass over many items must not push out those in steady use. So items come into a small window first, and leave the cache from
-//! there unless they are asked for again after they left; hits within the window say nothing, as one pass asks for a block several
-//! times in a row. What comes back goes to the main part, which is a CLOCK. (2Q of Johnson and Shasha, VLDB 1994, with a CLOCK for its
-//! LRU; what leaves the window while there is room goes to the main part at once.)
+//! Scan-resistant: items enter a small admission window, and leave the cache from there unless they are requested again after they left.
+//! Hits within the window do not count, because a scan requests a block several times in a row. Items that return enter the main part,
+//! which is a CLOCK. (2Q of Johnson and Shasha, VLDB 1994, with a CLOCK for its LRU; while there is room, items go from the window straight
+//! to the main part.)
 //!
 //! ```text
 //!  new --> window (1/8) --> gone, its key remembered --> asked for again --> main (CLOCK) --> gone
 //!                 \--- while there is room ---------------------------------/
 //! ```
-//! Records are known by the generation of their segment and the offset in it, which no other record ever has: when the segment is used
-//! again, what is left of it here is not found and goes in its turn.
+//! Records are keyed by their segment's generation and their offset, which is unique: when the segment is reused, stale entries are never
+//! found and age out.
 
 use crate::collections::table::Table;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::hash::Hash;
 
-/// Counted for each item beside its bytes: table slot, place in a queue, allocation, a remembered key.
+/// Overhead per item: table slot, queue entry, allocation, a ghost key.
 const ITEM_OVERHEAD_BYTES: usize = 224;
 /// The window's share, and that of the largest item: one item may not push out most of the others.
 const WINDOW_SHARE: usize = 8;
-/// Keys that left the window are remembered for so many at least, else for as many as there are items.
+/// Minimum length of the ghost list of keys that left the window; otherwise it is the number of items.
 const LEAST_REMEMBERED: usize = 64;
 
 /// Queue entries looked at for each item that comes, where most of them are left from forgotten ones.
@@ -35,7 +35,7 @@ struct Item {
     in_main: bool,
     /// Asked for since the hand passed.
     used: bool,
-    /// Tells its entry in a queue from older ones of the same key.
+    /// Distinguishes its queue entry from older ones of the same key.
     stamp: u64,
 }
 
@@ -106,7 +106,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
     pub fn remove(&mut self, key: K) {
         self.take_out(key);
     }
-    /// The same bytes have another key from now on, and keep their standing.
+    /// Changes an item's key, and keeps its queue position.
     pub fn rename(&mut self, from: K, to: K) {
         if let Some(item) = self.take_out(from).filter(|_| !self.items.contains_key(&to)) {
             self.put(to, item.bytes, item.in_main);

@@ -1,4 +1,4 @@
-//! A hash table that never stops its core: what every request looks into several times, of any size.
+//! A hash table of any size that never blocks its core. Every request uses it several times.
 //!
 //! A table that grows moves all its rows at once; with a million of them that takes a second. This one is many small tables, chosen by
 //! bits of the hash that these do not use themselves, so that only one of them moves at a time.
@@ -15,7 +15,7 @@ use hashbrown::hash_table::Entry;
 use std::borrow::Borrow;
 use std::hash::{BuildHasher, Hash};
 
-/// Rows of one part, about: moving so many takes some 50 microseconds.
+/// Rows of one part, about: moving this many takes some 50 microseconds.
 const PART_ROWS: usize = 1024;
 /// Parts at most: a hash has no more bits to spare.
 const MOST_PARTS: usize = 1 << 13;

@@ -1,4 +1,4 @@
-//! A drive on a whole block device: every part at a fixed offset, no filesystem in between.
+//! A drive on a raw block device: every part at a fixed offset, without a filesystem.
 
 use crate::device::opening::{open_locked, opening};
 use crate::device::region::Region;
@@ -72,7 +72,7 @@ impl BlockDevice {
     pub fn room_bytes(&self) -> u64 {
         end_of(self.size_bytes).saturating_sub(DATA_OFFSET)
     }
-    /// Sets or clears the mark of a format under way.
+    /// Sets or clears the mark of a format in flight.
     pub async fn set_format_mark(&self, set: bool) -> io::Result<()> {
         let mut page = [0; PAGE_BYTES];
         if set {
@@ -84,7 +84,7 @@ impl BlockDevice {
     pub fn superblock(&self, copy: usize) -> Region {
         Region::new(self.file.clone(), (copy * SUPERBLOCK_BYTES) as u64)
     }
-    /// The superblock in the spare, if there is one; an error says why this program cannot use it.
+    /// The superblock in the spare, if there is one; an error explains why this program cannot use it.
     pub async fn spare_superblock(&self) -> Result<Option<Superblock>, String> {
         for place in spare_places(self.size_bytes) {
             let Ok(page) = self.file.read(place, SUPERBLOCK_BYTES).await else {
@@ -111,8 +111,8 @@ impl BlockDevice {
     pub fn spare_roots(&self, geometry: &Geometry) -> Region {
         Region::new(self.file.clone(), spare_place(self.size_bytes, geometry) + ROOTS_OFFSET)
     }
-    /// Writes zeros over what lies at both ends and is no part of the drive with this cut: else a partition tool may take the backup of a
-    /// table at the end for the truth, and write it over the start once more.
+    /// Zeroes what is at both ends and not part of a drive with this geometry. Otherwise a partition tool may restore the backup table from
+    /// the end over the start.
     pub async fn clear_around(&self, geometry: &Geometry) -> io::Result<()> {
         let spare = spare_place(self.size_bytes, geometry);
         let data_end = DATA_OFFSET + geometry.capacity_bytes();

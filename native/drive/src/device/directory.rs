@@ -1,4 +1,4 @@
-//! A drive in a directory: every part is a file, and containers are made as the data grows.
+//! A drive in a directory: every part is a file, and containers are created as the data grows.
 
 use crate::device::opening::{Contents, open_locked, opening};
 use crate::device::options::MountCheck;
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 const SUPERBLOCKS: [&str; SUPERBLOCK_COPIES] = ["superblock.0", "superblock.1"];
 const ROOTS: &str = "roots";
 const LOCK: &str = "lock";
-/// Present while a format is under way: what else lies here then may be overwritten.
+/// Present while a format is in flight: what else is stored here then may be overwritten.
 const FORMATTING: &str = "formatting";
 const CONTAINER_PREFIX: &str = "data.";
 /// Kept free on the filesystem: this share of it, and no less than that many bytes.
@@ -53,7 +53,7 @@ fn writing(create: bool) -> OpenOptions {
 }
 
 impl Directory {
-    /// The directory at `path`, which lies on the filesystem `device`; with a strict check it must be a mount of its own.
+    /// The directory at `path`, on the filesystem `device`; with a strict check it must be a mount point.
     pub fn find(runtime: &Runtime, path: &Path, check: MountCheck, device: u64) -> Result<Directory, OpenError> {
         if check == MountCheck::Strict {
             let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -112,14 +112,14 @@ impl Directory {
     pub fn is_locked(&self) -> bool {
         self.is_locked
     }
-    /// Remembers which file has the name now.
+    /// Records which file has the name now.
     fn note_open(&self, name: &str) -> io::Result<()> {
         let info = self.runtime.info(&self.path.join(name))?;
         self.open.borrow_mut().insert(name.to_owned(), (info.device, info.inode));
         Ok(())
     }
-    /// What became of the files that are open, where their names lead elsewhere: what is written to them then is there
-    /// until this process ends and no longer. Looks at some of them at a time, in turns: a large drive has thousands.
+    /// Detects open files that were unlinked or replaced: data written to them is lost when this process ends. Checks a few per call,
+    /// round-robin, because a large drive has thousands.
     pub fn what_is_gone(&self) -> Option<String> {
         let open = self.open.borrow();
         let last = self.looked_at.take();
@@ -134,7 +134,7 @@ impl Directory {
                 Ok(info) if info.device != known.0 => Some(format!("{name} is now on a different filesystem")),
                 Ok(_) => Some(format!("{name} was replaced by another file")),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Some(format!("{name} no longer exists")),
-                // Not known: its reads and writes will tell.
+                // Unknown: its reads and writes will show.
                 Err(_) => None,
             })
     }
@@ -161,7 +161,7 @@ impl Directory {
         }
         Ok(())
     }
-    /// The superblocks appear whole, under their names only once written.
+    /// The superblocks appear atomically: they get their names only once written.
     pub async fn finish_format(&self, superblock: &Superblock) -> io::Result<()> {
         for name in SUPERBLOCKS {
             let unfinished = self.path.join(format!("{name}.new"));
@@ -205,7 +205,7 @@ impl Directory {
     pub async fn roots(&self) -> io::Result<Region> {
         self.open_roots(false).await
     }
-    /// Locked as the containers are: what a process that died had under way ends before its lock does.
+    /// Locked like the containers: I/O that a dead process had in flight ends before its lock does.
     async fn open_roots(&self, create: bool) -> io::Result<Region> {
         Ok(Region::new(
             open_locked(&self.runtime, &self.path.join(ROOTS), &writing(create)).await?,
@@ -230,8 +230,8 @@ impl Directory {
         }
         Ok(found)
     }
-    /// Containers are made one after the other, so none lies behind the one that comes next; else that one was there, and if it were made again, it and
-    /// those behind it would be lost for good.
+    /// Containers are created in order, so none may exist after the next one. Otherwise that one existed before, and recreating it would
+    /// permanently lose it and its successors.
     async fn check_last(&self, next: u32, geometry: &Geometry) -> io::Result<()> {
         let entries = self.runtime.list_directory(&self.path).await?;
         let mut behind = (next + 1..geometry.containers()).map(container_name);
@@ -245,7 +245,7 @@ impl Directory {
     }
     /// Makes a container under another name, allocated and flushed, then renamed, then the directory flushed.
     pub async fn make_container(&self, number: u32, length: u64) -> io::Result<Region> {
-        // Open files outlive their mount; a new one would lie on whatever is under it, and be gone when the mount is back.
+        // Open files outlive their mount; a new file would be created under the mount point, and be hidden when the mount returns.
         if self.runtime.info(&self.path)?.device != self.device {
             let text = format!("{} is no longer on the same filesystem: it was unmounted", self.path.display());
             return Err(io::Error::other(text));

@@ -1,7 +1,7 @@
-//! What others leave on a device: filesystems, members of arrays and volume groups, partition tables. Known by the marks that `blkid` and
-//! the kernel know them by.
+//! Recognizes foreign data on a device: filesystems, members of arrays and volume groups, partition tables. Uses the same signatures as
+//! `blkid` and the Linux kernel.
 
-/// A mark, where it lies and what it means.
+/// A mark, where it is stored and what it means.
 const MARKS: [(usize, &[u8], &str); 18] = [
     (0, b"XFSB", "an XFS filesystem"),
     (1080, b"\x53\xef", "an ext2, ext3 or ext4 filesystem"),
@@ -33,10 +33,10 @@ const BOOT_MARK_AT: usize = 510;
 const BOOT_MARK: [u8; 2] = [0x55, 0xaa];
 /// Four partitions of 16 bytes; the fifth byte is the kind.
 const PARTITIONS_AT: usize = 446;
-/// The kind of the one partition that stands for a GPT.
+/// The type of a GPT's protective partition.
 const PROTECTIVE: u8 = 0xee;
 
-/// What begins with these bytes, for people; `None` when they tell nothing.
+/// A description of what begins with these bytes; `None` if they match no signature.
 pub(crate) fn name_mark(start: &[u8]) -> Option<&'static str> {
     let has = |at: usize, mark: &[u8]| start.get(at..).is_some_and(|bytes| bytes.starts_with(mark));
     let known = MARKS.iter().find(|(at, mark, _)| has(*at, mark)).map(|(_, _, name)| *name);
@@ -73,7 +73,7 @@ pub(crate) fn name_leftover(end: &[u8], size_bytes: u64) -> Option<&'static str>
     if [512, 4096].iter().any(|sector| has(size_bytes.saturating_sub(*sector), TABLE)) {
         return Some("the backup of a partition table (GPT)");
     }
-    // Version 0.90 lies in the last whole 64 KiB but one, 1.0 on the last page that is 8 KiB from the end.
+    // Version 0.90 is in the second-to-last aligned 64 KiB, 1.0 on the last page that is 8 KiB from the end.
     let places = [
         (size_bytes & !0xffff).saturating_sub(64 << 10),
         size_bytes.saturating_sub(8 << 10) & !0xfff,

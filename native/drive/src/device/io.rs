@@ -1,4 +1,4 @@
-//! The data under a drive: places to bytes. Segments lie in containers, which are regions of the drive's home.
+//! A drive's data I/O: maps places to bytes. Segments are in containers, which are regions of the drive's location.
 
 use crate::device::location::Location;
 use crate::device::region::Region;
@@ -12,7 +12,7 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Most bytes of one write of zeros: small beside a segment, large enough to cost little.
+/// Maximum size of one write of zeros: small compared with a segment, large enough to be efficient.
 pub(crate) const ZEROS_BYTES: usize = 1 << 20;
 
 /// Containers flushed at the same time. The kernel has some threads of this core for all of its drives, and each flush takes one: a device that
@@ -22,7 +22,7 @@ const FLUSHES: usize = 4;
 /// On a filesystem without space for a container another try is made after this time.
 const GROW_AGAIN: Duration = Duration::from_secs(60);
 
-/// No I/O completed for so long: the device hangs. New requests are refused, or they would pile up in memory. No request lives longer.
+/// If no I/O completes for this long, the device hangs. New requests are refused, or they would pile up in memory. No request lives longer.
 const SILENT_AFTER: Duration = Duration::from_secs(3);
 
 /// The containers of one drive.
@@ -37,12 +37,12 @@ pub(crate) struct DriveIo {
     failed_flushes: Cell<u64>,
     /// After a container that could not be made no other one is tried before this time.
     grow_after: Cell<Instant>,
-    /// Operations under way, and when the device last ended one, or was given the first of them.
+    /// Operations in flight, and when the device last ended one, or was given the first of them.
     asked: Cell<(u32, Instant)>,
     counters: Rc<Counters>,
 }
 
-/// An operation of the device, under way while this lives.
+/// A device operation, in flight while this guard lives.
 struct Asking<'io>(&'io DriveIo);
 
 impl DriveIo {
@@ -62,7 +62,7 @@ impl DriveIo {
             counters,
         })
     }
-    /// Where the drive lies.
+    /// Where the drive is stored.
     pub fn location(&self) -> &Location {
         &self.location
     }
@@ -78,7 +78,7 @@ impl DriveIo {
     pub fn geometry(&self) -> &Geometry {
         &self.geometry
     }
-    /// Segments that lie in existing containers.
+    /// Segments in existing containers.
     pub fn made_segments(&self) -> u32 {
         let made = self.containers.borrow().len() as u32;
         self.geometry.segments_of_container(made).start
@@ -160,8 +160,8 @@ impl DriveIo {
         }
         Ok(buffer)
     }
-    /// How many durable writes and flushes failed so far. Each may have cost whatever was written plainly before it and not flushed yet:
-    /// the device's cache is told of once, and the next flush succeeds as if nothing were missing.
+    /// How many durable writes and flushes have failed. Each may have lost any earlier unflushed write: the device reports a cache loss
+    /// once, and the next flush succeeds as if nothing were missing.
     pub fn failed_flushes(&self) -> u64 {
         self.failed_flushes.get()
     }

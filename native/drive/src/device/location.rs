@@ -1,5 +1,5 @@
-//! Where a drive lies: a directory on a filesystem, or a whole block device. Both hold the same parts (two superblocks, roots, data),
-//! here as regions; nothing above this folder knows which of the two it is.
+//! A drive's location: a directory on a filesystem, or a raw block device. Both hold the same parts (two superblocks, roots, data), here as
+//! regions; nothing above this folder distinguishes them.
 //!
 //! ```text
 //!  part            in a directory          on a device
@@ -10,8 +10,8 @@
 //!  spare           none                    superblock and roots once more, where the last MiB begins
 //!  lock            lock                    the device itself, opened exclusively
 //! ```
-//! All writes to superblocks and roots go to the spare as well, those of a drive without one when it is opened. It is read where the start was
-//! overwritten. Where data reaches into the last MiB, on drives that were formatted before there were spares, it lies at 512 KiB.
+//! All writes to superblocks and roots go to the spare as well, those of a drive without one when it is opened. It is read where the start
+//! was overwritten. Where data reaches into the last MiB, on drives that were formatted before there were spares, it is at 512 KiB.
 
 use crate::device::block_device::BlockDevice;
 use crate::device::directory::Directory;
@@ -119,7 +119,7 @@ impl Location {
     pub fn what_is_gone(&self) -> Option<String> {
         match self {
             Location::Directory(directory) => directory.what_is_gone(),
-            // A device that was taken away answers with errors.
+            // A removed device returns errors.
             Location::BlockDevice(_) => None,
         }
     }
@@ -151,7 +151,7 @@ impl Location {
             Location::BlockDevice(device) => Some(device.data_bytes()),
         }
     }
-    /// Marks that a format is under way, and removes what lies there.
+    /// Marks that a format is in flight, and removes what is stored there.
     pub async fn begin_format(&self) -> io::Result<()> {
         match self {
             Location::Directory(directory) => directory.begin_format().await,

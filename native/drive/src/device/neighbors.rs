@@ -1,9 +1,9 @@
-//! Drives of one node that fail together, because one filesystem or one disk holds them.
+//! Detects drives of one node that share a failure domain: one filesystem or one disk.
 
 use crate::device::options::MountCheck;
 use openlake_io::StorageInfo;
 
-/// A drive and what it lies on.
+/// A drive and its underlying storage.
 #[derive(Clone, Copy)]
 pub struct Neighbor<'a> {
     pub path: &'a str,
@@ -11,8 +11,8 @@ pub struct Neighbor<'a> {
     pub mount_check: MountCheck,
 }
 
-/// What `drive` shares with others of its node, as texts; all that share it are told the same. Plain folders, which are for trials, share a
-/// disk on purpose.
+/// Warnings about what `drive` shares with other drives of its node; all affected drives get the same text. Plain directories, which are
+/// for evaluation, share a disk on purpose.
 pub fn shared_storage(drive: &Neighbor<'_>, all: &[Neighbor<'_>]) -> Vec<String> {
     let is_for_trials = |neighbor: &Neighbor<'_>| neighbor.mount_check == MountCheck::Directory;
     let others = all

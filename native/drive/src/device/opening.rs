@@ -1,4 +1,4 @@
-//! Opening what a drive lies on: locks, what is found there, and errors as people read them.
+//! Opens a drive's location: locks, detection of contents, and error messages.
 
 use crate::health::state::OpenError;
 use openlake_io::{File, OpenOptions, Runtime};
@@ -11,10 +11,10 @@ use std::time::Duration;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 
-/// What lies there.
+/// What a location contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Contents {
-    /// A superblock: a drive of ours, or one that says whose it is.
+    /// A superblock: of this node's drive, or of another one.
     Drive,
     /// Nothing of value.
     Blank,

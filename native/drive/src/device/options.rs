@@ -1,4 +1,4 @@
-//! How a drive is opened.
+//! Options for opening a drive.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ pub enum MountCheck {
 /// What to do with a blank drive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Adoption {
-    /// Refuse it: the slot was filled before, and the configuration does not say that it is to be replaced.
+    /// Refuse it: the slot had a drive before, and the configuration does not ask for a replacement.
     Refuse,
     /// Format it as generation 1, clean: the cluster is being bootstrapped.
     FormatNew,
@@ -49,7 +49,7 @@ pub struct Tuning {
     pub segment_bytes: Option<u32>,
     /// The cleaner works without pause and whatever it gains.
     pub clean_always: Option<bool>,
-    /// A checkpoint is made when so much log was written since the one before.
+    /// A checkpoint is made when this much log was written since the one before.
     pub log_bytes_between_checkpoints: Option<u64>,
     /// Coordinators are answered at once, also on contended keys: then every answer follows from the requests before it alone.
     pub without_contention_queue: Option<bool>,

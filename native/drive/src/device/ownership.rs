@@ -1,4 +1,4 @@
-//! Whose drive it is: what its superblock says, against what the node's configuration expects at this place.
+//! Validates a drive's identity: compares its superblock with what the node's configuration expects at this location.
 
 use crate::device::location::Location;
 use crate::device::opening::opening;
@@ -6,7 +6,7 @@ use crate::device::options::{Adoption, DriveOptions};
 use crate::format::{Superblock, hexadecimal};
 use crate::health::state::OpenError;
 
-/// Finds the superblock, checks that it is ours, and repairs the copies that are not like it, with what else was lost beside them.
+/// Finds and validates the superblock, and repairs copies that differ, together with anything else that was lost there.
 pub(crate) async fn own_superblock(location: &Location, options: &DriveOptions) -> Result<Superblock, OpenError> {
     let path = &options.path;
     let found = location.superblock().await;

@@ -1,5 +1,5 @@
-//! Which of a node's places holds which of its drives. The kernel may name a disk otherwise after each start, and mounts follow such names: so
-//! the list of places says what the node has, and the superblocks say what is what.
+//! Matches a node's drives to its configured paths. Device names can change at each boot, and mounts follow them: so the paths only list
+//! what the node has, and the superblocks identify each drive.
 
 use crate::device::location::Location;
 use crate::device::options::DriveOptions;
@@ -9,7 +9,7 @@ use openlake_io::Runtime;
 use std::path::Path;
 use std::time::Duration;
 
-/// A place that does not say in this time what it holds stays where it is.
+/// A path that cannot be identified within this time keeps its position.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What [`place_drives`] found.
@@ -17,12 +17,12 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub struct Placement {
     /// Texts about drives that are not where the configuration has them.
     pub exchanged: Vec<String>,
-    /// Which drive lies at each drive's place, if any.
+    /// The drive found at each drive's path, if any.
     pub held: Vec<Option<[u8; 16]>>,
 }
 
-/// Gives each drive of a node the place that holds it, with what is configured for that place. Those that are found nowhere get what is left,
-/// their own if it is among that: so a blank one is taken only for a drive that none of the places holds. Says what was exchanged.
+/// Assigns each drive of a node the path that holds it, with that path's configuration. Drives that are not found get the remaining paths,
+/// preferably their own: so a blank disk is used only for a drive that no path holds. Returns what was swapped.
 pub async fn place_drives(runtime: &Runtime, drives: &mut [DriveOptions]) -> Placement {
     let configured = drives.to_vec();
     let found = join_all(configured.iter().map(|drive| superblock_at(runtime, &drive.path))).await;
@@ -68,7 +68,7 @@ pub(crate) fn assign(drives: &[DriveOptions], found: &[Option<Superblock>]) -> V
     let mut places: Vec<Option<usize>> = vec![None; drives.len()];
     for (number, drive) in drives.iter().enumerate() {
         let generation = |place: &usize| found[*place].as_ref().map(|found| found.identity.generation);
-        // Of one that was replaced and its successor the latter; of two copies the one at the right place.
+        // Prefers a successor to the drive that it replaced, and of two copies the one at the configured path.
         let holders = (0..drives.len()).filter(|place| free[*place] && is_at(&found[*place], drive));
         places[number] = holders.max_by_key(|place| (generation(place), *place == number));
         if let Some(place) = places[number] {

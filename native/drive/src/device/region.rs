@@ -1,4 +1,4 @@
-//! A range of a file or device that one part of a drive lies in; offsets count from its start.
+//! The range of a file or device that holds one part of a drive; offsets count from its start.
 
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Durability, File};
@@ -12,11 +12,11 @@ pub(crate) struct Region {
 }
 
 impl Region {
-    /// What lies in `file` from byte `base` on.
+    /// What is stored in `file` from byte `base` on.
     pub fn new(file: File, base: u64) -> Region {
         Region { file, base }
     }
-    /// The file beneath, to be flushed or allocated as a whole.
+    /// The underlying file, for flushing and allocation.
     pub fn file(&self) -> &File {
         &self.file
     }

@@ -1,4 +1,4 @@
-//! What lies on a device: a drive, whole or with its start overwritten, data of others, or nothing of value.
+//! Classifies a device's contents: a drive, intact or with its start overwritten, foreign data, or nothing of value.
 
 use crate::device::block_device::{BlockDevice, FORMAT_MARK, FORMAT_MARK_OFFSET};
 use crate::device::foreign_marks::{is_empty_table, name_leftover, name_mark};
@@ -17,7 +17,7 @@ const SEGMENTS_TRIED: u32 = 64;
 pub(crate) enum Remains {
     /// Zeros, or a format that was interrupted.
     Blank,
-    /// A drive with its start in place, if not whole.
+    /// A drive whose start is present, though possibly damaged.
     Drive,
     /// A drive that has some of its superblocks. In the place of others there is what the text names, worth something or not.
     Overwritten { found: String, is_worthless: bool },
@@ -65,7 +65,7 @@ impl BlockDevice {
         let is_spared = !matches!(self.spare_superblock().await, Ok(None));
         if superblocks > 0 || is_spared {
             let is_worthless = is_worthless(&start);
-            // One copy may have gone bad by itself.
+            // One copy may have been corrupted on its own.
             return Ok(match superblocks > 0 && name_mark(&start.bytes).is_none() {
                 true => Remains::Drive,
                 false => Remains::Overwritten {
@@ -120,7 +120,7 @@ impl BlockDevice {
     }
 }
 
-/// What lies at the start of a device, for people.
+/// Describes the contents of a device's start.
 fn name(start: &Survey) -> String {
     match (name_mark(&start.bytes), start.first_byte()) {
         (Some(name), _) => name.to_owned(),
@@ -129,8 +129,7 @@ fn name(start: &Survey) -> String {
     }
 }
 
-/// Whether what lies at the start of a drive beside its own parts: zeros, pages that cannot be read, or a partition table
-/// without partitions.
+/// Whether the start of a drive holds only its own parts, zeros, unreadable pages, or an empty partition table.
 fn is_worthless(start: &Survey) -> bool {
     let own = [ROOTS_OFFSET..SPARE_BYTES, MIDDLE..MIDDLE + SPARE_BYTES];
     let mut foreign = start.bytes.clone();
@@ -140,7 +139,7 @@ fn is_worthless(start: &Survey) -> bool {
         if is_own || bytes.starts_with(&FORMAT_MARK) {
             bytes.fill(0);
         } else if offset < FORMAT_MARK_OFFSET && Superblock::has_magic(bytes) {
-            // A partition table may lie behind its fields and leave it valid.
+            // A partition table may follow its fields and leave it valid.
             bytes[..SUPERBLOCK_USED_BYTES].fill(0);
         }
     }

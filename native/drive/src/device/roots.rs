@@ -53,7 +53,7 @@ impl Roots {
     }
 }
 
-/// Where a root lies among the others.
+/// Where a root is stored among the others.
 fn root_offset(sequence: u64) -> u64 {
     (sequence % ROOT_SLOTS) * ROOT_BYTES as u64
 }
@@ -72,8 +72,8 @@ async fn read_roots(region: &Region, salt: u64) -> Vec<Root> {
     found
 }
 
-/// Makes two regions of roots know the same newest ones: the spare gets what only the region has, as after a start of an older program, and
-/// the region what only the spare has, as after its start was overwritten. Cut short, it goes on the next time.
+/// Synchronizes the newest roots of two regions: the spare gets what only the region has, as after a start of an older release, and the
+/// region what only the spare has, as after its start was overwritten. If interrupted, it continues the next time.
 pub(crate) async fn match_roots(region: &Region, spare: &Region, salt: u64) -> io::Result<()> {
     let (own, copies) = (read_roots(region, salt).await, read_roots(spare, salt).await);
     let newest = |roots: &[Root]| roots.first().map_or(0, |root| root.sequence);

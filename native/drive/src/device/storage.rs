@@ -1,11 +1,11 @@
-//! What a drive lies on: whether that keeps what it acknowledged, and what people should know before they trust it with data.
+//! Checks a drive's underlying storage: whether it is durable, and which warnings users should see before they store data.
 
 use crate::device::opening::opening;
 use crate::device::options::{DriveOptions, MountCheck};
 use crate::health::state::OpenError;
 use openlake_io::{Filesystem, FilesystemKind, Runtime, StorageInfo};
 
-/// What the kernel says of it, and what follows.
+/// What the Linux kernel reports about it, and the resulting warnings.
 pub(crate) struct Storage {
     pub facts: StorageInfo,
     /// For people to read; the drive serves all the same.
@@ -24,7 +24,7 @@ pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Re
     }
 }
 
-/// Judges what a drive lies on that exists; `is_locked`: other processes are kept out. Whatever that is, its data is there: nothing is refused.
+/// Evaluates the storage of an existing drive; `is_locked`: other processes are excluded. It already holds data, so nothing is refused.
 pub(crate) async fn evaluate(runtime: &Runtime, options: &DriveOptions, is_locked: bool) -> Result<Storage, OpenError> {
     let facts = facts(runtime, options).await?;
     let path = options.path.display();

@@ -1,11 +1,11 @@
-//! The copies of a drive's superblock: which one counts, and making all of them alike.
+//! The copies of a drive's superblock: chooses the valid one, and synchronizes the others.
 
 use crate::device::location::Location;
 use crate::device::roots::match_roots;
 use crate::format::{SUPERBLOCK_COPIES, Superblock, SuperblockError};
 use std::io;
 
-/// What the copies say.
+/// The result of reading the copies.
 pub(crate) struct FoundSuperblock {
     /// The valid copy with the highest sequence. One in a spare counts only where there is no other: it may be that of an earlier drive.
     pub superblock: Superblock,
@@ -16,7 +16,7 @@ pub(crate) struct FoundSuperblock {
 }
 
 impl Location {
-    /// Reads all copies; an error says why none can be used.
+    /// Reads all copies; an error explains why none can be used.
     pub async fn superblock(&self) -> Result<FoundSuperblock, String> {
         let (mut newest, mut copies): (Option<Superblock>, Vec<Option<Superblock>>) = (None, Vec::new());
         for copy in 0..SUPERBLOCK_COPIES {
@@ -36,7 +36,7 @@ impl Location {
         let is_damaged = copies.contains(&None);
         if let Location::BlockDevice(device) = self {
             let spare = match newest.is_some() {
-                // Whatever else lies there is replaced.
+                // Anything else there is replaced.
                 true => device.spare_superblock().await.unwrap_or_default(),
                 false => device.spare_superblock().await?,
             };
@@ -50,8 +50,8 @@ impl Location {
             superblock,
         })
     }
-    /// Brings back what was lost of a drive beside its superblock, and makes the spare's roots the newest ones. Before the superblock itself is
-    /// written: where this is cut short, the next start finds the same.
+    /// Restores what a drive lost along with its superblock, and brings the spare's roots up to date. Runs before the superblock is
+    /// written, so that after an interruption the next start finds the same state.
     pub async fn restore(&self, found: &FoundSuperblock) -> io::Result<()> {
         let Location::BlockDevice(device) = self else { return Ok(()) };
         let Superblock { geometry, salt, .. } = &found.superblock;

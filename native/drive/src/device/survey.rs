@@ -1,10 +1,10 @@
-//! A part of a device as it is read to find out what lies there, page by page where not all of it can be read.
+//! Reads part of a device to identify its contents, page by page if some of it is unreadable.
 
 use crate::format::PAGE_BYTES;
 use openlake_io::File;
 use std::io;
 
-/// So many pages that cannot be read are a device that is broken, not one that lost some of what it was writing.
+/// This many unreadable pages indicate a broken device, not torn writes.
 const MOST_UNREADABLE: usize = 64;
 
 /// Bytes of a device.
@@ -52,7 +52,7 @@ impl Survey {
     pub fn is_zero(&self) -> bool {
         self.first_byte().is_none()
     }
-    /// Where the first byte lies that is not zero, and that byte.
+    /// The offset and value of the first nonzero byte.
     pub fn first_byte(&self) -> Option<(usize, u8)> {
         self.bytes.iter().copied().enumerate().find(|(_, byte)| *byte != 0)
     }

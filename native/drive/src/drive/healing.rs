@@ -1,4 +1,4 @@
-//! The drive as its healer sees it: what it lacks, filling it, and how much those who wait for it suffer from that.
+//! The drive's interface for its healer: what it lacks, filling it, and the impact on foreground latency.
 
 use crate::acceptor::fill::Filling;
 use crate::drive::Drive;
@@ -10,7 +10,7 @@ use futures_util::future::LocalBoxFuture;
 use openlake_io::Instant;
 use std::rc::Rc;
 
-/// Work beside that of a drive's clients, as long as this lives.
+/// Marks background work while this guard lives.
 pub struct BackgroundWork(Rc<Health>);
 
 impl Drop for BackgroundWork {
@@ -20,7 +20,7 @@ impl Drop for BackgroundWork {
 }
 
 impl Drive {
-    /// The floor of all keys; see [`Filling`].
+    /// The minimum ballot of all keys; see [`Filling`].
     pub fn min_ballot(&self) -> Ballot {
         self.parts().acceptor.state().drive_min_ballot
     }
@@ -53,7 +53,7 @@ impl Drive {
             }
         })
     }
-    /// How whole the drive is.
+    /// How much the drive still lacks.
     pub fn heal_progress(&self) -> HealProgress {
         let parts = self.parts();
         let (missed, damaged) = parts.repairs.waiting();
@@ -79,7 +79,7 @@ impl Drive {
             self.parts().acceptor.end_healing().await
         })
     }
-    /// Takes up to `limit` keys that others say this drive missed.
+    /// Takes up to `limit` keys that this drive missed, according to hints.
     pub fn take_missed(&self, limit: usize) -> Vec<Key> {
         self.parts().repairs.take_missed(limit)
     }
@@ -110,13 +110,13 @@ impl Drive {
     pub fn take_lost(&self) -> bool {
         self.parts().repairs.take_lost()
     }
-    /// Work beside that of clients begins, healing for one; it ends when the guard is dropped. Latencies with and without such work
-    /// is compared, see [`Drive::is_strained`].
+    /// Begins background work such as healing; it ends when the guard is dropped. Latencies with and without such work are compared, see
+    /// [`Drive::is_strained`].
     pub fn background_work(&self) -> BackgroundWork {
         self.parts().health.impact.begin_work();
         BackgroundWork(self.parts().health.clone())
     }
-    /// Whether those who wait for the drive wait much longer for all that goes on beside them.
+    /// Whether background work increases foreground latency considerably.
     pub fn is_strained(&self) -> bool {
         self.parts().health.impact.is_high()
     }

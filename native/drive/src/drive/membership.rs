@@ -1,11 +1,11 @@
-//! The drive as its set sees it: whether it may answer, and what it knows of the other slots' drives.
+//! The drive's membership in its set: whether it may answer, and what it knows of the other slots' owners.
 
 use crate::drive::Drive;
 use crate::protocol::{Answer, Ballot, SetView, SlotOwner};
 use futures_util::future::LocalBoxFuture;
 
 impl Drive {
-    /// Lets it answer nothing until it is admitted: it may have been replaced while it was away.
+    /// Lets it answer nothing until it is admitted: it may have been replaced while it was unavailable.
     pub fn hold(&self) {
         self.parts().ownership.set_awaiting_admission(true);
     }
@@ -20,7 +20,7 @@ impl Drive {
     pub fn set_view(&self) -> SetView {
         self.parts().ownership.set_view()
     }
-    /// Remembers what others know of them, durably.
+    /// Durably records what other drives know of the slot owners.
     pub fn learn_slot_owners<'a>(&'a self, round: Ballot, owners: &'a [SlotOwner]) -> LocalBoxFuture<'a, Result<(), Answer>> {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;

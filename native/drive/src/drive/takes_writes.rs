@@ -1,7 +1,7 @@
-//! A drive that failed and is still in its place: whether its device takes writes again.
+//! Probes whether the device of a failed drive accepts writes again.
 //!
-//! Only a start makes such a drive writable: it learns what the device has of the writes that failed, and goes on behind that. But a start that fails
-//! takes from the set what could be read until then. So the device has to show first that it takes writes, at the places that a start writes to.
+//! Only a restart makes such a drive writable: it finds what the device has of the failed writes, and continues after that. But a restart
+//! that fails also ends the reads that the drive still served. So the device must first accept writes at the places that a start writes to.
 
 use crate::drive::Drive;
 use crate::format::{PAGE_BYTES, Place};
@@ -20,7 +20,7 @@ impl Drive {
     }
 }
 
-/// Writes the root once more, and to the end of the segment that the log would go on in, where nothing is needed.
+/// Writes the root once more, and to the end of the segment that the log would continue in, where nothing is needed.
 async fn takes_writes(parts: &Parts) -> bool {
     let next = parts.log.borrow().durable_head().next;
     let last_page = parts.io.geometry().segment_bytes - PAGE_BYTES as u32;

@@ -63,8 +63,8 @@ pub(crate) struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// Writes the header over the first bytes of a batch whose records are in place (`bytes` reaches to `used` at least) and which
-    /// will lie at `place`; returns its crc.
+    /// Writes the header over the first bytes of a batch whose records are in place (`bytes` reaches to `used` at least) and which will be
+    /// stored at `place`; returns its crc.
     pub fn seal(&self, bytes: &mut [u8], place: Place, seed: &DriveSeed) -> u64 {
         let kind = match self.kind {
             BatchKind::Open => 1,
@@ -120,7 +120,7 @@ impl BatchHeader {
         })
     }
 
-    /// Whether `bytes` (from the header on) are this batch at `place`, whole and unharmed; its crc if so.
+    /// Whether `bytes` (from the header on) are this batch at `place` and intact; its crc if so.
     pub fn verify(&self, bytes: &[u8], place: Place, seed: &DriveSeed) -> Option<u64> {
         let stored = u64::from_le_bytes(*bytes.get(CRC_OFFSET..)?.first_chunk()?);
         let computed = checksum(bytes.get(..self.used as usize)?, place, self.generation, seed);

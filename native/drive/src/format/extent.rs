@@ -1,4 +1,4 @@
-//! A run of granules in one segment: where bulk bytes lie.
+//! An extent: a run of granules in one segment that holds bulk bytes.
 
 /// `granules` are counted from 1; the stored form holds one less.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

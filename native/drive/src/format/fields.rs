@@ -1,6 +1,6 @@
 //! Fixed-width little-endian fields, read and written in order.
 //!
-//! Every format of the drive is a run of such fields. A reader never panics: what lies behind the end of the bytes is `None`.
+//! Every format of the drive is a run of such fields. A reader never panics: reading past the end yields `None`.
 
 /// Takes fields off the front of bytes.
 pub(crate) struct FieldReader<'bytes> {

@@ -1,5 +1,4 @@
-//! The page that is written over the first batch of a log segment when it is given back: whatever still lies behind is no part of
-//! the log, and no damage either.
+//! The page that overwrites the first batch of a freed log segment: what follows it is neither part of the log nor damage.
 //!
 //! ```text
 //!  offset bytes field
@@ -17,7 +16,7 @@ use openlake_checksum::crc64_seeded;
 const MAGIC: [u8; 4] = *b"OLFR";
 const CHECKED_BYTES: usize = 16;
 
-/// Says that a segment was given back.
+/// Marks a segment as freed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FreedPage {
     pub segment: u32,

@@ -1,4 +1,4 @@
-//! How a drive's capacity is cut into containers, segments and granules.
+//! How a drive's capacity is divided into containers, segments and granules.
 //!
 //! Segments are the unit of the log and of the classes of space; containers are the files that hold them, made on demand; granules
 //! are the unit of bulk space.
@@ -14,7 +14,7 @@ const LARGEST_CONTAINER_BYTES: u64 = 8 << 30;
 const CONTAINERS: u64 = 64;
 /// Granules are 16 KiB up to this capacity, 64 KiB above, so that the bitmap stays small.
 const SMALL_GRANULE_CAPACITY: u64 = 8 << 40;
-/// Fewer segments leave no room beside the reserve.
+/// Fewer segments leave no room outside the reserve.
 const FEWEST_SEGMENTS: u64 = 16;
 
 /// The cut of one drive; fixed when it is formatted.

@@ -1,4 +1,4 @@
-//! Who a drive is.
+//! A drive's identity.
 
 /// Who a drive is; stored in its superblock.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,5 +1,5 @@
-//! The manifest of a checkpoint: which runs make the index, where the log goes on behind them, and the table of log segments. It
-//! lies in bulk space; a root names its place and checksum.
+//! The checkpoint manifest: the runs of the index, the log position that follows them, and the table of log segments. It is stored in bulk
+//! space; a root holds its place and checksum.
 //!
 //! ```text
 //!  offset bytes field

@@ -1,5 +1,5 @@
-//! Short records that say something of a key without being a version of it: that a version is known to be committed (`settled`), or that
-//! the key's last trace, a collected tombstone, is gone (`drop`).
+//! Marks: short records about a key that are not versions of it. `settled`: a version is known to be committed. `drop`: the key's tombstone
+//! was collected.
 //!
 //! ```text
 //!  offset bytes field
@@ -29,7 +29,7 @@ const MOVED: u8 = 1;
 const SETTLED_TYPE: u8 = 6;
 const DROP_TYPE: u8 = 11;
 
-/// What a mark says.
+/// The type of a mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MarkKind {
     /// The record of this ballot is complete; all below it are superseded.
@@ -96,7 +96,7 @@ impl<'bytes> StoredMark<'bytes> {
     pub fn is_type(kind: u8) -> bool {
         matches!(kind, SETTLED_TYPE | DROP_TYPE)
     }
-    /// Reads the mark at the start of `bytes`; `None` when it is damaged, cut off or says what this version does not know.
+    /// Reads the mark at the start of `bytes`; `None` when it is damaged, truncated or has unknown flags.
     pub fn decode(bytes: &'bytes [u8], salt: u64) -> Option<StoredMark<'bytes>> {
         let mut fields = FieldReader::new(bytes);
         let kind = match fields.byte()? {

@@ -1,4 +1,4 @@
-//! Where something lies on a drive: a segment and an offset in it.
+//! A position on a drive: a segment and an offset in it.
 
 /// Segment number in the upper, offset in bytes in the lower 32 bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

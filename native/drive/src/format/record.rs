@@ -1,10 +1,10 @@
-//! A version of a key as it lies in the log.
+//! The log record of a version of a key.
 //!
 //! ```text
 //!  offset bytes field
 //!       0     1 type               1 publish inline, 2 publish bulk, 4 delete (3, 5, 7 reserved: part, hint, block map; see also
 //!                                  `mark_record`, `state_record`, `segment_open`)
-//!       1     1 flags              1 moved, 2 whole, 4 delete marker (reserved), 8 unconditional, 16 has a base, 32 manifest,
+//!       1     1 flags              1 moved, 2 replicated, 4 delete marker (reserved), 8 unconditional, 16 has a base, 32 manifest,
 //!                                  64 committed: known to be committed when this copy was made
 //!       2     2 key length
 //!       4     4 total              bytes of the record, a multiple of 8
@@ -31,9 +31,9 @@
 //!     144     8 crc                CRC-64/NVME of salt, version, then all from header to block checksums without this field
 //!     152       key, metadata, extents (8 each), block checksums (8 each), payload, zeros to `total`
 //! ```
-//! One checksum per block of `1 << block shift` bytes of the shard, inline or bulk (shift 0: one block). The record does not know
-//! its place: the cleaner copies it elsewhere and only adds to its flags. The versioning block (version 16, newest origin 16, newest
-//! write id 16) will lie between key and metadata. A reader refuses flags that it does not know: they change what the record means.
+//! One checksum per block of `1 << block shift` bytes of the shard, inline or bulk (shift 0: one block). The record does not know its
+//! place: the cleaner copies it elsewhere and only adds to its flags. A reader refuses flags that it does not know: they change what the
+//! record means.
 
 use crate::format::extent::Extent;
 use crate::format::fields::{FieldReader, FieldWriter};

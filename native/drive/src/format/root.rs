@@ -1,5 +1,5 @@
-//! A root: where to begin after a start. Eight slots of 4 KiB, used in turn; the valid one with the highest sequence counts.
-//! On a device the spare has them all again; those that the start lost come back from there.
+//! A root: the entry point for recovery. Eight slots of 4 KiB are used round-robin; the valid one with the highest sequence counts. On a
+//! raw device the spare has copies of all of them, from which lost ones are restored.
 //!
 //! ```text
 //!  offset bytes field
@@ -37,7 +37,7 @@ const CHECKED_BYTES: usize = ROOT_BYTES - 8;
 /// A manifest in more pieces is not written.
 pub(crate) const MANIFEST_EXTENTS_LIMIT: usize = (CHECKED_BYTES - EXTENTS_OFFSET) / 8;
 
-/// Where the manifest of a checkpoint lies.
+/// Where the manifest of a checkpoint is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ManifestPlace {
     pub extents: Vec<Extent>,
@@ -50,7 +50,7 @@ pub(crate) struct ManifestPlace {
 pub(crate) struct Root {
     pub sequence: u64,
     pub clean: bool,
-    /// What lies in the index is not to be trusted.
+    /// The index must not be trusted.
     pub rebuild: bool,
     /// It was lost and is here again from a copy, which may be older than what was lost.
     pub restored: bool,

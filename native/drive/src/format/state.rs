@@ -1,5 +1,4 @@
-//! What the acceptor must know of the drive as a whole; repeated in every root, at the head of every log segment, and in the log
-//! whenever it changes.
+//! The acceptor's drive-wide state; repeated in every root, at the head of every log segment, and in the log whenever it changes.
 //!
 //! ```text
 //!  offset bytes field

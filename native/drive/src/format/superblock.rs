@@ -1,5 +1,5 @@
-//! The superblock: who a drive is and how it is cut up. Of the two copies that every drive has, the valid one with the higher sequence
-//! wins. The one in a device's spare counts where neither is valid, and only at the place where a drive cut like that has its spare.
+//! The superblock: a drive's identity and geometry. Of the two copies that every drive has, the valid one with the higher sequence wins.
+//! The one in a device's spare counts if neither is valid, and only at the position where that geometry has its spare.
 //!
 //! ```text
 //!  offset bytes field
@@ -30,7 +30,7 @@ use crate::format::geometry::Geometry;
 use crate::format::identity::Identity;
 use openlake_checksum::crc64;
 
-/// Bytes of one copy: one page, so that it is written whole or, torn, fails its checksum.
+/// Bytes of one copy: one page, so that a write is either complete or fails its checksum.
 pub(crate) const SUPERBLOCK_BYTES: usize = 4096;
 /// Copies of the superblock.
 pub(crate) const SUPERBLOCK_COPIES: usize = 2;

@@ -1,9 +1,9 @@
-//! How much those who wait for the drive suffer from what it does for itself (cleaning, merging, checkpoints).
+//! Measures the impact of background work (cleaning, merging, checkpoints) on foreground latency.
 //!
-//! The 99th percentile of durable writes and of reads from the device is followed twice: over all of them, and over those during which
-//! the drive did nothing for itself. Where the first is over twice the second, the drive's own work has to rest more. Each percentile is one
-//! number that moves a step up with every sample above it and a 99th of that down with every other, so it stands where one sample in a
-//! hundred is above (stochastic approximation of a quantile: Robbins and Monro, 1951; here in the logarithm).
+//! The 99th percentile of durable writes and of reads from the device is tracked twice: over all of them, and over those during which no
+//! background work ran. Where the first is over twice the second, background work is throttled more. Each percentile is one number that
+//! moves a step up with every sample above it and a 99th of that down with every other, so it settles where one sample in a hundred is
+//! above (stochastic approximation of a quantile: Robbins and Monro, 1951; here in the logarithm).
 
 use openlake_io::Instant;
 use std::cell::Cell;
@@ -11,9 +11,9 @@ use std::cell::Cell;
 /// One step up, as a factor.
 const UP: f64 = 0.2;
 const DOWN: f64 = UP / 99.0;
-/// Fewer samples say nothing.
+/// Fewer samples are not significant.
 const ENOUGH: u64 = 200;
-/// So much higher than in calm is too high.
+/// Maximum ratio to the latency without background work.
 const TOO_HIGH: f64 = 2.0;
 
 /// What a request waits for.
@@ -47,7 +47,7 @@ impl Tail {
 /// The latencies of one drive's foreground.
 #[derive(Default)]
 pub(crate) struct BackgroundImpact {
-    /// Pieces of the drive's own work under way.
+    /// Pieces of the drive's own work in flight.
     working: Cell<u32>,
     /// Pieces begun so far.
     begun: Cell<u64>,
@@ -60,7 +60,7 @@ pub(crate) struct BackgroundImpact {
 #[derive(Clone, Copy)]
 pub(crate) struct Wait {
     start: Instant,
-    /// Nothing was under way, and so much had been begun.
+    /// If no background work was in flight: how much had been started.
     calm: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! One count.
+//! A counter.
 
 use std::cell::Cell;
 

@@ -1,4 +1,4 @@
-//! What a drive counts.
+//! A drive's counters.
 
 use crate::health::counter::Counter;
 use crate::health::latency::Latency;

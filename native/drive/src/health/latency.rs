@@ -1,5 +1,4 @@
-//! How long the device takes: counts by upper bounds that double, so that a quantile is right within a factor of two and adding costs
-//! nothing worth naming.
+//! A histogram of device latency. Bucket bounds double, so a quantile is accurate within a factor of two, and recording is cheap.
 
 use crate::health::counter::Counter;
 use openlake_io::Instant;
@@ -58,7 +57,7 @@ impl LatencySnapshot {
     pub fn count(&self) -> u64 {
         self.buckets.iter().sum()
     }
-    /// The bound below which the share `quantile` (0 to 1) of the operations lies; `None` without any.
+    /// The upper bound of the `quantile` (0 to 1); `None` without samples.
     pub fn quantile(&self, quantile: f64) -> Option<Duration> {
         let wanted = (self.count() as f64 * quantile).ceil() as u64;
         let mut seen = 0;

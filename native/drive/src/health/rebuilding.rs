@@ -1,7 +1,7 @@
-//! A drive that is still being opened while the node and its other drives work: its index is rebuilt, or its device is slow.
+//! A drive that is still opening while the node and its other drives serve: its index is being rebuilt, or its device is slow.
 //!
-//! Until that is done the drive answers nothing, which its set counts as no answer: lost state is unknown, and here even the floors are.
-//! What it does say from the start is who it is, and a boot number that it never had before.
+//! Until then the drive fails all requests, which its set counts as no answer: lost state is unknown, including the minimum ballots. From
+//! the start it reports only its identity and a new boot number.
 
 use crate::health::Health;
 use crate::health::state::OpenError;
@@ -21,10 +21,10 @@ pub struct RebuildProgress {
     pub segments: u64,
 }
 
-/// Where a drive stands between being found and serving.
+/// A drive's progress between being found and serving.
 #[derive(Default)]
 pub(crate) struct Rebuilding {
-    /// It is under way beside other work, or has failed: the drive serves nothing.
+    /// The rebuild is running in the background, or has failed: the drive serves nothing.
     closed_to_all: Cell<bool>,
     /// How it ended.
     ended: RefCell<Option<Result<(), OpenError>>>,
@@ -42,7 +42,7 @@ impl Rebuilding {
         self.closed_to_all.set(true);
         self.boot.set(self.boot.get().max(boot));
     }
-    /// So many segments are about to be read, the newest of which was written in run `boot`.
+    /// Announces the number of segments to read, the newest of which was written in run `boot`.
     pub fn note_survey(&self, segments: usize, boot: u32) {
         let mut progress = self.progress.get();
         progress.segments += segments as u64;
@@ -63,7 +63,7 @@ impl Rebuilding {
         *self.ended.borrow_mut() = Some(result);
         self.changed.notify();
     }
-    /// Lets others work now and then while the index is rebuilt beside them. Fails where the drive was closed meanwhile.
+    /// Yields periodically during an index rebuild. Fails if the drive was closed meanwhile.
     pub async fn step(&self, runtime: &Runtime, health: &Health) -> Result<(), String> {
         self.records.set(self.records.get() + 1);
         if self.progress().is_none() || !self.records.get().is_multiple_of(STEP_RECORDS) {

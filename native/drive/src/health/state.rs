@@ -1,4 +1,4 @@
-//! How a drive is, and why it could not be opened.
+//! The states of a drive, and errors of opening it.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ pub enum DriveState {
     Failed(String),
 }
 
-/// Why an operator should look at a drive. The text says more.
+/// Why an operator should look at a drive. The text has the details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Concern {
     /// Parts of its log are unreadable.
@@ -47,7 +47,7 @@ pub enum OpenError {
     Foreign(String),
     /// Another process holds it.
     Busy(String),
-    /// Its contents cannot be used; the text says what was expected.
+    /// Its contents cannot be used; the text explains what was expected.
     Damaged(String),
     /// It has no root: it ended before it wrote its first one, or all are damaged.
     Rootless(String),

@@ -9,8 +9,8 @@
 //!      16       entries: shared, suffix length, value length (varints), suffix of the key, value
 //!    used       restarts: 2 bytes each, where an entry with nothing shared begins; zeros to whole pages
 //! ```
-//! An entry's key starts with the first `shared` bytes of the key before; every 16th key is whole, so that a search may start there.
-//! A block has 4 KiB, or, where a single row is larger, as many pages as that takes.
+//! An entry's key starts with the first `shared` bytes of the key before; every 16th key is stored in full as a restart point. A block has
+//! 4 KiB, or, where a single row is larger, as many pages as that takes.
 
 use crate::format::{PAGE_BYTES, round_to_page};
 use crate::index::varint::{put_varint, take_bytes, take_length};
@@ -90,7 +90,7 @@ impl BlockBuilder {
         self.last_key.truncate(shared);
         self.last_key.extend_from_slice(suffix);
     }
-    /// Appends the block, which will lie at `offset` of its run, to `target`, and starts the next; bytes appended, whole pages.
+    /// Appends the block, which will be stored at `offset` of its run, to `target`, and starts the next; bytes appended, whole pages.
     pub fn finish(&mut self, seed: RunSeed, offset: u64, target: &mut Vec<u8>) -> usize {
         let start = target.len();
         let used = HEADER_BYTES + self.entries.len();
@@ -120,7 +120,7 @@ pub(crate) struct Block {
     restarts: usize,
 }
 
-/// Where a walk through a block stands: the entry behind `next` is not looked at yet.
+/// A cursor in a block: the entry at `next` has not been decoded yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BlockPosition {
     next: usize,
@@ -129,11 +129,11 @@ pub(crate) struct BlockPosition {
 }
 
 impl BlockPosition {
-    /// The key stood at.
+    /// The current key.
     pub fn key(&self) -> &[u8] {
         &self.key
     }
-    /// Its value, where it lies.
+    /// The current value, borrowed from the block.
     pub fn value_in<'block>(&self, block: &'block Block) -> &'block [u8] {
         block.bytes.get(self.value.clone()).unwrap_or_default()
     }
@@ -153,7 +153,7 @@ impl Block {
         }
         Block::parse(bytes)
     }
-    /// Takes bytes whose checksum is known to be right.
+    /// Takes bytes whose checksum is already verified.
     pub fn parse(bytes: Bytes) -> Option<Block> {
         let used = u32::from_le_bytes(*bytes.get(8..)?.first_chunk()?) as usize;
         let restarts = usize::from(u16::from_le_bytes(*bytes.get(12..)?.first_chunk()?));
@@ -168,14 +168,14 @@ impl Block {
         let at = self.bytes.get(self.used + number * 2..)?.first_chunk()?;
         Some(usize::from(u16::from_le_bytes(*at))).filter(|at| (HEADER_BYTES..self.used).contains(at))
     }
-    /// Stands before the first entry.
+    /// A position before the first entry.
     pub fn start(&self) -> BlockPosition {
         BlockPosition {
             next: HEADER_BYTES,
             ..BlockPosition::default()
         }
     }
-    /// Whether the walk stands at the last entry, or behind it.
+    /// Whether the position is at or past the last entry.
     pub fn is_last(&self, position: &BlockPosition) -> bool {
         position.next >= self.used
     }
@@ -198,7 +198,7 @@ impl Block {
         position.next = start + value;
         Some(true)
     }
-    /// Stands at the first entry whose key is `key` or above. `Some(false)`: there is none.
+    /// Moves to the first entry whose key is `key` or above. `Some(false)`: there is none.
     pub fn seek(&self, key: &[u8], position: &mut BlockPosition) -> Option<bool> {
         let (mut low, mut high) = (0, self.restarts);
         // The last restart whose key is at most `key`, or the first one.
@@ -213,8 +213,8 @@ impl Block {
         position.next = if self.restarts == 0 { self.used } else { self.restart(low)? };
         self.pass(key, position)
     }
-    /// Goes on from a whole key to the first entry at or above `key`. What an entry shares with the one before mostly says how it stands to
-    /// `key`, so that keys need not be put together on the way.
+    /// Advances from a restart point to the first entry at or above `key`. The length of the shared prefix usually decides how an entry
+    /// compares to `key`, so keys need not be assembled on the way.
     fn pass(&self, key: &[u8], position: &mut BlockPosition) -> Option<bool> {
         // Of the entry before: its length, and how much of it is like `key`, which is above.
         let (mut length, mut alike) = (0, 0);

@@ -1,6 +1,6 @@
-//! The rows of a range that the runs do not have as they are now: a walk over the rows in memory that may jump.
+//! A seekable cursor over the rows of a range that changed since the runs were written.
 //!
-//! Clean rows lie between them, perhaps very many, and cost a look at the map each. So the walk goes only as far as its caller asks.
+//! Many clean rows may be in between, and each costs a map access. So the cursor advances only as far as its caller asks.
 
 use crate::index::resident::{Index, row_state};
 use crate::index::slot::RowState;
@@ -15,7 +15,7 @@ use std::ops::Bound;
 const MOST_AHEAD: usize = 32;
 const FIRST_AHEAD: usize = 2;
 
-/// Stands at a changed row, or behind some keys that have none.
+/// Positioned at a changed row, or past some keys that have none.
 pub(crate) struct ChangedRows<'index> {
     index: &'index Index,
     space: (u64, Space),
@@ -62,11 +62,11 @@ impl<'index> ChangedRows<'index> {
         }
         self.rows.front().copied()
     }
-    /// Goes on behind that row.
+    /// Moves past that row.
     pub fn advance(&mut self) {
         self.rows.pop_front();
     }
-    /// Goes on at `name`, if that lies ahead.
+    /// Moves to `name`, if that is ahead.
     pub fn skip_to(&mut self, name: &[u8]) {
         while self.rows.pop_front_if(|(key, _)| key.name < *name).is_some() {}
         if self.rows.is_empty() && !self.is_over && self.seen.is_none_or(|seen| seen.name < *name) {
@@ -74,8 +74,7 @@ impl<'index> ChangedRows<'index> {
             self.ahead = FIRST_AHEAD;
         }
     }
-    /// Touches each row some steps before its turn. Rows lie all over memory, and a processor waits for many of them at once as patiently
-    /// as for one.
+    /// Prefetches each row some steps early. Rows are scattered in memory, and a CPU overlaps many cache misses.
     fn look_ahead(&mut self) {
         let index = self.index;
         for _ in 0..self.ahead {

@@ -1,4 +1,4 @@
-//! When the next checkpoint is due. Those who need one ask here; the task that makes them looks here.
+//! Tracks when the next checkpoint is due. Components request one here; the checkpoint task waits here.
 
 use crate::signal::Signal;
 use std::cell::Cell;
@@ -32,7 +32,7 @@ impl CheckpointDue {
     pub fn retry(&self) {
         self.is_wanted.set(true);
     }
-    /// So many bytes of log were written.
+    /// This many bytes of log were written.
     pub fn note_log(&self, bytes: usize) {
         self.log_bytes.set(self.log_bytes.get() + bytes as u64);
     }

@@ -1,4 +1,4 @@
-//! Letting go of rows that the runs have, when memory is short: CLOCK over the keys in their order.
+//! Evicts clean rows when memory is short: CLOCK over the keys in their order.
 
 use crate::index::resident::{Index, row_state};
 use crate::index::slot::RowState;
@@ -77,7 +77,7 @@ impl Index {
         if !victims.is_empty() {
             self.looked_in_vain = 0;
         }
-        // Twice around: what was in use has had its chance. Where nearly all is pinned, not every caller searches.
+        // Two sweeps give rows in use their second chance. If nearly all are pinned, not every caller searches.
         let in_vain = self.looked_in_vain > self.order.len() * 2;
         self.evict_at = if in_vain { used + self.limit_bytes / 256 } else { 0 };
         victims.iter().for_each(|key| self.let_go(key));

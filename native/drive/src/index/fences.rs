@@ -1,4 +1,5 @@
-//! Which block of a run may hold a key: for every block the shortest bytes that part it from the block before, all in memory.
+//! Fence pointers, which find the block of a run that may hold a key: for every block the shortest bytes that separate it from the previous
+//! one, all in memory.
 //!
 //! ```text
 //!  per block, in order (varints):
@@ -48,7 +49,7 @@ impl Fences {
         };
         Some((u64::from(start) * PAGE_BYTES as u64, (end - start) as usize * PAGE_BYTES))
     }
-    /// The one block that may hold `key`; `None` when it lies before all of them.
+    /// The one block that may hold `key`; `None` when it sorts before all of them.
     pub fn find(&self, key: &[u8]) -> Option<usize> {
         let (mut low, mut high) = (0, self.len());
         while low < high {

@@ -1,8 +1,7 @@
 //! A filter: answers "certainly not in this run" for nearly all keys that are not, without a read.
 //!
-//! A Bloom filter cut into blocks of one cache line (Putze, Sanders, Singler: "Cache-, Hash- and Space-Efficient Bloom Filters",
-//! 2007): a key's seven bits all lie in one block of 512, so that a question costs one miss of the processor's cache. 10 bits a key
-//! give about 1 % of wrong "perhaps".
+//! A Bloom filter divided into blocks of one cache line (Putze, Sanders, Singler: "Cache-, Hash- and Space-Efficient Bloom Filters", 2007):
+//! a key's seven bits are all in one block of 512, so that a lookup costs one CPU cache miss. 10 bits a key give about 1 % false positives.
 //!
 //! ```text
 //!  bytes field
@@ -74,7 +73,7 @@ impl Filter {
             bytes.extend_from_slice(&word.to_le_bytes());
         }
     }
-    /// The inverse of [`Filter::encode`]; `None` when the bytes are no whole number of blocks, or none.
+    /// The inverse of [`Filter::encode`]; `None` when the bytes are not a whole number of blocks, or none.
     pub fn decode(bytes: &[u8]) -> Option<Filter> {
         let (blocks, rest) = bytes.as_chunks::<FILTER_BLOCK_BYTES>();
         let words = |block: &[u8; FILTER_BLOCK_BYTES]| {

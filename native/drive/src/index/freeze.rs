@@ -1,6 +1,6 @@
 //! A checkpoint's view of the rows in memory: all changes up to one instant, while work goes on.
 //!
-//! The freeze itself ends an epoch and is done. Then the frozen rows are encoded step by step; one that changes before its turn is
+//! The freeze itself ends an epoch and is done. Then the frozen rows are encoded step by step; one that changes before it is reached is
 //! encoded first (copy on write), so the run holds every row as of the freeze.
 
 use crate::index::resident::{Index, row_state};
@@ -17,7 +17,7 @@ pub(crate) struct FrozenRows {
     freeze: u64,
     rows: u64,
     after: Option<Key>,
-    /// What the unresolved markers will say, in order.
+    /// The values of the unresolved markers, in order.
     markers: Vec<(Key, bool)>,
 }
 

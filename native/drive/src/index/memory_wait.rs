@@ -1,8 +1,8 @@
-//! The wait of writers where too many changed rows are in memory.
+//! Backpressure on writers when too many changed rows are in memory.
 //!
-//! Whatever is in the runs as well is let go when the index's budget is used up; rows that changed stay until a checkpoint has written them. A
-//! quarter of the budget full of those asks for a checkpoint; as much again may change while it is written; then writers that would change further
-//! rows wait for it. Checkpoint and marks never wait for memory, and the cleaner does not where it makes the space that a checkpoint needs, so
+//! Clean rows are evicted when the index's budget is used up; rows that changed stay until a checkpoint has written them. A quarter of the
+//! budget full of those asks for a checkpoint; as much again may change while it is written; then writers that would change further rows
+//! wait for it. Checkpoint and marks never wait for memory, and the cleaner does not where it makes the space that a checkpoint needs, so
 //! the wait ends as soon as the device works.
 
 use crate::index::open_index::OpenIndex;
@@ -17,11 +17,11 @@ const ROWS_SHARE: usize = 4;
 const LEAST_ROWS_BYTES: usize = 64 << 10;
 /// Whatever happens, those who wait look again.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
-/// Where checkpoints fail, a writer waits so long at most.
+/// Where checkpoints fail, a writer waits this long at most.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl OpenIndex {
-    /// Rows that changed may take so much before a checkpoint is due.
+    /// Rows that changed may take this much before a checkpoint is due.
     fn rows_limit_bytes(&self) -> usize {
         (self.borrow().limit_bytes() / ROWS_SHARE).max(LEAST_ROWS_BYTES)
     }

@@ -1,4 +1,4 @@
-//! A walk through several runs at once, in key order; of a key that several have, the newest run's value.
+//! A merging cursor over several runs, in key order; for a key in several runs, the newest value wins.
 
 use crate::device::io::DriveIo;
 use crate::index::run::{Run, RunError};
@@ -6,16 +6,16 @@ use crate::index::run_cursor::RunCursor;
 use bytes::Bytes;
 use std::rc::Rc;
 
-/// Stands at an entry or behind the last one. Removed keys (empty values) are given like all others.
+/// Positioned at an entry or past the last one. Removed keys (empty values) are given like all others.
 pub(crate) struct MergeCursor {
     /// Newest run first.
     sources: Vec<RunCursor>,
-    /// Sources that stand at an entry, by key, those of one key newest first; the next one last.
+    /// Sources that are at an entry, by key, those of one key newest first; the next one last.
     order: Vec<usize>,
 }
 
 impl MergeCursor {
-    /// Stands at the first key at or above `from`. `runs`: newest first. Every run is read in steps of at most `read_limit_bytes`.
+    /// Starts at the first key at or above `from`. `runs`: newest first. Every run is read in steps of at most `read_limit_bytes`.
     pub async fn seek(runs: &[Rc<Run>], io: &DriveIo, from: &[u8], read_limit_bytes: usize) -> Result<MergeCursor, RunError> {
         let seeks = runs.iter().map(|run| RunCursor::seek(run.clone(), io, from, read_limit_bytes));
         let mut cursor = MergeCursor {
@@ -25,20 +25,20 @@ impl MergeCursor {
         (0..cursor.sources.len()).for_each(|source| cursor.insert(source));
         Ok(cursor)
     }
-    /// The key stood at; `None` behind the last one.
+    /// The current key; `None` past the last one.
     pub fn key(&self) -> Option<&[u8]> {
         self.front().and_then(RunCursor::key)
     }
-    /// The value stood at; empty: the key was removed.
+    /// The current value; empty: the key was removed.
     pub fn value(&self) -> Bytes {
         self.front().map_or_else(Bytes::new, RunCursor::value)
     }
-    /// The same, where it lies.
+    /// The same, borrowed.
     pub fn value_in_place(&self) -> &[u8] {
         self.front().map_or(&[], RunCursor::value_in_place)
     }
-    /// Goes to the next key where that is simple, as it mostly is: no other run has the key stood at, and the run stood in has another in
-    /// the same block. `Ok(false)`: nothing was done, [`MergeCursor::advance`] has to.
+    /// Fast path to the next key: no other run has the current key, and the current run has another in the same block. `Ok(false)`: nothing
+    /// was done, use [`MergeCursor::advance`].
     pub fn advance_at_once(&mut self) -> Result<bool, RunError> {
         let Some(first) = self.order.last().copied() else {
             return Ok(false);

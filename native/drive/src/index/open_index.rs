@@ -1,4 +1,4 @@
-//! The index of an open drive: brings rows into memory, notes what cannot be read, and tells when changed rows have to be written out.
+//! The index of an open drive: loads rows, records read failures, and signals when changed rows must be written.
 //!
 //! Decisions are made in memory alone, in one step; the caller loads the row first.
 
@@ -32,7 +32,7 @@ pub(crate) struct OpenIndex {
     runs_bytes: Cell<u64>,
     /// A part is lost: the index has to be rebuilt from the log.
     is_damaged: Cell<bool>,
-    /// A root says so.
+    /// A root records that.
     is_damage_reported: Cell<bool>,
     pub due: CheckpointDue,
     /// Wakes the merges.
@@ -73,8 +73,8 @@ impl OpenIndex {
         let limit_bytes = self.borrow().limit_bytes() as u64;
         drop(self.index.replace(Index::new(limit_bytes)));
     }
-    /// Makes the index in memory answer for `key`: afterwards, until the next await, `index.get(key)` is the truth. Does not wait when
-    /// the row is in memory, nor when no run has it by its filter. `Failed`: the drive cannot say what it knows of this key.
+    /// Makes the index in memory answer for `key`: afterwards, until the next await, `index.get(key)` is the truth. Does not wait when the
+    /// row is in memory, nor when no run has it by its filter. `Failed`: the drive cannot determine its state of this key.
     pub async fn load(&self, key: &Key) -> Result<(), Answer> {
         if self.borrow().is_resident(key) {
             return Ok(());
@@ -121,8 +121,8 @@ impl OpenIndex {
             other => format!("{other:?}"),
         })
     }
-    /// Reads the rows of `keys` ahead, many at a time; an error says why that fails. With little memory some may be gone again afterwards: before a
-    /// row is changed, [`OpenIndex::load`] makes sure of it.
+    /// Reads the rows of `keys` ahead, many at a time; an error explains why that fails. With little memory some may be gone again
+    /// afterwards: before a row is changed, [`OpenIndex::load`] makes sure of it.
     pub async fn load_all(&self, keys: impl Iterator<Item = Key>) -> Result<(), String> {
         let keys: Vec<Key> = keys.collect();
         let loads = keys.iter().map(|key| self.load_or_explain(key));
@@ -150,7 +150,7 @@ impl OpenIndex {
         self.borrow_mut().keep_block(name, &block);
         Ok(block)
     }
-    /// A part of the index cannot be used: what it said is unknown, which is not the same as absent.
+    /// Part of the index is unusable: its contents are unknown, which is not the same as absent.
     pub fn fail(&self, error: &RunError) -> Answer {
         self.health.counters.errors.add(1);
         let text = format!("{error}; the index must be rebuilt");
@@ -168,7 +168,7 @@ impl OpenIndex {
     pub fn set_damaged(&self) {
         self.is_damaged.set(true);
     }
-    /// Whether it has to be and no root says so yet; from now on one does.
+    /// Whether a rebuild is needed and no root records that yet; the caller writes one.
     pub fn report_damage(&self) -> bool {
         self.is_damaged.get() && !self.is_damage_reported.replace(true)
     }

@@ -1,4 +1,4 @@
-//! The way through those blocks of one run that were read.
+//! A cursor over those blocks of one run that were read.
 
 use crate::index::block::{Block, BlockPosition};
 use crate::index::run::{Run, RunError};
@@ -12,14 +12,14 @@ pub(super) struct Part {
     pub blocks: Vec<Block>,
 }
 
-/// Stands at an entry, before what was not read, or behind the run.
+/// Positioned at an entry, before unread blocks, or past the run.
 pub(super) struct PartWalk<'piece> {
     part: &'piece Part,
-    /// Which of the blocks it stands in.
+    /// The current block.
     at: usize,
     block: Option<&'piece Block>,
     position: BlockPosition,
-    /// Nothing is known from here on, if it stands in no block.
+    /// Nothing is known from here on, if the cursor is in no block.
     unread: Option<Vec<u8>>,
 }
 
@@ -33,7 +33,7 @@ pub(super) enum Position<'walk> {
 }
 
 impl<'piece> PartWalk<'piece> {
-    /// Stands nowhere yet.
+    /// A cursor without a position.
     pub fn new(part: &'piece Part) -> PartWalk<'piece> {
         PartWalk {
             part,
@@ -43,7 +43,7 @@ impl<'piece> PartWalk<'piece> {
             unread: None,
         }
     }
-    /// What it stands at.
+    /// The current position.
     pub fn position(&self) -> Position<'_> {
         match (self.block, &self.unread) {
             (Some(block), _) => Position::Entry(self.position.key(), self.position.value_in(block)),
@@ -58,7 +58,7 @@ impl<'piece> PartWalk<'piece> {
             None => self.unread.as_deref(),
         }
     }
-    /// Whether it stands at an entry.
+    /// Whether it is at an entry.
     pub fn is_at_entry(&self) -> bool {
         self.block.is_some()
     }
@@ -93,7 +93,7 @@ impl<'piece> PartWalk<'piece> {
     fn number(&self) -> usize {
         self.part.numbers.get(self.at).copied().unwrap_or_default()
     }
-    /// Stands at the first entry at or above `key` from a block on.
+    /// Moves to the first entry at or above `key` from a block on.
     fn enter(&mut self, first: usize, key: &[u8]) -> Result<(), RunError> {
         let Part { run, numbers, blocks } = self.part;
         (self.block, self.unread) = (None, None);

@@ -17,10 +17,10 @@ pub(crate) struct Piece {
     pub rows: usize,
 }
 
-/// Where a walk stands.
+/// The position of a walk.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Next<'walk> {
-    /// At a key and its value, the newest run's; an empty one says that the key was removed.
+    /// At a key and its value, the newest run's; an empty one means that the key was removed.
     Row(&'walk [u8], &'walk [u8]),
     /// What the runs have from this key on was not read.
     Unread(&'walk [u8]),
@@ -45,7 +45,7 @@ impl Piece {
             rows: plan.rows,
         })
     }
-    /// A walk that stands at the first key at or above `from`, and ends before `to`.
+    /// A walk that starts at the first key at or above `from`, and ends before `to`.
     pub fn walk<'piece>(&'piece self, from: &[u8], to: &'piece [u8]) -> Result<PieceWalk<'piece>, RunError> {
         let mut walk = PieceWalk {
             walks: self.parts.iter().map(PartWalk::new).collect(),
@@ -69,7 +69,7 @@ pub(crate) struct PieceWalk<'piece> {
 }
 
 impl PieceWalk<'_> {
-    /// Where it stands.
+    /// The current position.
     pub fn next(&self) -> Next<'_> {
         let first = self.order.last().and_then(|first| self.walks.get(*first));
         match first.map(PartWalk::position) {
@@ -78,7 +78,7 @@ impl PieceWalk<'_> {
             _ => Next::End,
         }
     }
-    /// Goes to the next key, if it stands at one.
+    /// Goes to the next key, if it is at one.
     pub fn advance(&mut self) -> Result<(), RunError> {
         let Some(first) = self.order.pop() else { return Ok(()) };
         // Older values of the same key go with it.
@@ -87,7 +87,7 @@ impl PieceWalk<'_> {
         }
         self.step(first)
     }
-    /// Goes to the first key at or above `key`, if that lies ahead.
+    /// Goes to the first key at or above `key`, if that is ahead.
     pub fn skip_to(&mut self, key: &[u8]) -> Result<(), RunError> {
         while let Some(walk) = self.order.pop_if(|walk| key_of(&self.walks, *walk) < Some(key)) {
             self.seek(walk, key)?;

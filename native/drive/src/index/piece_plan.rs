@@ -1,8 +1,8 @@
-//! Which blocks of which runs hold the next rows of a range. Pure: fences say it, and they are in memory.
+//! Plans which blocks of which runs hold the next rows of a range. Pure: it uses only the fence pointers, which are in memory.
 //!
 //! Blocks are taken in the order of their fences, over all runs, until they hold about as many rows as are wanted. Of a common prefix only
-//! the block is taken where it begins and the one where it ends: a fence tells where its block's first key parts from the key before, so
-//! one that is longer than a common prefix says that this began earlier.
+//! the block is taken where it begins and the one where it ends: a fence shows where its block's first key diverges from the key before, so
+//! one that is longer than a common prefix proves that this began earlier.
 
 use crate::format::PAGE_BYTES;
 use crate::index::run::{BLOCKS_READ_OVER, Run};
@@ -20,7 +20,7 @@ pub(crate) struct Wanted<'keys> {
     pub from: &'keys [u8],
     /// Exclusive.
     pub to: &'keys [u8],
-    /// About so many.
+    /// About this many.
     pub rows: usize,
     /// Of keys that are alike up to the first delimiter behind the prefix only the first one is wanted, or none if there is no delimiter.
     pub prefix: &'keys [u8],
@@ -53,12 +53,12 @@ struct Track<'runs> {
 }
 
 impl<'runs> Track<'runs> {
-    /// Has the block that `from` may lie in.
+    /// Has the block that `from` may be stored in.
     fn new(run: &'runs Run, from: &[u8]) -> Track<'runs> {
         let first = run.block_of(from).filter(|_| !run.ends_before(from));
         let next = match first {
             Some(first) => first + 1,
-            // All of its keys lie behind, or before.
+            // All of its keys sort after it, or before.
             None if run.ends_before(from) => run.blocks(),
             None => 0,
         };
@@ -75,10 +75,10 @@ impl<'runs> Track<'runs> {
     }
 }
 
-/// The plan; it has the block of each run that `from` may lie in.
+/// The plan; it has the block of each run that `from` may be stored in.
 pub(super) fn plan_piece(runs: &[Rc<Run>], wanted: &Wanted<'_>) -> PiecePlan {
     let mut tracks: Vec<Track<'_>> = runs.iter().map(|run| Track::new(run, wanted.from)).collect();
-    // Of the first blocks half lies before `from`, by and large.
+    // On average, half of the first blocks precedes `from`.
     let (mut parts, mut bytes) = (0, 0);
     for track in &tracks {
         for block in &track.blocks {

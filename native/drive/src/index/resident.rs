@@ -45,13 +45,13 @@ pub(crate) struct Index {
     pub(super) frozen_rows: u64,
     /// Memory of the rows that a checkpoint is writing. One that changes meanwhile counts as dirty too: an image of it is kept.
     pub(super) frozen_bytes: usize,
-    /// Where eviction goes on.
+    /// Where eviction continues.
     pub(super) hand: Option<Key>,
     /// The runs know of unresolved rows that no queue in memory holds, or will when this epoch is installed.
     pub(super) unresolved_elsewhere: Option<u64>,
     /// Rows that a copy of their trace is on its way for; they stay.
     pub(super) traces_on_their_way: BTreeSet<Key>,
-    /// It found nothing to let go; it tries again when so much memory is used.
+    /// It found nothing to let go; it tries again when this much memory is used.
     pub(super) evict_at: usize,
     /// Rows that it looked at since it last found one.
     pub(super) looked_in_vain: usize,
@@ -69,7 +69,7 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    /// An empty index that shall take about `limit_bytes` of memory. Rows that no checkpoint has taken up are kept whatever it says.
+    /// An empty index with a budget of about `limit_bytes`. Rows that no checkpoint has written are kept regardless.
     pub fn new(limit_bytes: u64) -> Index {
         let most = usize::try_from(limit_bytes).unwrap_or(usize::MAX) / SLOT_OVERHEAD_BYTES;
         Index {
@@ -155,7 +155,7 @@ impl Index {
         let clean = |slot: &&Slot| row_state(slot.epoch, self.frozen, self.installed) != RowState::Dirty;
         self.rows.get(key).filter(clean).map_or(0, |slot| slot.bytes)
     }
-    /// Whether the row of a key is in memory, even if it says nothing.
+    /// Whether the row of a key is in memory, even if it is empty.
     pub fn holds(&self, key: &Key) -> bool {
         self.rows.contains_key(key)
     }
@@ -216,7 +216,7 @@ impl Index {
         let changed = self.unweighed.as_ref().and_then(|key| self.rows.get(key));
         changed.map_or(self.keys, |slot| recount(self.keys, slot.counts, slot.holds_record()))
     }
-    /// The number as a checkpoint remembered it.
+    /// The number as a checkpoint recorded it.
     pub fn set_keys(&mut self, keys: u64) {
         self.keys = keys;
     }
@@ -262,7 +262,7 @@ impl Index {
         self.blocks
             .set_limit((share * 2).saturating_sub(self.pinned_bytes).clamp(share / 8, share));
     }
-    /// A run says of this key, which is in memory, that it is unresolved.
+    /// A run marks this resident key as unresolved.
     pub fn set_marked(&mut self, key: &Key) {
         if let Some(slot) = self.rows.get_mut(key) {
             slot.marked = true;
@@ -272,7 +272,7 @@ impl Index {
     pub fn has_unresolved_elsewhere(&self) -> bool {
         self.unresolved_elsewhere.is_some()
     }
-    /// Says so, of rows as they are now.
+    /// Records that, for the rows as they are now.
     pub fn note_unresolved_elsewhere(&mut self) {
         self.unresolved_elsewhere = Some(self.epoch);
     }
@@ -299,7 +299,7 @@ fn recount(keys: u64, before: bool, now: bool) -> u64 {
     }
 }
 
-/// How a row stamped `epoch` stands.
+/// The state of a row stamped `epoch`.
 pub(super) fn row_state(epoch: u64, frozen: Option<u64>, installed: u64) -> RowState {
     if epoch <= installed {
         RowState::Clean

@@ -114,8 +114,8 @@ pub(crate) fn shared_extents(entries: &[Rc<Entry>], extents: &[Extent]) -> Optio
     sets.find(|set| set.is_at(extents)).cloned()
 }
 
-/// Appends what an answer says of a row, straight from its bytes. `None`: the bytes are no row. `Some(false)`: nothing, as the key was
-/// removed, or only the trace of a collected tombstone is left.
+/// Appends a row's state for an answer, straight from its bytes. `None`: the bytes are malformed. `Some(false)`: nothing, because the key
+/// was removed, or only the trace of a collected tombstone is left.
 pub(crate) fn put_stored_state(target: &mut Vec<u8>, value: &[u8], drive_min_ballot: Ballot, dirty: Option<Ballot>) -> Option<bool> {
     if value.is_empty() {
         return Some(false);

@@ -12,9 +12,9 @@ use crate::volume::blob::Blob;
 use bytes::{Bytes, BytesMut};
 use std::{fmt, io};
 
-/// A block is given up after so many reads: an index is long to rebuild.
+/// A block is given up after this many reads: an index is long to rebuild.
 const ATTEMPTS: u32 = 3;
-/// So many blocks that nobody needs are read where that saves another read.
+/// This many blocks that nobody needs are read where that saves another read.
 pub(super) const BLOCKS_READ_OVER: usize = 7;
 
 /// Why a run cannot be used.
@@ -44,7 +44,7 @@ impl From<io::Error> for RunError {
 /// An immutable run. Its space is given back when the last holder is gone: running reads count.
 pub(crate) struct Run {
     pub blob: Blob,
-    /// How many merges lie behind it: 0 for one that a checkpoint wrote.
+    /// The number of merges that produced it: 0 for one that a checkpoint wrote.
     pub level: u8,
     seed: RunSeed,
     entries: u64,
@@ -153,7 +153,7 @@ impl Run {
     pub fn block_from(&self, key: &[u8]) -> usize {
         self.fences.find(key).unwrap_or(0)
     }
-    /// The block that may hold a key, filter or not; `None`: it lies before all.
+    /// The block that may hold a key, filter or not; `None`: it sorts before all.
     pub fn block_of(&self, key: &[u8]) -> Option<usize> {
         self.fences.find(key)
     }
@@ -226,7 +226,7 @@ impl Run {
     }
 }
 
-/// `length` bytes from `at` on out of pieces that follow each other; copied only if they lie in several.
+/// `length` bytes from `at` on out of pieces that follow each other; copied only if they span several.
 fn cut(pieces: &[Bytes], mut at: usize, length: usize) -> Option<Bytes> {
     let mut joined = BytesMut::new();
     for piece in pieces {

@@ -1,4 +1,4 @@
-//! A walk through one run in key order, reading ahead.
+//! A cursor over one run in key order, with read-ahead.
 
 use crate::device::io::DriveIo;
 use crate::index::block::{Block, BlockPosition};
@@ -10,10 +10,10 @@ use std::rc::Rc;
 /// The first read of a walk, which may be short.
 const FIRST_READ_BYTES: usize = 16 << 10;
 
-/// Stands at an entry or behind the last one.
+/// Positioned at an entry or past the last one.
 pub(crate) struct RunCursor {
     run: Rc<Run>,
-    /// Read and not passed yet; the walk stands in the first.
+    /// Read and not yet passed; the cursor is in the first.
     blocks: VecDeque<Block>,
     next_block: usize,
     position: BlockPosition,
@@ -23,7 +23,7 @@ pub(crate) struct RunCursor {
 }
 
 impl RunCursor {
-    /// Stands at the first key at or above `from`. Reads grow up to `read_limit_bytes` each.
+    /// Starts at the first key at or above `from`. Reads grow up to `read_limit_bytes` each.
     pub async fn seek(run: Rc<Run>, io: &DriveIo, from: &[u8], read_limit_bytes: usize) -> Result<RunCursor, RunError> {
         let mut cursor = RunCursor {
             next_block: run.block_from(from),
@@ -44,21 +44,21 @@ impl RunCursor {
         }
         Ok(cursor)
     }
-    /// The key stood at; `None` behind the last one.
+    /// The current key; `None` past the last one.
     pub fn key(&self) -> Option<&[u8]> {
         self.at_entry.then(|| self.position.key())
     }
-    /// The value stood at; it shares the memory of its block.
+    /// The current value; it shares the memory of its block.
     pub fn value(&self) -> Bytes {
         let block = self.blocks.front().filter(|_| self.at_entry);
         block.map_or_else(Bytes::new, |block| self.position.value(block))
     }
-    /// The same, where it lies.
+    /// The same, borrowed.
     pub fn value_in_place(&self) -> &[u8] {
         let block = self.blocks.front().filter(|_| self.at_entry);
         block.map_or(&[], |block| self.position.value_in(block))
     }
-    /// Whether the block stood in has another entry.
+    /// Whether the current block has another entry.
     pub fn has_more_here(&self) -> bool {
         let block = self.blocks.front().filter(|_| self.at_entry);
         block.is_some_and(|block| !block.is_last(&self.position))
@@ -72,7 +72,7 @@ impl RunCursor {
         self.at_entry = found.ok_or_else(|| self.damaged())?;
         Ok(self.at_entry)
     }
-    /// Goes on in the next block.
+    /// Continues in the next block.
     pub async fn enter_next(&mut self, io: &DriveIo) -> Result<(), RunError> {
         loop {
             self.blocks.pop_front();

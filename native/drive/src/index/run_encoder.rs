@@ -1,4 +1,4 @@
-//! Makes the bytes of a run of keys and values that come in order. Pure: the caller writes the bytes.
+//! Encodes sorted keys and values as a run. Pure: the caller writes the bytes.
 
 use crate::format::{PAGE_BYTES, round_to_page};
 use crate::index::block::{BlockBuilder, RunSeed, common_prefix};
@@ -15,8 +15,8 @@ pub(crate) struct RunEncoder {
     fence: Vec<u8>,
     fences: Fences,
     filter: Filter,
-    /// Of the keys that the filter has not taken in yet. Each of them misses the processor's cache, and many misses at once cost little more
-    /// than one.
+    /// Of the keys that the filter has not taken in yet. Each of them misses the CPU's cache, and many misses at once cost little more than
+    /// one.
     hashes: Vec<KeyHash>,
     entries: u64,
     /// The last key before the special ones, once one of these came.
@@ -26,7 +26,7 @@ pub(crate) struct RunEncoder {
     bytes: Vec<u8>,
 }
 
-/// What a finished run is beside its bytes.
+/// A finished run's metadata.
 pub(crate) struct EncodedRun {
     pub footer: RunFooter,
     pub fences: Fences,
@@ -51,7 +51,7 @@ impl RunEncoder {
             bytes: Vec::new(),
         }
     }
-    /// Adds an entry; its key is above all before. An empty value says that the key was removed.
+    /// Adds an entry; its key is above all before. An empty value means that the key was removed.
     pub fn push(&mut self, key: &[u8], value: &[u8]) {
         debug_assert!(self.entries == 0 || self.block.last_key() < key, "keys of a run rise");
         if self.last_plain.is_none() && is_special(key) {
@@ -61,7 +61,7 @@ impl RunEncoder {
             self.finish_block();
         }
         if self.block.is_empty() {
-            // The first bytes that tell the key from the one before.
+            // The shortest prefix that distinguishes the key from the previous one.
             let needed = match self.entries {
                 0 => key.len(),
                 _ => common_prefix(self.block.last_key(), key) + 1,

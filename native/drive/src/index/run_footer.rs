@@ -1,4 +1,4 @@
-//! A run: sorted keys and values that never change, newest run wins. This is its last page, which says where everything is.
+//! A run: immutable sorted keys and values; the newest run wins. This is its footer, the last page, which locates its sections.
 //!
 //! ```text
 //!  data blocks, whole pages each | fences | filter | zeros to a page | footer

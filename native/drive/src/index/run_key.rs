@@ -6,7 +6,7 @@
 //!      1 space
 //!        name
 //! ```
-//! Behind all keys of objects lie the special ones, of bucket u64::MAX, an id that no bucket has. Their "space" says what they are:
+//! After all keys of objects come the special ones, of bucket u64::MAX, an id that no bucket has. Their "space" is their type:
 //!
 //! ```text
 //!  bytes field
@@ -73,7 +73,7 @@ pub(crate) fn name_in(bytes: &[u8], bucket: u64, space: Space) -> Option<&[u8]> 
     bytes.strip_prefix(&bucket.to_be_bytes())?.strip_prefix(&[space as u8])
 }
 
-/// Whether a key is no object's; it lies behind all that are.
+/// Whether a key is special; these sort after all keys of objects.
 pub(crate) fn is_special(bytes: &[u8]) -> bool {
     bytes.starts_with(&SPECIAL)
 }

@@ -30,8 +30,8 @@ impl RunWriter {
             level,
         }
     }
-    /// Adds an entry without writing; call [`RunWriter::write_out`] every now and then. Keys rise (see `run_key`); an empty value
-    /// says that the key was removed.
+    /// Adds an entry without writing; call [`RunWriter::write_out`] periodically. Keys rise (see `run_key`); an empty value means that the
+    /// key was removed.
     pub fn push(&mut self, key: &[u8], value: &[u8]) {
         self.encoder.push(key, value);
     }

@@ -1,4 +1,4 @@
-//! A row in memory, and how it stands to the runs.
+//! A row in memory, and whether it has changed since the runs were written.
 
 use crate::index::row_codec::encode_row;
 use crate::protocol::Key;
@@ -6,8 +6,7 @@ use crate::versions::{Entry, Row};
 use std::cell::Cell;
 use std::rc::Rc;
 
-/// Counted for each row beside its versions: key and slot in the table, which is half empty in the middle, key and stamp in the order, the
-/// name's allocation.
+/// Overhead per row: key and slot in the table, which is half empty on average, key and stamp in the order, the name's allocation.
 pub(super) const SLOT_OVERHEAD_BYTES: usize = (size_of::<Key>() + size_of::<Slot>()) * 3 / 2 + size_of::<(Key, u64)>() * 3 / 2 + 32;
 
 /// One row of the table.
@@ -57,7 +56,7 @@ impl Slot {
     /// Whether nothing but the table refers to what it holds, and no task waits for it.
     pub fn is_idle(&self) -> bool {
         let row = &self.row;
-        // A floor without a version is a promise, and lives here only.
+        // A minimum ballot without a version is a promise, and exists only in memory.
         let is_written = !row.entries().is_empty() || row.trace().is_some() || row.is_empty();
         let is_idle = |entry: &Rc<Entry>| entry.is_durable() && Rc::strong_count(entry) == 1;
         is_written && row.entries().iter().all(is_idle) && !self.is_shard_held_elsewhere()

@@ -1,4 +1,4 @@
-//! The counts of buckets as the rest of the drive meets them.
+//! The index's interface to the usage counts of buckets.
 
 use crate::index::resident::Index;
 use crate::index::run::Run;
@@ -25,7 +25,7 @@ impl Index {
     pub fn uncounted_runs(&self) -> Option<Rc<Vec<Rc<Run>>>> {
         self.usage.uncounted.clone()
     }
-    /// So much is in them.
+    /// Adds the usage that was counted in the runs.
     pub fn add_counted(&mut self, counted: BucketUsages) {
         self.usage.uncounted = None;
         for (bucket, usage) in counted {

@@ -1,8 +1,8 @@
 //! What each bucket uses, counted as rows change.
 //!
-//! The counts follow the rows: a checkpoint keeps them as of its freeze, and a replay of the log changes them as it changes rows. So they are
-//! exact after every start. Programs of the first release keep none. After a checkpoint of theirs, what the runs hold is counted once in the
-//! background, while changes add up beside it.
+//! The counts follow the rows: a checkpoint keeps them as of its freeze, and a replay of the log changes them as it changes rows. So they
+//! are exact after every start. 0.1.0 keeps none. After one of its checkpoints, what the runs hold is counted once in the background, while
+//! changes are added up separately.
 
 use crate::index::run::Run;
 use crate::protocol::{BucketUsage, Key, LOCAL_BUCKET};

@@ -127,7 +127,7 @@ pub(super) fn put_version(bytes: &mut Vec<u8>, entry: &Entry, before: Option<&Rc
 /// A version read from bytes.
 pub(super) struct StoredVersion<'value> {
     pub flags: u16,
-    /// Without its metadata, which stays where it lies.
+    /// Without its metadata, which is not copied.
     pub head: Head,
     pub metadata: &'value [u8],
     place: Place,

@@ -1,8 +1,8 @@
-//! What lies behind the end of a segment that the log left early.
+//! Abandoned batches: data after the end of a segment that the log left early.
 //!
-//! A write that the device reported as failed may have reached the medium all the same. The log went on in the next segment, whose open
-//! batch names the end before that write, and by this word alone it does not count: in itself it continues the log without fault. So the
-//! word must not go before it is gone, too.
+//! A write that the device reported as failed may still have reached the medium. It looks like a valid continuation of the log, and is
+//! excluded only because the next segment's open batch names an earlier end. So that open batch must not be freed before the abandoned
+//! batch is gone.
 
 use crate::device::io::DriveIo;
 use crate::format::{DriveSeed, PAGE_BYTES, Place, Predecessor};
@@ -17,7 +17,7 @@ pub(crate) async fn named_by(io: &DriveIo, seed: DriveSeed, segment: u32) -> Opt
     Some((found.header.generation, open.predecessor?))
 }
 
-/// Where a batch lies, or may lie, that would continue the log behind an end if no open batch named that end.
+/// The position of a batch that would continue the log after an end if no open batch named that end.
 pub(crate) async fn abandoned_behind(io: &DriveIo, seed: DriveSeed, end: &Predecessor) -> Option<Place> {
     let mut reader = SegmentReader::with_read_ahead(io, seed, end.segment, PAGE_BYTES);
     if end.end as usize + PAGE_BYTES > io.geometry().segment_bytes as usize {

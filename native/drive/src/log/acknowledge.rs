@@ -1,4 +1,4 @@
-//! What becomes of writes: acknowledged in log order, or, after an error, written into the next segment instead.
+//! Completion of log writes: acknowledged in log order, or, after an error, rewritten to the next segment.
 
 use crate::format::{BatchKind, LogEnd};
 use crate::log::append::{Log, Outcome};
@@ -50,7 +50,7 @@ impl<E> Log<E> {
             !decided
         });
     }
-    /// Whether a write failed and no other is under way: time for [`Log::relocate`] or [`Log::fail`].
+    /// Whether a write failed and no other is in flight: time for [`Log::relocate`] or [`Log::fail`].
     pub fn is_stuck(&self) -> bool {
         self.failing && !self.failed && self.zeroing.is_none() && self.in_flight.iter().all(|flight| flight.outcome != Outcome::Pending)
     }

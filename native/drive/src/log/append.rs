@@ -17,7 +17,7 @@ use std::task::Waker;
 
 /// More in flight gains nothing on drives that flush; fewer leaves the device idle between completions.
 const IN_FLIGHT_LIMIT: usize = 4;
-/// A batch this large leaves beside others; smaller ones wait and grow.
+/// A batch this large is written while others are in flight; smaller ones wait and grow.
 const WORTH_A_WRITE_BYTES: usize = 64 << 10;
 /// Closed batches waiting for a write; beyond this the callers wait.
 const CLOSED_LIMIT: usize = 4;
@@ -50,7 +50,7 @@ pub(crate) struct Log<E> {
     pub(super) head: LogEnd,
     /// Behind all acknowledged batches.
     pub(super) durable_head: LogEnd,
-    /// What the next segment's open record will say.
+    /// The state for the next segment's open record.
     pub(super) state: AcceptorState,
     pub(super) open: OpenBatch<E>,
     /// Whether the open batch holds something, or is itself, waited for.
@@ -167,11 +167,11 @@ impl<E> Log<E> {
     pub fn ready_segments(&self) -> usize {
         self.ready.len()
     }
-    /// What later segments' open records say; the caller appends the record of the change itself.
+    /// Sets the state for later segments' open records; the caller appends the record of the change itself.
     pub fn set_state(&mut self, state: AcceptorState) {
         self.state = state;
     }
-    /// Whether a record of `bytes` can be appended now (a failed log takes none, and says so at once), in the segment in use or, where
+    /// Whether a record of `bytes` can be appended now (a failed log takes none, and reports that at once), in the segment in use or, where
     /// it `may_roll`, in the next one.
     pub fn has_room(&self, bytes: usize, may_roll: bool) -> bool {
         if self.failed {
@@ -272,7 +272,7 @@ impl<E> Log<E> {
         self.head.crc = sealed.crc;
         self.closed.push_back(sealed);
     }
-    /// Goes on in the next segment; false when no segment is ready to follow that one.
+    /// Continues in the next segment; false when no segment is ready to follow that one.
     pub fn roll(&mut self) -> bool {
         if self.zeroing == Some(self.head.next) {
             return false;

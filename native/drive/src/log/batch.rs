@@ -32,7 +32,7 @@ pub(crate) struct SealedBatch<E> {
     pub next: u32,
 }
 
-/// Where and in which order a batch will lie.
+/// Where and in which order a batch will be stored.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BatchPosition {
     pub kind: BatchKind,

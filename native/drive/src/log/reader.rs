@@ -1,7 +1,7 @@
-//! Reading batches of one segment, through a window of bytes.
+//! Reads the batches of one segment, with read-ahead.
 //!
-//! A page that cannot be read says nothing of what is on it, unlike one that holds no batch; the reader keeps both apart. Around a bad
-//! page it reads in small steps: one sector must cost neither what lies before it, nor a long wait for the device again and again.
+//! An unreadable page may hold anything, unlike one without a batch; the reader distinguishes them. Around a bad page it reads in small
+//! steps: one sector must cost neither the data before it nor repeated long waits for the device.
 
 use crate::device::io::DriveIo;
 use crate::format::{BatchHeader, DriveSeed, FreedPage, PAGE_BYTES, Place};
@@ -13,7 +13,7 @@ const READ_AHEAD_BYTES: usize = 4 << 20;
 
 /// An error may pass; one that comes so often in a row stays.
 const TRIES: usize = 3;
-/// Around a page that cannot be read the window is divided by this until it fits in between.
+/// Around an unreadable page the read-ahead is divided by this until it fits.
 const STEP_DOWN: usize = 8;
 
 /// A batch found at a place.
@@ -42,7 +42,7 @@ impl<'io> SegmentReader<'io> {
     pub fn new(io: &'io DriveIo, seed: DriveSeed, segment: u32) -> Self {
         SegmentReader::with_read_ahead(io, seed, segment, READ_AHEAD_BYTES)
     }
-    /// A reader that reads so many bytes at once, or what a batch takes.
+    /// A reader that reads this many bytes at once, or what a batch takes.
     pub fn with_read_ahead(io: &'io DriveIo, seed: DriveSeed, segment: u32, read_ahead_bytes: usize) -> Self {
         SegmentReader {
             read_ahead_bytes,
@@ -55,7 +55,7 @@ impl<'io> SegmentReader<'io> {
             error: None,
         }
     }
-    /// `length` bytes at `offset`, both whole pages; `None` when they lie outside the segment or cannot be read.
+    /// `length` bytes at `offset`, both whole pages; `None` when they are outside the segment or cannot be read.
     async fn fill(&mut self, offset: usize, length: usize) -> Option<()> {
         let end = offset.checked_add(length)?;
         let segment_bytes = self.io.geometry().segment_bytes as usize;
@@ -89,7 +89,7 @@ impl<'io> SegmentReader<'io> {
                     self.error = Some(error);
                     return None;
                 }
-                // A bad page in the window.
+                // A bad page in the read-ahead range.
                 Err(_) => self.step_bytes = (ahead / STEP_DOWN).next_multiple_of(PAGE_BYTES),
             }
         };
@@ -103,7 +103,7 @@ impl<'io> SegmentReader<'io> {
         let start = offset.wrapping_sub(self.start);
         buffer.get(start..start.saturating_add(length)).unwrap_or(&[])
     }
-    /// The whole, unharmed batch at `offset`, if there is one. Whether it belongs to the log is the caller's question. `None` with
+    /// The intact batch at `offset`, if there is one. The caller decides whether it belongs to the log. `None` with
     /// [`SegmentReader::take_error`]: there may be one, but it cannot be read.
     pub async fn batch(&mut self, offset: usize) -> Option<FoundBatch> {
         self.error = None;

@@ -1,13 +1,13 @@
 //! Recovery: the longest valid prefix of the log, and what was damaged inside it.
 //!
-//! Batches are read in order, following `next` at a segment's end. At the first invalid batch, where sequence `s` was expected, the
-//! log ends, unless something proves that this batch had been acknowledged: a later batch of the same segment with
-//! `acknowledged >= s`, or a successor's open batch that names a later end. Then it is damage: reading goes on behind it, and the
-//! drive may no longer say of any key that it never had it.
+//! Batches are read in order, following `next` at a segment's end. At the first invalid batch, where sequence `s` was expected, the log
+//! ends, unless something proves that this batch had been acknowledged: a later batch of the same segment with `acknowledged >= s`, or a
+//! successor's open batch that names a later end. Then it is damage: reading continues after it, and the drive may no longer claim of any
+//! key that it never had it.
 //!
-//! A page that cannot be read is judged like one that holds no batch, with two differences. It says nothing while the device answers
-//! nothing else either: then nothing is concluded at all. And where the log ends before it without proof, it may have held a promise
-//! (see [`Recovered::unreadable_end`]).
+//! A page that cannot be read is treated like one that holds no batch, with two differences. It proves nothing while the device answers
+//! nothing else either: then nothing is concluded at all. And where the log ends before it without proof, it may have held a promise (see
+//! [`Recovered::unreadable_end`]).
 
 use crate::device::io::DriveIo;
 use crate::format::{
@@ -29,17 +29,17 @@ pub(crate) enum LogStart {
 /// A batch, if one was found; why none was, if it could not be read.
 type Looked = (Option<FoundBatch>, Option<io::Error>);
 
-/// Takes in what the log says, in log order.
+/// Consumes the log's records in order.
 pub(crate) trait Replay {
-    /// Of a log that is read as a whole: how many segments it has, and the highest boot number that they name.
+    /// For a full scan of the log: its number of segments, and the highest boot number that they name.
     fn survey(&mut self, _segments: usize, _boot: u32) {}
-    /// The log goes on in this segment.
+    /// The log continues in this segment.
     fn enter(&mut self, segment: u32, generation: u64);
     /// The records of one batch. An error ends the reading: what the records belong to cannot be found.
     async fn batch(&mut self, records: Vec<(LogRecord<'_>, Found)>) -> Result<(), String>;
 }
 
-/// What a log says.
+/// The result of recovering a log.
 pub(crate) struct Recovered {
     /// Where it ends.
     pub head: LogEnd,
@@ -48,8 +48,8 @@ pub(crate) struct Recovered {
     pub segments: usize,
     /// Texts about what was found damaged.
     pub damage: Vec<String>,
-    /// What lies behind the end cannot be read. Most likely it was under way when the power was cut; if it was acknowledged and went
-    /// bad since, nothing on the drive tells so.
+    /// The data after the end is unreadable. Most likely it was in flight at a power cut; if it was acknowledged and corrupted later,
+    /// nothing on the drive shows that.
     pub unreadable_end: bool,
 }
 

@@ -1,8 +1,8 @@
-//! Reading a log of which no checkpoint knows where it begins: every segment that ever was opened and not used for something else
-//! since, in the order in which they were opened.
+//! Reads a log without a checkpoint that marks its start: every segment that was opened and not reused since, in the order in which they
+//! were opened.
 //!
-//! Segments given up long ago are among them; what they say is superseded by what newer ones say. Each batch speaks for itself (its
-//! checksum ties it to place and generation); only the last segment ends where a log ends.
+//! Segments freed long ago are among them; newer ones supersede their records. Each batch is self-validating (its checksum ties it to place
+//! and generation); only the last segment has a regular end.
 
 use crate::device::io::DriveIo;
 use crate::format::{AcceptorState, DriveSeed, LogEnd, PAGE_BYTES, SegmentOpen};
@@ -10,8 +10,8 @@ use crate::log::reader::{SegmentReader, given_back};
 use crate::log::recover::{Recovered, Replay, Walk, opening};
 use std::collections::{BTreeMap, HashSet};
 
-/// The segments in which anything lived at a checkpoint: another one of an earlier generation may have been given back, and what its
-/// bytes still say of the log is void, whatever was written over its start.
+/// The segments with live records at a checkpoint: any other one of an earlier generation may have been freed, and its remaining bytes are
+/// void, whatever overwrote its start.
 pub(crate) struct KnownSegments {
     /// Generation of the segment in use at the checkpoint.
     pub generation: u64,
@@ -53,8 +53,8 @@ pub(crate) async fn newest_generation(io: &DriveIo, seed: DriveSeed) -> u64 {
     newest
 }
 
-/// Reads all that is there and hands it to `replay`, oldest segment first. `state`: the acceptor's, if no segment is found. `known`: as
-/// the newest manifest says it, if one is readable.
+/// Reads all that is there and hands it to `replay`, oldest segment first. `state`: the acceptor's, if no segment is found. `known`: from
+/// the newest manifest, if one is readable.
 pub(crate) async fn salvage<R: Replay>(
     io: &DriveIo,
     seed: DriveSeed,
@@ -81,7 +81,7 @@ pub(crate) async fn salvage<R: Replay>(
         };
         opened.insert(found.header.generation, first);
     }
-    // A segment whose first batch is damaged is known by the one that came after it, unless it says itself that it was given back.
+    // A segment whose first batch is damaged is identified by its successor, unless it is marked as freed.
     let mut headless: BTreeMap<u64, (u32, u32)> = BTreeMap::new();
     for predecessor in opened.values().filter_map(|first| first.open.predecessor) {
         let reused = opened.values().any(|first| first.segment == predecessor.segment);

@@ -1,14 +1,13 @@
-//! Looking for batches behind a place in the log where none can be read: it is the log's end, or damage.
+//! Searches for batches after an unreadable place in the log, to distinguish the log's end from damage.
 
 use crate::format::PAGE_BYTES;
 use crate::log::reader::{FoundBatch, SegmentReader};
 use crate::log::recover::{Replay, Unfollowed, Walk};
 
 impl<R: Replay> Walk<'_, R> {
-    /// The first whole batch from `from` on, if it or a later one proves the batch `expected` to have been acknowledged.
+    /// The first intact batch from `from` on, if it or a later one proves the batch `expected` to have been acknowledged.
     ///
-    /// Behind its end nothing of a log is to be found, so a start after a crash mostly finds nothing, up to the segment's end: nothing else
-    /// tells how long the damage may be.
+    /// After a crash the search usually finds nothing up to the segment's end, but nothing else bounds the length of the damage.
     pub(super) async fn proof(
         &self,
         reader: &mut SegmentReader<'_>,
@@ -31,7 +30,7 @@ impl<R: Replay> Walk<'_, R> {
         Ok(None)
     }
 
-    /// The first whole batch of a generation, with a sequence above `expected`, between two offsets.
+    /// The first intact batch of a generation, with a sequence above `expected`, between two offsets.
     pub(super) async fn next_batch(
         &self,
         reader: &mut SegmentReader<'_>,

@@ -70,7 +70,7 @@ impl LogWriter {
     pub fn borrow_mut(&self) -> RefMut<'_, Log<Effect>> {
         self.log.borrow_mut()
     }
-    /// Tells the writer that a batch may leave.
+    /// Notifies the writer that a batch is ready.
     pub fn wake(&self) {
         if !self.has_work.replace(true) {
             self.woken.notify();
@@ -80,7 +80,7 @@ impl LogWriter {
     pub fn end(&self) {
         self.woken.notify();
     }
-    /// Issues writes as long as the drive is open. Requests of one turn of the executor gather in one batch first.
+    /// Issues writes as long as the drive is open. Requests of one iteration of the executor gather in one batch first.
     pub async fn run<Owner: LogOwner>(self: Rc<LogWriter>, owner: Rc<Owner>) {
         while !self.health.is_closed() {
             let is_woken = || (self.has_work.get() || self.health.is_closed()).then_some(());
@@ -138,7 +138,7 @@ impl LogWriter {
             self.health.fail(text);
         }
     }
-    /// Waits until a batch is durable; otherwise the answer that says why it will not be.
+    /// Waits until a batch is durable; otherwise the answer that explains why it will not be.
     pub async fn durable(&self, ordinal: u64) -> Result<(), Answer> {
         let decided = poll_fn(|context| {
             let mut log = self.log.borrow_mut();

@@ -31,7 +31,7 @@ impl LogWriter {
         log.segments_ahead().find(|segment| busy && !zeroed.contains(segment))
     }
     async fn write_zeros(&self, segment: u32) {
-        // The first page last: it may say that the segment was given back, which holds for what lies behind it.
+        // The first page last: it may mark the segment as freed, which covers the data after it.
         let segment_bytes = self.io.geometry().segment_bytes;
         let mut offsets: Vec<u32> = (0..segment_bytes).step_by(ZEROS_BYTES).collect();
         offsets.rotate_left(1);

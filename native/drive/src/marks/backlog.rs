@@ -1,6 +1,6 @@
-//! The walk through what the runs say to be unresolved. Memory holds some of it; while a member of the set is away there may be any number, so
-//! rows of all others are let go like any row. The runs mark them, and those marks are walked through, round and round and a batch at a time,
-//! when what is in memory is done.
+//! Iterates over the unresolved keys in the runs. While a member of the set is unavailable there may be any number, so memory holds only
+//! some and the others are evicted like any row. The runs mark them, and those markers are scanned cyclically, a batch at a time, when the
+//! resident ones are done.
 
 use crate::index::{MergeCursor, RunError, SpecialKey, decode_special_key, special_range_start, unresolved_key};
 use crate::marks::Marks;
@@ -61,7 +61,7 @@ impl Marks {
         let from = match from {
             Some(key) => unresolved_key(&key),
             None => {
-                // Those that are let go from now on say so again.
+                // Rows evicted from now on set the flag again.
                 self.index.borrow_mut().begin_look_elsewhere();
                 special_range_start()
             }

@@ -1,4 +1,4 @@
-//! Commit marks: known at once, logged lazily (protocol.md, "Commit marks"), as `settled` records that ride along with other traffic.
+//! Commit marks: known at once, logged lazily (protocol.md, "Commit marks"), as `settled` records that are piggybacked on other traffic.
 
 use crate::format::{MarkKind, MarkParts, Place, mark_bytes};
 use crate::marks::Marks;
@@ -15,7 +15,7 @@ const IDLE_DELAY: Duration = Duration::from_millis(500);
 const MARK_ROOM_BYTES: usize = 4096;
 
 impl Marks {
-    /// Holds marks back until [`Marks::release`]: what is told meanwhile is known only then.
+    /// Defers marks until [`Marks::release`]: those that arrive meanwhile apply only then.
     pub fn hold(&self) {
         self.waiting.borrow_mut().held += 1;
     }
@@ -145,7 +145,7 @@ impl Marks {
         log.set_last_effect(bytes, Effect::Marked(mark));
         Ok(())
     }
-    /// A mark is durable at `place`: it lives as long as its row stands at the same version and nothing else says so.
+    /// A mark is durable at `place`: it is live as long as its row stays at the same version and no other record carries it.
     pub fn note_mark(&self, entry: &Entry, place: Place, sequence: u64) {
         let bytes = mark_bytes(&entry.key) as u64;
         let mut index = self.index.borrow_mut();

@@ -1,6 +1,6 @@
-//! Traces of collected tombstones: a `drop` mark takes the tombstone's place in the log, for the log may still hold older records of the key, and
-//! a rebuild that saw those but no tombstone would bring them back. The mark is the key's *trace*: a row without versions, which no answer tells
-//! of. It goes when no segment is left that is as old as the key.
+//! Traces of collected tombstones: a `drop` mark takes the tombstone's place in the log, for the log may still hold older records of the
+//! key, and a rebuild that saw those but no tombstone would bring them back. The mark is the key's *trace*: a row without versions, which
+//! no answer reports. It is removed when no segment is left that is as old as the key.
 
 use crate::format::mark_bytes;
 use crate::marks::Marks;
@@ -84,7 +84,7 @@ impl Marks {
         }
         traces.insert(key.clone())
     }
-    /// After the traces in memory were looked at: if there are others, these take turns with them.
+    /// After the traces in memory were reviewed, swaps them for others, if there are any.
     pub fn rotate_traces(&self) {
         if self.index.borrow().has_unresolved_elsewhere() {
             let mut traces = self.traces.borrow_mut();

@@ -19,7 +19,7 @@ pub(crate) struct WaitingMarks {
     pub timer: bool,
     /// Freezes that wait for those above to be durable; until they are done no other is known.
     pub held: u32,
-    /// Told meanwhile.
+    /// Marks that arrived meanwhile.
     pub deferred: Vec<Rc<Entry>>,
 }
 
@@ -30,12 +30,12 @@ impl WaitingMarks {
     }
 }
 
-/// Where the walk through the runs' marks of unresolved keys stands.
+/// The position of the scan through the runs' markers of unresolved keys.
 #[derive(Default)]
 pub(crate) struct Backlog {
     pub wanted: Cell<bool>,
     pub changed: Signal,
-    /// It goes on here; `None`: at the start.
+    /// It continues here; `None`: at the start.
     pub next: RefCell<Option<Key>>,
     pub fetched_at: Cell<Option<Instant>>,
 }

@@ -1,4 +1,4 @@
-//! What lies at a place that may hold a drive: whose it is, bringing back what was overwritten, and making it blank.
+//! Identifies, repairs and wipes a directory or device that may hold a drive.
 
 use crate::device::location::Location;
 use crate::device::opening::{Contents, opening};
@@ -8,7 +8,7 @@ use crate::health::state::OpenError;
 use openlake_io::Runtime;
 use std::path::Path;
 
-/// What [`wipe`] is to be told where no id can be read.
+/// The confirmation for [`wipe`] if no id can be read.
 pub const UNKNOWN_DRIVE: &str = "unknown";
 
 /// What was found.
@@ -24,7 +24,7 @@ pub enum Identified {
     Blank,
 }
 
-/// Says what lies in a directory or on a device, even while it is used. Changes nothing.
+/// Identifies the contents of a directory or device, even while it is in use. Changes nothing.
 pub async fn identify(runtime: &Runtime, path: &Path) -> Result<Identified, OpenError> {
     let location = Location::look(runtime, path).await?;
     evaluate(&location).await

@@ -1,5 +1,5 @@
-//! Whether a drive is what its log says: every row's record is there and whole, no space is leaked or used twice, the cleaner's
-//! accounts and the counts of buckets are exact, and the index is what a rebuild would make.
+//! Verifies a drive against its log: every row's record is present and intact, no space is leaked or used twice, the cleaner's accounts and
+//! the usage counts are exact, and the index equals a rebuilt one.
 //!
 //! For a drive at rest: nothing may change meanwhile.
 
@@ -162,7 +162,7 @@ fn check_accounts(parts: &Parts, counted: &Counted, found: &mut Verification) {
     }
 }
 
-/// What buckets are said to use against what rows add up to.
+/// Compares the recorded bucket usage with the sum over all rows.
 fn check_usage(parts: &Parts, mut counted: BucketUsages, found: &mut Verification) {
     counted.remove(&LOCAL_BUCKET);
     let mut index = parts.index.borrow_mut();

@@ -1,7 +1,7 @@
 //! Adoption of a blank drive (protocol.md, "Blank drives").
 //!
-//! Its floor, and up to which ballot it is backfilling, are durable before it gets its generation, and without a generation it answers nothing.
-//! A crash in between leaves a blank drive, to be adopted once more.
+//! Its minimum ballot and backfill ballot are durable before it gets its generation, and without a generation it answers nothing. A crash
+//! in between leaves a blank drive, which is adopted again.
 
 use crate::format::{Identity, Superblock};
 use crate::ownership::Ownership;

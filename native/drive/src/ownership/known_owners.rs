@@ -1,4 +1,4 @@
-//! What a drive remembers of the slot owners of its set, and the bytes that keep it.
+//! A drive's record of the slot owners of its set, and its encoding.
 
 use crate::protocol::{Ballot, SlotOwner};
 use crate::signal::Signal;
@@ -15,12 +15,12 @@ pub(crate) struct KnownOwners {
     pub written: Cell<u64>,
     pub writing: Cell<bool>,
     pub was_written: Signal,
-    /// What an earlier run wrote could not be read: nothing can be told.
+    /// The record of an earlier run is unreadable: nothing can be reported.
     pub is_lost: Cell<bool>,
 }
 
 impl KnownOwners {
-    /// Remembers a slot owner, unless it is an older one than is known. Whether that is news.
+    /// Records a slot owner, unless a newer one is known. Returns whether that changed anything.
     pub fn note(&self, owner: SlotOwner) -> bool {
         let mut owners = self.owners.borrow_mut();
         match owners.iter_mut().find(|known| known.slot == owner.slot) {

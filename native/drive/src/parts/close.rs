@@ -1,4 +1,4 @@
-//! Closing in peace: everything known is written and in a checkpoint, and a root says so; the next start reads no log at all.
+//! Clean shutdown: everything is written to a checkpoint and a root records that, so the next start reads no log.
 
 use crate::parts::Parts;
 use crate::protocol::Answer;
@@ -29,7 +29,7 @@ impl Parts {
         self.marks.end_backlog();
         self.index.due.changed.notify();
     }
-    /// Ends a rebuild beside other work, and waits until nothing touches the drive. False: there is none.
+    /// Ends a background rebuild, and waits until nothing touches the drive. False: there is none.
     pub async fn end_rebuild(self: &Rc<Parts>) -> bool {
         if self.rebuilding.progress().is_none() {
             return false;

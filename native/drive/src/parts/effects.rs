@@ -1,4 +1,4 @@
-//! What becomes durable in the log reaches the parts that it concerns.
+//! Dispatches records that became durable to the parts that they affect.
 
 use crate::format::{BatchKind, Place};
 use crate::log::batch::SealedBatch;

@@ -1,4 +1,4 @@
-//! What a drive takes of memory.
+//! A drive's memory usage.
 
 use crate::parts::Parts;
 

@@ -1,4 +1,4 @@
-//! How an open drive is as a whole.
+//! The overall status of an open drive.
 
 use crate::health::state::DriveState;
 use crate::parts::Parts;

@@ -1,4 +1,4 @@
-//! Ballots order all versions of a key; write ids say which bytes belong together.
+//! Ballots order all versions of a key; write ids identify which bytes belong together.
 
 use std::fmt;
 

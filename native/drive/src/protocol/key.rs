@@ -60,7 +60,7 @@ impl Key {
             ..*self
         }
     }
-    /// The object key whose erasure set this key lives in: uploads, parts and older versions live beside their object.
+    /// The object key whose erasure set this key lives in: uploads, parts and noncurrent versions live beside their object.
     pub fn placement_name(&self) -> &[u8] {
         let keep = self.name.len().saturating_sub(self.space.suffix_bytes());
         &self.name[..keep]

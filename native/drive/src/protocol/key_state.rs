@@ -1,4 +1,4 @@
-//! What a drive says of a key: its versions without their bytes, what is committed, and its floor.
+//! The state of a key on a drive: its versions without their bytes, its commit mark, and its minimum ballot.
 
 use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::record::{Coding, Kind};

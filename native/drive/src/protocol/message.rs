@@ -15,7 +15,7 @@ use std::fmt;
 pub enum Want {
     /// Nothing: HEAD and settling.
     Heads,
-    /// Blocks of the newest record's shard (all of an inline shard, whatever the numbers say).
+    /// Blocks of the newest record's shard (all of an inline shard, regardless of the range).
     Blocks { first: u32, count: u32 },
 }
 
@@ -60,7 +60,7 @@ pub enum Request {
         source: Key,
         source_write_id: WriteId,
     },
-    /// Staged bytes that no publish will follow: free them.
+    /// Frees staged bytes that no accept will follow.
     Unstage {
         write_id: WriteId,
     },
@@ -77,7 +77,7 @@ pub enum Request {
         key: Key,
         ballot: Ballot,
     },
-    /// Collects the tombstone `ballot`: every slot of the set said that it holds nothing else of the key, and that committed.
+    /// Collects the tombstone `ballot`: every slot of the set reported that it holds nothing else of the key, and that it is committed.
     Drop {
         key: Key,
         ballot: Ballot,
@@ -90,8 +90,8 @@ pub enum Request {
         from: Bytes,
         limit: u32,
     },
-    /// What a list shows of the same keys. Left out are keys whose newest version is a tombstone known to be committed, and all that follows
-    /// the first key told of a common prefix, if its newest version is an object. A drive may tell more than that.
+    /// What a list shows of the same keys. Left out are keys whose newest version is a tombstone known to be committed, and all that
+    /// follows the first key returned of a common prefix, if its newest version is an object. A drive may return more than that.
     List {
         bucket: u64,
         space: Space,
@@ -101,7 +101,7 @@ pub enum Request {
         from: Bytes,
         limit: u32,
     },
-    /// Raises the floor of every key to `min_ballot`, durably, so that nothing at or below it is accepted from then on.
+    /// Raises the minimum ballot of every key to `min_ballot`, durably, so that nothing at or below it is accepted from then on.
     Barrier {
         min_ballot: Ballot,
     },
@@ -109,7 +109,7 @@ pub enum Request {
     NextSpace {
         after: Option<(u64, Space)>,
     },
-    /// A heal read of a range: as `Scan` of all names, answered only by a drive whose barrier stands at `barrier` or above.
+    /// A heal read of a range: as `Scan` of all names, answered only by a drive whose barrier is at `barrier` or above.
     HealScan {
         bucket: u64,
         space: Space,
@@ -145,7 +145,7 @@ pub enum Request {
 pub struct Block {
     pub bytes: Bytes,
     pub checksum: u64,
-    /// The drive compared the two, and the bytes have not left the process since. What came over a wire never says so.
+    /// The drive compared the two, and the bytes have not left the process since. Never set for blocks from the network.
     pub verified: bool,
 }
 
@@ -190,11 +190,11 @@ pub enum Answer {
         covers: Covers,
         backfilling: bool,
     },
-    /// The barrier stands, durably.
+    /// The barrier is durable.
     Done {
         /// The highest ballot that the drive knows of.
         highest: Ballot,
-        /// Of the drive as a whole: some of what it lacks is unknown.
+        /// Drive-wide: some of what it lacks is unknown.
         backfilling: bool,
         /// Keys that it holds, about.
         keys: u64,
@@ -213,17 +213,17 @@ pub enum Answer {
         buckets: Vec<(u64, BucketUsage)>,
         /// Others follow.
         has_more: bool,
-        /// The drive knows all of its set. Otherwise it tells nothing.
+        /// The drive has all keys of its set. Otherwise it reports no usage.
         is_complete: bool,
     },
-    /// Nothing was to be said (`Stable`, `Unstage`).
+    /// The request has no result (`Stable`, `Unstage`).
     Nothing,
     NotStaged,
     /// Too many uncommitted records already: settle the key first.
     ResolveFirst,
     /// The write id asked for is not held.
     Gone,
-    /// The ballot lies too far ahead of the drive's clock.
+    /// The ballot is too far ahead of the drive's clock.
     Clock {
         now_ms: u64,
     },
@@ -231,9 +231,9 @@ pub enum Answer {
     Full,
     /// The drive replaces another one and is not adopted yet. It holds nothing, and what the other one held is lost.
     Blank,
-    /// The drive failed; the text says how.
+    /// The drive failed; the text explains how.
     Failed(String),
-    /// The node does not serve this slot, epoch or generation; the text says what it serves.
+    /// The node does not serve this slot, epoch or generation; the text names what it serves.
     Wrong(String),
     /// The node knows a newer revision of the bucket (protocol.md, "Buckets"), or has not loaded its tables yet.
     Behind,

@@ -4,7 +4,7 @@ use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::key::Space;
 use bytes::Bytes;
 
-/// What a version says about its key.
+/// Whether a version is an object or a deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Data,
@@ -18,13 +18,13 @@ pub struct Coding {
     pub parity: u8,
     /// Bytes of one shard's block = 1 << block_shift.
     pub block_shift: u8,
-    /// Every slot holds the whole object (tiny ones only).
+    /// Every slot holds a full copy (tiny objects only).
     pub replicated: bool,
     /// The payload is a manifest of multipart parts, not the object's own bytes.
     pub manifest: bool,
 }
 
-/// The bytes of a shard, in the forms a publish may carry them.
+/// The bytes of a shard, in the forms that an accept can carry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Shard {
     /// No bytes: tombstones and empty objects.
@@ -35,7 +35,7 @@ pub enum Shard {
     Copied(Bytes),
     /// Was staged under the record's write id; `length` bytes in all.
     Staged { length: u64 },
-    /// The drive holds a record of the same write id and is to reuse its bytes (a version published again at a higher ballot).
+    /// The drive holds a record of the same write id and is to reuse its bytes (a version re-proposed at a higher ballot).
     Held,
 }
 
@@ -73,8 +73,8 @@ impl Record {
     pub(crate) fn is_marked_as_addition(&self) -> bool {
         self.metadata.ends_with(ADDITION_MARK.as_bytes())
     }
-    /// Whether it brings nothing new and only decides what its key holds, on top of what a prepare found: a version published again, or a
-    /// tombstone. Once it is complete, all below it can go; so it has to find room where others do not.
+    /// Whether it brings nothing new and only decides what its key holds, on top of what a prepare found: a version re-proposed, or a
+    /// tombstone. Once it is committed, all below it can be dropped; so it has to find room where others do not.
     pub fn settles(&self) -> bool {
         self.base.is_some() && (self.origin < self.ballot || self.kind == Kind::Tombstone)
     }

@@ -1,6 +1,6 @@
-//! The rows of a scan's answer, packed one behind the other as they travel: one piece of memory however many there are.
+//! The rows of a scan's answer, packed in their wire format in a single buffer.
 //!
-//! Names rise. [`RowPacker`] keeps that order, and bytes from elsewhere are refused where they break it.
+//! Names ascend. [`RowPacker`] keeps that order, and bytes from elsewhere are refused where they break it.
 
 use crate::protocol::key_state::ScanRow;
 use crate::protocol::state_codec::{StateView, put_state, take_bytes, take_state};
@@ -15,7 +15,7 @@ pub struct ScanRows {
     count: usize,
 }
 
-/// A row where it lies.
+/// A borrowed view of a row.
 #[derive(Clone, Copy, Debug)]
 pub struct RowView<'page> {
     pub name: &'page [u8],
@@ -119,14 +119,14 @@ impl FromIterator<ScanRow> for ScanRows {
 pub(crate) struct RowPacker {
     bytes: Vec<u8>,
     count: usize,
-    /// Where the row begun last starts, and its name lies; the name of the row ended last.
+    /// The start and name of the current row; the name of the previous one.
     start: usize,
     name: Range<usize>,
     last: Range<usize>,
 }
 
 impl RowPacker {
-    /// With room for so many bytes.
+    /// With room for this many bytes.
     pub fn with_capacity(bytes: usize) -> RowPacker {
         RowPacker {
             bytes: Vec::with_capacity(bytes),

@@ -1,4 +1,4 @@
-//! Who took over which slot of a set: what drives ask each other, and say (protocol.md, "Slot ownership").
+//! The messages with which drives exchange the owners of a set's slots (protocol.md, "Slot ownership").
 
 use crate::protocol::ballot::Ballot;
 
@@ -15,11 +15,11 @@ pub struct SlotOwner {
 /// What is asked of a drive about the slots of its set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Only to tell what it knows; the one request that a drive answers before it knows itself to be the slot owner of its slot.
+    /// Only reports what it knows; the one request that a drive answers before it has confirmed that it owns its slot.
     Ask,
     /// To take no slot owner of an earlier round from then on.
     Announce { round: Ballot },
-    /// To remember a slot owner.
+    /// Records a slot owner.
     Take { round: Ballot, owner: SlotOwner },
     /// The slot owner of a slot was filled.
     Filled { slot: u8, generation: u32 },

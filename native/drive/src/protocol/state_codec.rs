@@ -1,7 +1,7 @@
-//! What a drive tells of a key, as bytes: the form in which heads and states travel, and lie in the pages of scans.
+//! The encoding of heads and key states, on the wire and in the pages of scans.
 //!
-//! A list looks at a thousand keys of two drives and needs a few fields of each. So the bytes are looked through where they lie, and a
-//! value is made only of what is kept. Their drawing stands in `peer/src/codec/state.rs`; numbers are little-endian.
+//! A list examines a thousand keys of two drives and needs few fields of each. So the bytes are parsed in place, and only what is kept is
+//! copied. The layout is drawn in the peer crate's codec of states; numbers are little-endian.
 
 use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::key_state::{Head, KeyState};
@@ -91,7 +91,7 @@ pub fn put_state(bytes: &mut Vec<u8>, state: &KeyState) {
     put_state_end(bytes, state.committed, state.backfilling, state.min_ballot);
 }
 
-/// A head where it lies.
+/// A borrowed view of a head.
 #[derive(Clone, Copy, Debug)]
 pub struct HeadView<'page> {
     numbers: &'page [u8; NUMBERS_BYTES],
@@ -117,7 +117,7 @@ impl<'page> HeadView<'page> {
     pub fn metadata(&self) -> &'page [u8] {
         self.metadata
     }
-    /// The whole head; `metadata` is kept as its own.
+    /// An owned head with this `metadata`.
     pub fn to_head(&self, metadata: Bytes) -> Head {
         let (numbers, _) = self.numbers.as_chunks::<BALLOT_BYTES>();
         let sizes = self.sizes;
@@ -147,7 +147,7 @@ impl<'page> HeadView<'page> {
     }
 }
 
-/// A state where it lies.
+/// A borrowed view of a state.
 #[derive(Clone, Copy, Debug)]
 pub struct StateView<'page> {
     count: usize,
@@ -173,7 +173,7 @@ impl<'page> StateView<'page> {
         let mut older = self.older;
         self.newest.into_iter().chain(std::iter::from_fn(move || take_head(&mut older)))
     }
-    /// The whole state; `keep` makes what is kept of each head's metadata.
+    /// An owned state; `keep` converts each head's metadata.
     pub fn to_state(&self, keep: impl Fn(&'page [u8]) -> Bytes) -> KeyState {
         KeyState {
             records: self.heads().map(|head| head.to_head(keep(head.metadata))).collect(),
@@ -199,7 +199,7 @@ pub(crate) fn take_array<'page, const N: usize>(rest: &mut &'page [u8]) -> Optio
     Some(taken)
 }
 
-/// Takes a length and so many bytes.
+/// Takes a length and this many bytes.
 pub(crate) fn take_bytes<'page>(rest: &mut &'page [u8]) -> Option<&'page [u8]> {
     let length = u32::from_le_bytes(*take_array(rest)?) as usize;
     let (taken, behind) = rest.split_at_checked(length)?;

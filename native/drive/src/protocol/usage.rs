@@ -1,4 +1,4 @@
-//! What the keys of a bucket hold, in S3's sizes: as a drive counts its set, and as sums over sets.
+//! Bucket usage in S3's object sizes: per drive for its set, and summed over sets.
 
 use crate::protocol::key::Space;
 use crate::protocol::key_state::Head;

@@ -21,8 +21,8 @@ pub(crate) struct HeldBlocks {
 }
 
 impl Queries {
-    /// Stages these blocks at the same place of the shard of `write_id`, which is for `key`. [`Answer::Gone`]: some of them cannot be had
-    /// here, or lie inside a record.
+    /// Stages these blocks at the same place of the shard of `write_id`, which is for `key`. [`Answer::Gone`]: some of them are unavailable
+    /// here, or are inline.
     pub async fn stage_copy(&self, key: Key, write_id: WriteId, source: HeldBlocks) -> Answer {
         let entry = match self.held(&source.key, source.write_id).await {
             Ok(Some(entry)) if entry.extents.is_some() => entry,
@@ -49,8 +49,8 @@ impl Queries {
         };
         self.acceptor.stage(key, part).await
     }
-    /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it, or
-    /// it lies inside a record.
+    /// Stages the whole shard of `source` by reference under `write_id`, which is for `key`. [`Answer::Gone`]: the drive does not hold it,
+    /// or it is inline.
     pub async fn stage_share(&self, key: Key, write_id: WriteId, source: (Key, WriteId)) -> Answer {
         let entry = match self.held(&source.0, source.1).await {
             Ok(entry) => entry,
@@ -65,7 +65,7 @@ impl Queries {
         };
         let Some(checksums) = checksums else { return Answer::Gone };
         let block_shift = entry.head.coding.block_shift;
-        // An empty part stages nothing: it tells the key's floor, or why the drive takes no such shard.
+        // An empty part stages nothing: it reports the key's minimum ballot, or why the drive takes no such shard.
         let nothing = StagePart {
             write_id,
             block_shift,

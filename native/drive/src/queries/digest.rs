@@ -1,4 +1,4 @@
-//! Digests of a range: what two drives compare to see whether they know the same versions, without telling each other all of them.
+//! Digests of a key range, by which two drives compare their versions without exchanging them.
 
 use crate::protocol::{Answer, Ballot, Covers, Space};
 use crate::queries::Queries;

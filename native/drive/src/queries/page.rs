@@ -1,15 +1,15 @@
-//! The page that a range of keys is told in: its rows, where it ends, and for a list what is left out of it.
+//! Builds one page of a key range: its rows, its end, and for a list what it omits.
 
 use crate::protocol::{Covers, Kind, RowPacker, ScanRows, common_prefix_bytes, put_behind_prefix};
 use bytes::Bytes;
 
-/// An answer holds about this much at most; the asker goes on where it ends.
+/// Approximate maximum size of an answer; the caller continues where it ends.
 const ANSWER_LIMIT_BYTES: usize = 1 << 20;
 /// What a row is likely to take in an answer.
 const ROW_BYTES: usize = 208;
 /// Room for rows that is made at first.
 const FIRST_ROWS: usize = 1024;
-/// Deleted keys that one page passes at most, so that nobody waits long for the drive.
+/// Maximum deleted keys that one page skips, which bounds its latency.
 const MOST_PASSED: usize = 16 << 10;
 
 /// The answer so far.
@@ -24,9 +24,9 @@ pub(super) struct Page {
 struct Listing {
     prefix: Bytes,
     delimiter: Bytes,
-    /// Names below this one have a common prefix that was told.
+    /// Names below this one have a common prefix that was returned.
     behind: Vec<u8>,
-    /// The walk was not told yet.
+    /// The walk has not jumped there yet.
     is_ahead: bool,
     /// Deleted keys left out, and the last of them if there were too many.
     passed: usize,
@@ -70,8 +70,8 @@ impl Page {
             ..Page::of_all(limit)
         }
     }
-    /// How many rows to read next, after so many: one more than it takes, to see whether there is one, and others in the same measure as
-    /// they were left out so far.
+    /// How many rows to read next, after `read`: one more than needed, to see whether another follows, plus the share that was omitted so
+    /// far.
     pub fn rows_to_read(&self, read: usize) -> usize {
         let room = self.limit.saturating_sub(self.rows.len());
         (room + 1).saturating_mul((read / self.rows.len().max(1)).max(1))
@@ -84,12 +84,12 @@ impl Page {
     pub fn last_name(&self) -> &[u8] {
         self.rows.last_name()
     }
-    /// After a common prefix was told, once: the name at which to go on.
+    /// Once after a common prefix was added: the name at which to continue.
     pub fn jump(&mut self) -> Option<&[u8]> {
         let listing = self.listing.as_mut()?;
         std::mem::take(&mut listing.is_ahead).then_some(&listing.behind)
     }
-    /// Where common prefixes end; empty if it tells all rows.
+    /// Where common prefixes end; empty if it returns all rows.
     pub fn delimiter(&self) -> Bytes {
         self.listing.as_ref().map_or_else(Bytes::new, |listing| listing.delimiter.clone())
     }
@@ -97,7 +97,7 @@ impl Page {
     pub fn end_early(&mut self) {
         self.is_full |= self.rows.len() > 0;
     }
-    /// Adds a row, if there is still room for it; `put` appends its state, or says that there is none.
+    /// Adds a row, if there is still room for it; `put` appends its state, or reports that there is none.
     pub fn push(&mut self, name: &[u8], put: impl FnOnce(&mut Vec<u8>) -> Option<bool>) -> Option<()> {
         let bytes = self.rows.bytes();
         self.rows.begin(name);
@@ -134,7 +134,7 @@ impl Page {
         self.is_full |= listing.pass(name);
         true
     }
-    /// The row begun stands for all that have its common prefix, if its newest version is an object.
+    /// The current row represents all rows with its common prefix, if its newest version is an object.
     fn note_common_prefix(&mut self, name: &[u8]) {
         let Some(listing) = &mut self.listing else { return };
         let Some(bytes) = common_prefix_bytes(name, &listing.prefix, &listing.delimiter) else {

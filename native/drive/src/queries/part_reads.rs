@@ -1,16 +1,16 @@
-//! When the parts of an upload were read last: those of a replaced object are kept for readers that are still at it.
+//! Tracks when the parts of an upload were last read: those of a replaced object are retained for ongoing readers.
 
 use crate::protocol::{Key, Space};
 use openlake_io::{Instant, Runtime};
 use std::cell::RefCell;
 use std::collections::HashMap;
 
-/// So many uploads are remembered at least, and twice as many at most. Whoever goes on reading is noted again.
+/// At least this many uploads are tracked, and at most twice as many. Continued reading renews an entry.
 const LIMIT: usize = 16_384;
 
 type Reads = HashMap<[u8; 16], Instant>;
 
-/// Uploads whose parts were read lately.
+/// Uploads whose parts were read recently.
 #[derive(Default)]
 pub(crate) struct PartReads {
     latest: RefCell<Reads>,
@@ -30,7 +30,7 @@ impl PartReads {
         }
         latest.insert(upload, runtime.now());
     }
-    /// When parts of an upload were read last, if that is remembered.
+    /// When parts of an upload were read last, if that is recorded.
     pub fn last(&self, upload: [u8; 16]) -> Option<Instant> {
         let latest = self.latest.borrow().get(&upload).copied();
         latest.or_else(|| self.before.borrow().get(&upload).copied())

@@ -49,18 +49,18 @@ impl Queries {
         };
         Answer::State { state, shard }
     }
-    /// What memory says of a key.
+    /// A key's state according to memory.
     fn look_up(&self, key: &Key) -> Option<(KeyState, Option<Rc<Entry>>)> {
         let acceptor = self.acceptor.state();
         let index = self.index.borrow();
-        // One without versions, left as a trace, knows nothing of promises: those stand beside the rows.
+        // A row that is only a trace holds no promises: those are kept outside the rows.
         let row = index.get(key).filter(|row| !row.entries().is_empty())?;
         Some((
             row.state(acceptor.drive_min_ballot, self.acceptor.backfilling_of(key), false),
             row.newest().cloned(),
         ))
     }
-    /// What is said of a key without a row.
+    /// The state of a key without a row.
     fn nothing_of(&self, key: &Key) -> KeyState {
         KeyState {
             records: Vec::new(),

@@ -1,10 +1,10 @@
 //! A range of keys, as LIST and healing ask for it: rows of the runs in key order with those in memory laid over them, bounded in
 //! rows and bytes.
 //!
-//! Reading the runs takes time in which rows change. So a piece of the range is read first, then, in one step, what memory says of
-//! it is laid over. If a checkpoint's run was installed meanwhile, what was read may be old, and the piece is read again.
+//! Reading the runs takes time in which rows change. So a piece of the range is read first, then, in one step, the rows in memory are
+//! overlaid. If a checkpoint's run was installed meanwhile, what was read may be old, and the piece is read again.
 //!
-//! A list shows one row of a common prefix and goes on behind it, in what was read as well as on the device.
+//! A list shows one row of a common prefix and continues after it, in what was read as well as on the device.
 
 use crate::index::{Next, Piece, RunError, Wanted, is_deleted, name_in, put_name, put_stored_state, range_end};
 use crate::protocol::{Answer, Ballot, Covers, Key, KeyState, Space, put_state};
@@ -12,7 +12,7 @@ use crate::queries::Queries;
 use crate::queries::page::Page;
 use bytes::Bytes;
 
-/// An answer takes so many reads at most, if it has anything to tell: its asker goes on where it ends, and may be in a hurry.
+/// Maximum reads for an answer that has any rows: the caller continues where it ends, and may have a deadline.
 const MOST_PIECES: usize = 64;
 
 /// What is asked for.
@@ -104,7 +104,7 @@ impl Queries {
         Answer::Page { rows, covers, backfilling }
     }
 
-    /// Adds the rows from a name on to the page, as far as the piece reaches: those that it has, with what memory says over them. Gives the
+    /// Adds the rows from a name on to the page, as far as the piece reaches: those that it has, overlaid with those in memory. Returns the
     /// name from which on another piece is needed; `None`: the page is full, or nothing follows.
     fn lay_over(&self, span: &Span, from: &Bytes, piece: &Piece, page: &mut Page) -> Result<Option<Bytes>, RunError> {
         let (bucket, space) = (span.bucket, span.space);
@@ -113,7 +113,7 @@ impl Queries {
         let index = self.index.borrow();
         let mut key = span.key(from);
         let mut stored = piece.walk(&key, &span.to)?;
-        // Told also where nothing is held of them: silence would mean that there is nothing.
+        // Reported even if the drive holds nothing of them: omitting them would mean that they are absent.
         let unrecoverable = self.acceptor.gaps.unrecoverable.between((bucket, space), from, end.as_ref());
         let mut unrecoverable = unrecoverable.into_iter().peekable();
         let mut changed = index.changed_rows((bucket, space), from, end);

@@ -1,4 +1,4 @@
-//! What else healing asks: the spaces that hold keys, and pages that count only behind a barrier (protocol.md, "Backfilling").
+//! Further requests of healing: the spaces that hold keys, and pages that require a barrier (protocol.md, "Backfilling").
 
 use crate::index::{MergeCursor, RunError, decode_key, encode_key};
 use crate::protocol::{Answer, Ballot, Key, LOCAL_BUCKET, Space};
@@ -50,7 +50,7 @@ impl Queries {
         }
         Ok(None)
     }
-    /// A page of one space, told only behind a barrier.
+    /// A page of one space, returned only behind a barrier.
     pub async fn heal_scan(&self, (bucket, space): (u64, Space), from: Bytes, limit: u32, barrier: Ballot) -> Answer {
         let min_ballot = self.acceptor.state().drive_min_ballot;
         if min_ballot < barrier {

@@ -1,4 +1,4 @@
-//! Opening a drive: who it is, whether it is ours, its log replayed, a new boot number durable. Only then it serves.
+//! Opens a drive: validates its identity, replays its log, and makes a new boot number durable. Only then does it serve.
 
 use crate::device::io::DriveIo;
 use crate::device::location::Location;
@@ -32,12 +32,12 @@ pub(crate) enum Handover {
     Whole,
     /// When it is known who it is; it serves later.
     Early,
-    /// The same, but no start waits for it: the device may take as long as it likes to say that.
+    /// The same, but no start waits for it: identification has no timeout.
     Late,
 }
 
-/// How long others wait until a drive has said who it is, and again until what it holds was read. A device that hangs may never answer;
-/// a sound one is much faster, but for an index that is rebuilt, which no start waits for.
+/// How long a start waits for a drive's identity, and again for its contents. A device that hangs may never answer; a healthy one is much
+/// faster, except for an index rebuild, which no start waits for.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The same while a blank drive is formatted, which allocates some hundredths of it.
 const FORMAT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -111,8 +111,8 @@ async fn serve(parts: &Rc<Parts>, options: &DriveOptions, recovered: &RecoveredD
         return Err(OpenError::Unavailable("the drive is closed".to_owned()));
     }
     let runtime = &parts.runtime;
-    // What was read may lie in the device's cache alone: a write that failed, or whose writer died before it was told. The log goes on
-    // behind it, so it must not get lost.
+    // What was read may be only in the device's cache: a write that failed, or whose writer died before it completed. The log continues
+    // after it, so it must not be lost.
     parts.io.flush().await.map_err(|error| opening(&options.path, &error))?;
     parts.health.set_state(evaluate(recovered));
     let acceptor = next_state(runtime, &recovered.log, known, options, !recovered.log.damage.is_empty());
@@ -263,8 +263,8 @@ async fn start(parts: &Rc<Parts>, path: &Path, recovered: &RecoveredDrive) -> Re
     Ok(())
 }
 
-/// Whether a start goes on in the segment in which the log ended. It does where free segments are few: else starts that are cut
-/// short, one upon the other, would use them up.
+/// Whether a start continues in the segment in which the log ended. It does where free segments are few: else starts that are cut short,
+/// one upon the other, would use them up.
 ///
 /// That is as safe as a segment of its own: what the run before had in flight behind the log's end names a batch before it that is
 /// there no more, for the first one of this run has a boot number that no other had.

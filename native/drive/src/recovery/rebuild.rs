@@ -1,8 +1,8 @@
-//! The index from the log alone: for a drive whose checkpoints are all unreadable.
+//! Rebuilds the index from the log alone, for a drive whose checkpoints are all unreadable.
 //!
-//! Segments are read in the order in which they were opened, so the newest word on every key comes last. Space is counted when all
-//! is known: in between, dead records claim what living ones use. If the rows do not fit into memory, a second pass writes them out
-//! on the way, to space that no record of the log lays claim to.
+//! Segments are read in the order in which they were opened, so the newest record of every key comes last. Space is counted when all is
+//! known: in between, dead records claim what live ones use. If the rows do not fit into memory, a second pass writes them out on the way,
+//! to space that no record of the log claims.
 
 use crate::format::{AcceptorState, Extent, LogRecord, mark_bytes};
 use crate::index::Run;
@@ -25,7 +25,7 @@ struct Gatherer {
     overflowed: bool,
     /// Generation and last sequence of every segment read.
     segments: BTreeMap<u32, (u64, u64)>,
-    /// Gathers what any record lays claim to, as used space. `None`: that is known, and rows may be written out beside it.
+    /// Collects what any record claims, as used space. `None`: that is known, and rows may be written to the remaining space.
     claims: Option<Space>,
 }
 
@@ -113,7 +113,7 @@ pub(crate) async fn rebuild(parts: &Rc<Parts>, state: AcceptorState) -> Result<R
     Ok(recovered)
 }
 
-/// Marks as used what any record might use, so that runs can be written beside it.
+/// Marks as used what any record might use, so that runs can be written elsewhere.
 fn reserve(parts: &Parts, mut claims: Space, segments: &BTreeMap<u32, (u64, u64)>, salvaged: &Salvaged) {
     for (segment, (generation, _)) in segments {
         claims.claim_log(*segment, *generation);
@@ -159,7 +159,7 @@ pub(crate) struct Counted {
     pub conflicts: Vec<String>,
     /// Shards that several rows refer to, and the number of these rows.
     pub shares: BTreeMap<ShardStart, u32>,
-    /// Shards of which a record says that they may be shared.
+    /// Shards that a record flags as possibly shared.
     flagged: BTreeSet<ShardStart>,
 }
 

@@ -1,5 +1,4 @@
-//! From roots to the state of a drive: the newest checkpoint that is whole and the log behind it, or, without one, everything the
-//! log ever said.
+//! Recovers a drive's state from its roots: the newest intact checkpoint and the log after it, or, without one, the entire log.
 
 use crate::checkpoint::RETAINED;
 use crate::checkpoint::retained::RootBase;
@@ -32,7 +31,7 @@ pub(crate) struct RecoveredDrive {
 }
 
 /// Recovers rows, space and checkpoints of a fresh `parts`, whose log is not touched. `roots`: newest first, at least one. An error
-/// says why nothing could be recovered.
+/// explains why nothing could be recovered.
 pub(crate) async fn recover_drive(parts: &Rc<Parts>, roots: &[Root]) -> Result<RecoveredDrive, String> {
     match from_checkpoint(parts, roots).await? {
         Ok(recovered) => Ok(recovered),
@@ -40,11 +39,11 @@ pub(crate) async fn recover_drive(parts: &Rc<Parts>, roots: &[Root]) -> Result<R
     }
 }
 
-/// The same from the newest checkpoint that is whole. `Ok(Err)`: there is none, and why not of each; the log has to be read.
+/// The same from the newest checkpoint that is intact. `Ok(Err)`: there is none, and why not of each; the log has to be read.
 pub(crate) async fn from_checkpoint(parts: &Rc<Parts>, roots: &[Root]) -> Result<Result<RecoveredDrive, Vec<String>>, String> {
     let mut refused = Vec::new();
     let newest = newest_of(roots)?;
-    // Behind an older checkpoint segments of the log may be used again, which looks like damage; the log as a whole tells what is.
+    // After an older checkpoint, log segments may have been reused, which looks like damage; only the entire log can decide.
     let overwritten = |log: &Recovered, tried: usize| log.damage.first().filter(|_| tried > 1).cloned();
     let mut tried: Vec<&Option<ManifestPlace>> = Vec::new();
     if newest.rebuild {
@@ -82,7 +81,7 @@ pub(crate) async fn from_checkpoint(parts: &Rc<Parts>, roots: &[Root]) -> Result
     Ok(Err(refused))
 }
 
-/// The same from all that the log ever said. `refused`: why not from a checkpoint.
+/// The same from the entire log. `refused`: why no checkpoint was usable.
 pub(crate) async fn from_log(parts: &Rc<Parts>, roots: &[Root], refused: Vec<String>) -> Result<RecoveredDrive, String> {
     let newest = newest_of(roots)?;
     parts.forget_recovered();
@@ -108,8 +107,8 @@ fn ends_early(log: &Recovered, newest: &Root) -> Option<String> {
     (last < newest.last_sequence).then(|| format!("the log ends with batch {last}, but batch {} was durable", newest.last_sequence))
 }
 
-/// Whether the log goes on behind its end, with a text about it. Asked only where the newest root is a copy: an older program may have gone on since it
-/// was made, and used segments again that lead from there to the true end.
+/// Whether the log continues after its end, with a description. Checked only if the newest root is a copy: an older release may have
+/// written more since, and reused segments that lead from there to the true end.
 async fn continues(parts: &Parts, newest: &Root, log: &Recovered) -> Option<String> {
     if !newest.restored {
         return None;
@@ -232,7 +231,7 @@ fn claim(parts: &Parts, extents: &[Extent], what: &str) -> Result<(), String> {
     fits.then_some(()).ok_or_else(|| format!("{what} overlaps other data"))
 }
 
-/// What the newest roots know of the acceptor, whatever the log says.
+/// The acceptor state in the newest roots, regardless of the log.
 pub(crate) fn known_state(roots: &[Root]) -> AcceptorState {
     roots.first().map(|root| root.state).unwrap_or_default()
 }

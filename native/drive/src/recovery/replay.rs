@@ -23,7 +23,7 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    /// Goes on from the state of `parts`.
+    /// Continues from the state of `parts`.
     pub fn new(parts: &Rc<Parts>) -> Follower {
         Follower {
             parts: parts.clone(),
@@ -71,7 +71,7 @@ impl Replay for Follower {
     }
 }
 
-/// How a double claim is told.
+/// The message for a double claim.
 pub(crate) fn claimed_twice(extent: Extent) -> String {
     format!(
         "segment {} granule {} belongs to more than one record",
@@ -233,7 +233,7 @@ pub(crate) fn next_state(
     }
 }
 
-/// Records without a commit mark; their age begins again. An error says why the drive is not to start.
+/// Records without a commit mark; their age begins again. An error explains why the drive is not to start.
 pub(crate) async fn unresolved(parts: &Rc<Parts>) -> Result<VecDeque<Weak<Entry>>, String> {
     let now = parts.runtime.now();
     let mut queue = VecDeque::new();

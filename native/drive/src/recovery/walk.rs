@@ -11,7 +11,7 @@ const READ_BYTES: usize = 256 << 10;
 /// Rows in memory looked at in one step.
 const STEP_ROWS: usize = 64;
 
-/// Shows every row, whether in memory or not, in no particular order; an error says what cannot be read. No row may change meanwhile.
+/// Shows every row, whether in memory or not, in no particular order; an error explains what cannot be read. No row may change meanwhile.
 pub(crate) async fn walk_rows(parts: &Rc<Parts>, mut visit: impl FnMut(&Key, &Row)) -> Result<(), String> {
     walk_resident_rows(parts, &mut visit).await?;
     let in_words = |error: RunError| error.to_string();

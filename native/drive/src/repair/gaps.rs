@@ -1,4 +1,4 @@
-//! What a drive cannot say to be absent: the part of a backfilling drive that was not filled yet, and keys unrecoverable.
+//! Keys that a drive cannot report as absent: those that backfilling has not reached yet, and unrecoverable ones.
 //!
 //! A backfilling drive is filled in the order of its keys. How far it has come is one *cursor*: below it, what the drive lacks is absent
 //! again.
@@ -17,7 +17,7 @@ pub(crate) struct Gaps {
     pub unrecoverable: Unrecoverable,
 }
 
-/// How whole a drive is.
+/// How much a drive still lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HealProgress {
     /// A replacement that is not adopted yet.
@@ -31,8 +31,8 @@ pub struct HealProgress {
 }
 
 impl Gaps {
-    /// For ballots up to this, a record of the key that the drive lacks is unknown rather than absent. `backfilling`: the ballot that the drive
-    /// as a whole is backfilling up to.
+    /// For ballots up to this, a record of the key that the drive lacks is unknown rather than absent. `backfilling`: the ballot that the
+    /// entire drive is backfilling up to.
     pub fn unknown_of(&self, bucket: u64, space: Space, name: &[u8], backfilling: Option<Ballot>) -> Option<Ballot> {
         let unrecoverable = self.unrecoverable.unknown_of(bucket, space, name);
         let Some(backfilling) = backfilling else {
@@ -42,7 +42,7 @@ impl Gaps {
         let healed = self.healed.borrow().as_ref().is_some_and(|(_, cursor)| below(cursor));
         unrecoverable.max((!healed && !is_on(Mutation::BlankCounts)).then_some(backfilling))
     }
-    /// Whether all keys of a space up to `to` (`None`: its end) are filled, given that what lies before is asked for too.
+    /// Whether all keys of a space up to `to` (`None`: its end) are filled, given that all preceding keys are requested too.
     pub fn is_filled_up_to(&self, bucket: u64, space: Space, to: Option<&Bytes>) -> bool {
         let healed = self.healed.borrow();
         healed.as_ref().is_some_and(|(_, cursor)| match to {

@@ -7,7 +7,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-/// More keys than this are not remembered; a comparison with the other drives finds them.
+/// More keys than this are not recorded; a comparison with the other drives finds them.
 const MISSED_LIMIT: usize = 65_536;
 const DAMAGED_LIMIT: usize = 4_096;
 
@@ -20,7 +20,7 @@ pub(crate) struct RepairQueue {
     damaged: RefCell<Waiting>,
 }
 
-/// Keys that wait. They take turns in their order: some that cannot be healed for now, and come back, must not keep the others waiting.
+/// Waiting keys, served round-robin: keys that cannot be healed yet and are requeued must not starve the others.
 #[derive(Default)]
 struct Waiting {
     keys: BTreeSet<Key>,

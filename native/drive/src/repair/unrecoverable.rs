@@ -1,5 +1,5 @@
-//! Keys unrecoverable: too few sound shards are left of them, on whatever drives. The drive counts as filled all the same, so that one lost
-//! object costs no other one anything; only of these keys, what the drive lacks stays unknown, each up to a ballot of its own.
+//! Unrecoverable keys: too few intact shards are left on all drives together. The drive still counts as backfilled, so that one lost object
+//! does not affect others; only for these keys does what the drive lacks stay unknown, each up to its own ballot.
 
 use crate::protocol::{Ballot, Key, Space, take_array};
 use bytes::{BufMut, Bytes, BytesMut};

@@ -84,7 +84,7 @@ impl ShardReader {
         let key = self.cache_key(place);
         self.cache.borrow_mut().remove(key);
     }
-    /// A record lies elsewhere from now on.
+    /// A record is stored elsewhere from now on.
     pub fn note_moved(&self, from: Place, to: Place) {
         let (from, to) = (self.cache_key(from), self.cache_key(to));
         self.cache.borrow_mut().rename(from, to);
@@ -121,7 +121,7 @@ impl ShardReader {
     /// Checksums and inline payload of a record, from memory or the device.
     async fn tail(&self, entry: &Entry) -> Option<Bytes> {
         let place = entry.place()?;
-        // Until the tail is in the cache: the key stands for this record only as long as the segment is not used again.
+        // Until the tail is in the cache: the key identifies this record only as long as the segment is not used again.
         let _lease = (!is_on(Mutation::LeaseIgnored)).then(|| self.volume.lease(place.segment()));
         let key = self.cache_key(place);
         if let Some(tail) = self.cache.borrow_mut().get(key) {

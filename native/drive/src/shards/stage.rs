@@ -14,7 +14,7 @@ use std::rc::Rc;
 
 /// Space is taken in steps, each as long as all before it but at least this: what was announced and never comes takes none.
 const STEP_BYTES: u64 = 1 << 20;
-/// Room that a record needs beside its block checksums: header, longest name, metadata, extents.
+/// Room that a record needs in addition to its block checksums: header, longest name, metadata, extents.
 const RECORD_ROOM_BYTES: usize = 64 << 10;
 
 /// Stages shards, and waits for space where that helps.

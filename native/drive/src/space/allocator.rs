@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 pub(crate) struct Space {
     geometry: Geometry,
     pub(super) segments: Vec<Segment>,
-    /// Segments below this number lie in containers that exist.
+    /// Segments below this number are in containers that exist.
     pub(super) made: u32,
     /// Whether further containers can be made.
     pub(super) grows: bool,
@@ -90,7 +90,7 @@ impl Space {
         self.log_bytes() + self.used_granule_bytes()
     }
 
-    /// Marks an extent of a live record as used (at a start). False when it does not lie in bulk space or is used already.
+    /// Marks an extent of a live record as used (at a start). False when it is not in bulk space or is used already.
     pub fn claim_extent(&mut self, extent: Extent) -> bool {
         let granules = self.geometry.granules();
         let end = u32::from(extent.first) + extent.granules;
@@ -122,7 +122,7 @@ impl Space {
             granules.end <= self.geometry.granules() && segment.is_some_and(|segment| granules.all(|granule| segment.is_used(granule)))
         })
     }
-    /// Marks as used whatever of an extent is not so yet: dead records and living ones may lay claim to it, each to a part.
+    /// Marks the free parts of an extent as used: dead and live records may each claim a part of it.
     pub fn reserve_extent(&mut self, extent: Extent) {
         let class = self.segment(extent.segment).map(|segment| segment.class);
         if class == Some(SegmentClass::Free) {

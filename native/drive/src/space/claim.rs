@@ -1,4 +1,4 @@
-//! What is wanted of the space, and what there is beside it.
+//! The priorities of requests for space, and the space other than free segments.
 
 /// What wants space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,10 +20,10 @@ pub(crate) enum Claim {
     Data,
 }
 
-/// What there is beside the free segments.
+/// Space other than the free segments.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Supply {
-    /// Segments that the log has taken to go on in.
+    /// Segments held ready for the log.
     pub ready: u32,
     /// The segment that the log is written to.
     pub head_segment: u32,

@@ -14,7 +14,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::{Rc, Weak};
 
-/// What the sets of one drive tell its space.
+/// The changes that a drive's extent sets report to its space.
 #[derive(Default)]
 pub(crate) struct ExtentRegistry {
     /// Extents whose last holder is gone, waiting to be marked free.
@@ -142,8 +142,8 @@ impl ExtentSet {
             registry: registry.clone(),
         })
     }
-    /// Another set with the same extents, for another row. The caller holds this one through an entry of a row in memory, a retired
-    /// entry, or alone: one that was decoded beside the index does not keep the shard allocated.
+    /// Another set with the same extents, for another row. The caller holds this one through an entry of a row in memory, a retired entry,
+    /// or alone: one that was decoded outside the index does not keep the shard allocated.
     pub fn share(&self) -> Rc<ExtentSet> {
         self.start().into_iter().for_each(|start| self.registry.add_holder(start));
         ExtentSet::new(self.to_vec(), &self.registry)
@@ -203,7 +203,7 @@ impl ExtentSet {
             }
         }
     }
-    /// Gives back what lies behind the first `granules`.
+    /// Frees everything after the first `granules`.
     pub fn trim(&self, granules: u64) {
         let mut kept = granules;
         let mut extents = self.extents.borrow_mut();

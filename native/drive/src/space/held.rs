@@ -1,7 +1,7 @@
 //! Granules released while a checkpoint is written.
 //!
-//! The checkpoint's image is of its freeze and calls them used. The drive's own parts, which the checkpoint may name, must lie
-//! elsewhere: a start takes both for true and would find them used twice. Anybody else may have them; the log says what became of it.
+//! The checkpoint's image is of its freeze and shows them as used. The drive's own parts, which the checkpoint may name, must be elsewhere:
+//! a start trusts both and would find them used twice. Records may use them, because the log shows that.
 
 use crate::format::Extent;
 use std::collections::BTreeMap;

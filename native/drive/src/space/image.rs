@@ -66,7 +66,7 @@ impl Space {
         }
         BitmapImage { segment, words }
     }
-    /// Takes over a bitmap. False when it does not fit: the segment is used already, or bits lie behind its end.
+    /// Takes over a bitmap. False when it does not fit: the segment is used already, or bits are set past its end.
     pub fn restore_bitmap(&mut self, image: &BitmapImage) -> bool {
         let mut fits = image.words.len() <= (self.geometry().granules() as usize).div_ceil(64);
         for (at, word) in (0_u32..=u32::from(u16::MAX)).zip(&image.words) {

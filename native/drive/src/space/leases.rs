@@ -1,4 +1,4 @@
-//! Read leases: a segment of the log is not used again while it has readers, or may get some that were promised it.
+//! Read leases: a segment of the log is not reused while it has readers, or may get some that were promised it.
 //!
 //! A lease is taken in the same step in which the place is looked up, so a segment that is empty and without leases has no readers
 //! and gets none.

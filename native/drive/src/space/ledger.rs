@@ -1,5 +1,5 @@
-//! Changes of what is live in the log, gathered while records are replayed: exact to the byte, as the cleaner chooses by it and a
-//! segment that says "nothing lives here" is used again.
+//! Changes of what is live in the log, gathered while records are replayed: exact to the byte, as the cleaner chooses by it and a segment
+//! without live bytes is reused.
 
 use crate::format::Place;
 use crate::space::allocator::Space;

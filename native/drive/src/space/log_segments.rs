@@ -1,4 +1,4 @@
-//! Segments of the log: taken, lived in, retired when all that lived there was moved, and free again.
+//! The life cycle of log segments: allocated, in use, retired once all live records were moved, and freed.
 
 use crate::space::allocator::Space;
 use crate::space::image::SpaceImage;

@@ -1,4 +1,4 @@
-//! Who may still take space, and when a drive is full.
+//! Priorities for space, and when a drive is full.
 //!
 //! Free segments (only those in containers that exist) are given out in an order, so that whatever makes room in the end always finds
 //! what it needs. Each line has its own segments, and may use those of the lines above it:
@@ -15,14 +15,14 @@
 //!   start      the next run of the drive: START    2 segments
 //! ```
 //!
-//! Why that never ends in a deadlock. Data is taken only while a cleaned log (see below) leaves the reserve free, so when data is
-//! refused there is a segment worth cleaning, or deletes make one. Its copies, the checkpoints that give it back, and the marks that
-//! these write have segments that no line above can take; the cleaner empties one victim at a time and spends no more before it is
-//! given back, which is more than its copies took. A crash at any point gives back what was not named durably; a start on a drive that
-//! lacks segments goes on in the log's last segment, so that starts cost nothing however often they are cut short.
+//! This cannot deadlock. Data is taken only while a cleaned log (see below) leaves the reserve free, so when data is refused there is a
+//! segment worth cleaning, or deletes make one. Its copies, the checkpoints that give it back, and the marks that these write have segments
+//! that no line above can take; the cleaner empties one victim at a time and spends no more before it is given back, which is more than its
+//! copies took. A crash at any point gives back what was not named durably; a start on a drive that lacks segments continues in the log's
+//! last segment, so that starts cost nothing however often they are interrupted.
 //!
-//! Records and removals go on writing in the last segment that they may take, while little enough lives in it (`last_segment_percent`).
-//! When it ends they take one of the cleaner's, which is safe: the segment that they leave is worth cleaning. So records can be replaced any
+//! Records and removals keep writing in the last segment that they may take, while little enough lives in it (`last_segment_percent`). When
+//! it ends they take one of the cleaner's, which is safe: the segment that they leave is worth cleaning. So records can be replaced any
 //! number of times, and only their growth is bounded.
 //!
 //! An index of a segment or more is another matter than a small one: a copy of a small record makes a checkpoint write the whole row again,
@@ -41,16 +41,16 @@ use crate::space::segment::{Segment, SegmentClass};
 
 /// Above this share of live bytes a segment of the log is not worth cleaning.
 ///
-/// The cleaner comes to rest as long as copies fill the segments they go to more than that; otherwise these would be cleaned next, for
-/// ever. Copies leave in batches of 64 KiB or more (`Log::append_or_wait`; the last ones of a step, which may be fewer, are packed
-/// with others when they are cleaned once more), each padded by a page at most: 6 %. The largest record takes less than 86 KiB, so much
-/// may stay unused at the end of a segment: 2 % of the smallest there is. Smaller segments, which tests have, are cleaned up to a lower
-/// share (`sure_percent`): of records of 64 KiB three fit into one of 256 KiB, 75 %.
+/// The cleaner comes to rest as long as copies fill the segments they go to more than that; otherwise these would be cleaned next, forever.
+/// Copies leave in batches of 64 KiB or more (`Log::append_or_wait`; the last ones of a step, which may be fewer, are packed with others
+/// when they are cleaned once more), each padded by a page at most: 6 %. The largest record takes less than 86 KiB, that much may stay
+/// unused at the end of a segment: 2 % of the smallest there is. Smaller segments, which tests have, are cleaned up to a lower share
+/// (`sure_percent`): of records of 64 KiB three fit into one of 256 KiB, 75 %.
 const PACKED_PERCENT: u64 = 85;
 /// Where a request waits for space, what is packed somewhat more tightly is cleaned, too. Not more: copies are padded as well, and what
 /// gains nothing would be cleaned as long as they wait.
 const PACKED_PERCENT_WHEN_SHORT: u64 = 92;
-/// So much may stay unused at a segment's end, as the next record does not fit.
+/// This much may stay unused at a segment's end, as the next record does not fit.
 const END_BYTES: u64 = 64 << 10;
 /// Data is refused when this share of the capacity is in use, as counted here.
 const FULL_PERCENT: u64 = 95;
@@ -112,7 +112,7 @@ fn lost_percent(geometry: &Geometry) -> u64 {
 }
 
 impl Space {
-    /// Tells that more containers exist.
+    /// Records that more containers exist.
     pub fn set_made(&mut self, made: u32) {
         let added = self.segments.iter().take(made as usize).skip(self.made as usize);
         self.free += added.filter(|segment| segment.class == SegmentClass::Free).count() as u32;
@@ -137,7 +137,7 @@ impl Space {
     fn index_segments(&self, supply: Supply) -> u32 {
         supply.index_bytes.div_ceil(u64::from(self.geometry().segment_bytes)) as u32
     }
-    /// Segments that the log may still go on in, those kept for checkpoints and starts aside.
+    /// Segments that the log may still use, excluding those reserved for checkpoints and starts.
     fn spare(&self, supply: Supply) -> u32 {
         supply.ready + self.free_segments().saturating_sub(WITHHELD_FROM_LOG)
     }
@@ -154,8 +154,8 @@ impl Space {
             Claim::Data => MARKS + MOVES + REMOVAL + more + merge.max(self.index_segments(supply)),
         }
     }
-    /// Segments that the index takes once more, beside those kept for checkpoints: a merge writes all of it again, and two checkpoints give
-    /// back what was merged.
+    /// Segments that the index takes once more, in addition to those reserved for checkpoints: a merge writes all of it again, and two
+    /// checkpoints give back what was merged.
     fn merge_segments(&self, supply: Supply) -> u32 {
         let segment_bytes = u64::from(self.geometry().segment_bytes);
         let checkpoints = supply.index_bytes.min(segment_bytes) * 2;
@@ -168,7 +168,7 @@ impl Space {
         let free = self.reachable_free_segments().saturating_sub(START).min(INDEX);
         u64::from(free) * u64::from(self.geometry().segment_bytes) / 2
     }
-    /// Whether the log may go on in another segment for a claim.
+    /// Whether the log may continue in another segment for a claim.
     pub fn may_roll(&self, claim: Claim, supply: Supply) -> bool {
         let (spare, kept) = (self.spare(supply), self.kept_by(claim, supply));
         let is_sparse = |percent: u64| {
@@ -206,7 +206,7 @@ impl Space {
     pub fn is_full(&self, supply: Supply) -> bool {
         let segment_bytes = u64::from(self.geometry().segment_bytes);
         let packed = self.live_log_bytes() / sure_percent(self.geometry()) * 100 / segment_bytes + 1;
-        // The segment that the log goes on in next is neither free nor used.
+        // The log's next segment is neither free nor used.
         let log = self.log_bytes() / segment_bytes;
         let gained = (u64::from(self.reachable_free_segments()) + log).saturating_sub(packed + 1) as u32;
         gained <= self.kept_by(Claim::Data, supply) + WITHHELD_FROM_LOG || self.is_full_with(0, supply)

@@ -22,7 +22,7 @@ impl Space {
         self.closed.clear();
         self.allocate_in_open(bytes, withheld_segments, held)
     }
-    /// Takes space for what is moved out of segments that are being emptied: between what lies in others.
+    /// Allocates space for data that is moved out of segments being emptied: in the gaps of other segments.
     pub fn allocate_elsewhere(&mut self, bytes: u64) -> Option<Vec<Extent>> {
         self.allocate_in_open(bytes, u32::MAX, None)
     }

@@ -1,4 +1,4 @@
-//! Bulk segments that hold little: moved into the gaps of others, what is left there makes whole segments free.
+//! Sparse bulk segments: moving their data into the gaps of others frees entire segments.
 
 use crate::space::allocator::Space;
 use crate::space::segment::SegmentClass;
@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 const SPARSE_PERCENT: u64 = 50;
 /// Where a request waits for a segment, it may cost more.
 const SPARSE_PERCENT_WHEN_SHORT: u64 = 80;
-/// Unless a request waits, as many as this part of the reserve must become free at once: to find what lies there, the whole index is read.
+/// Unless a request waits, this fraction of the reserve must become free at once, because finding the affected keys reads the entire index.
 const LEAST_SHARE: usize = 8;
-/// Granules moved at once: the keys of what lies there are remembered meanwhile.
+/// Granules moved at once: the affected keys are held in memory meanwhile.
 const MOST_GRANULES: u64 = 1 << 20;
 
 impl Space {
-    /// The bulk segments that are best emptied together, none of them `pinned`; what lies there fits into the others. No more than the
-    /// reserve has: that many free ones end the need. `short`: a request waits.
+    /// The bulk segments that are best emptied together, none of them `pinned`; their data fits into the others. No more than the reserve
+    /// has: that many free ones end the need. `short`: a request waits.
     pub fn sparse_segments(&self, short: bool, pinned: impl FnOnce() -> BTreeSet<u32>) -> BTreeSet<u32> {
         let granules = u64::from(self.geometry().granules());
         let percent = if short { SPARSE_PERCENT_WHEN_SHORT } else { SPARSE_PERCENT };

@@ -6,11 +6,11 @@ use std::rc::Rc;
 
 /// By the part of the drive that appended the record.
 pub(crate) enum Effect {
-    /// A version may be told of.
+    /// A version may be reported.
     Accepted(Rc<Entry>),
-    /// A sound copy of a version whose bytes were damaged, or lay in the way, may be read instead of it.
+    /// An intact copy of a version whose bytes were damaged or had to move may be read instead of it.
     Repaired(Repair),
-    /// The mark lies in the log; what it dropped can go.
+    /// The mark is in the log; what it dropped can be freed.
     Marked(Mark),
     /// This tombstone was collected.
     Dropped(Rc<Entry>),
@@ -28,7 +28,7 @@ pub(crate) enum Effect {
 pub(crate) struct Repair {
     pub entry: Rc<Entry>,
     pub replaced: Rc<Entry>,
-    /// The copy says itself that it is committed.
+    /// The copy carries the commit flag.
     pub committed: bool,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Mark {
 pub(crate) struct Move {
     /// The version that was copied, or that the copied mark is about. Held, so that its row stays in memory.
     pub entry: Rc<Entry>,
-    /// The copy of a version says itself that it is committed.
+    /// The copy of a version carries the commit flag.
     pub committed: bool,
 }
 

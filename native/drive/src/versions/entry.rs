@@ -11,7 +11,7 @@ use std::rc::Rc;
 pub(crate) struct Entry {
     pub key: Key,
     pub head: Head,
-    /// Pending until the batch that holds the record is durable; only then may an answer tell of it.
+    /// Pending until the batch that holds the record is durable; only then may an answer report it.
     place: Cell<Place>,
     /// Bytes of the record in the log.
     pub total: u32,
@@ -66,7 +66,7 @@ impl Entry {
         entry.place.set(place);
         entry
     }
-    /// Where the record lies; `None` while it is not durable.
+    /// Where the record is stored; `None` while it is not durable.
     pub fn place(&self) -> Option<Place> {
         Some(self.place.get()).filter(|place| *place != Place::PENDING)
     }
@@ -100,7 +100,7 @@ impl Entry {
     pub fn blocks(&self) -> u64 {
         block_count(self.shard_length, self.head.coding.block_shift)
     }
-    /// Bytes of block checksums and inline payload, which lie together in the record.
+    /// Bytes of block checksums and inline payload, which are adjacent in the record.
     pub fn tail_bytes(&self) -> usize {
         self.checksum_bytes() + self.payload as usize
     }

@@ -1,12 +1,12 @@
-//! Manifests of multipart objects that newer versions replaced. Their parts are keys of their own, so no mark drops them: the node that holds
-//! the drive is told, and removes them with the set.
+//! Manifests of multipart objects that newer versions replaced. Their parts are keys of their own, so no mark drops them: the node that
+//! holds the drive is notified, and removes them with the set.
 
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Ballot, Head, Key, Kind, Space};
 use crate::versions::entry::Entry;
 use std::rc::Rc;
 
-/// More are not remembered between two questions.
+/// Maximum entries between two polls.
 const LIMIT: usize = 16_384;
 
 /// A manifest that left its key for a newer version, a tombstone for example.
@@ -19,7 +19,7 @@ pub struct ReplacedManifest {
     pub committed: bool,
 }
 
-/// Those that nobody was told of yet.
+/// Those that have not been reported yet.
 #[derive(Default)]
 pub(crate) struct ReplacedManifests {
     found: Vec<ReplacedManifest>,
@@ -36,7 +36,7 @@ impl ReplacedManifests {
             if !is_manifest || is_on(Mutation::PartsForgotten) {
                 continue;
             }
-            // One version may lie there several times, at a ballot each.
+            // One version may appear several times, at a ballot each.
             if head.write_id == after || head.write_id == newest.write_id {
                 continue;
             }

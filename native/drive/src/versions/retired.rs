@@ -8,7 +8,7 @@ use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A GET of a large object may be in its middle when the object is overwritten; after this it is told that the version is gone.
+/// A large object may be overwritten during a GET; after this time the GET is answered that the version is gone.
 const GRACE: Duration = Duration::from_secs(60);
 /// However many are overwritten in that time, no more are kept: they take memory, and space on the drive.
 const LIMIT: usize = 16_384;

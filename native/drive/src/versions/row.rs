@@ -12,15 +12,15 @@ use std::rc::Rc;
 pub(crate) const UNCOMMITTED_LIMIT: usize = 8;
 /// Records that follow a prepare (they name a base) are taken beyond that, as completing one of them settles the key.
 pub(crate) const PREPARED_LIMIT: usize = 64;
-/// Records that do nothing but settle it find room when all others are turned away.
+/// Records that do nothing but settle it find room when all others are refused.
 pub(crate) const SETTLING_LIMIT: usize = 2 * PREPARED_LIMIT;
-/// Were so many tries to settle it cut short, one more is taken in each such span of the ballots' time, milliseconds: the key is not lost, and
-/// does not grow without end either. All drives of a set take the same one, as they go by its ballot.
+/// After that many interrupted attempts to settle it, one more is accepted per this span of ballot time: the key is neither lost nor grows
+/// without bound. All drives of a set accept the same one, because they decide by its ballot.
 const SETTLING_SPAN_MS: u64 = 10_000;
 /// A ballot further ahead of the drive's clock than this is not taken, milliseconds.
 pub(crate) const CLOCK_LIMIT_MS: u64 = 5_000;
 
-/// Memory of a version beside its metadata, and of a set of extents beside these.
+/// Memory overhead of a version, and of a set of extents.
 const VERSION_BYTES: usize = size_of::<Entry>() + 32;
 const EXTENTS_BYTES: usize = 128;
 
@@ -31,7 +31,7 @@ pub(crate) struct Row {
     entries: Vec<Rc<Entry>>,
     committed: Option<Ballot>,
     min_ballot: Ballot,
-    /// The record of the log that keeps `committed` known to a rebuild; `None` where the version's own record says it, or none does yet.
+    /// The record of the log that keeps `committed` known to a rebuild; `None` where the version's own record carries it, or none does yet.
     mark: Option<Place>,
     /// No log segment of a lower generation holds a record of this key; 0: not known.
     oldest: u64,
@@ -39,7 +39,7 @@ pub(crate) struct Row {
     collected: u64,
 }
 
-/// What a drive does with a record to be published.
+/// A drive's decision on an accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AcceptDecision {
     Accept,
@@ -70,7 +70,7 @@ impl Row {
             collected,
         }
     }
-    /// Whether it says nothing: as good as no row.
+    /// Whether it is equivalent to no row.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.min_ballot == Ballot::ZERO && self.collected == 0
     }
@@ -92,16 +92,16 @@ impl Row {
     pub fn min_ballot(&self) -> Ballot {
         self.min_ballot
     }
-    /// Where the mark lies that keeps `committed` known to a rebuild, if one is needed for that.
+    /// The position of the mark that preserves `committed` for a rebuild, if one is needed.
     pub fn mark(&self) -> Option<Place> {
         self.mark
     }
-    /// Notes where the mark of `committed` lies, or that none is needed; gives the place of the one before, dead from now on.
+    /// Sets the position of the mark of `committed`, or that none is needed; returns that of the previous one, which is now dead.
     pub fn set_mark(&mut self, mark: Option<Place>) -> Option<Place> {
         self.collected = 0;
         std::mem::replace(&mut self.mark, mark)
     }
-    /// Moves the mark: a copy of the same lies at `to`.
+    /// Moves the mark: a copy of the same is at `to`.
     pub fn move_mark(&mut self, to: Place) {
         self.mark = Some(to);
     }
@@ -128,7 +128,7 @@ impl Row {
         self.mark = Some(place);
         self.collected = generation;
     }
-    /// Takes the floor out of a row without versions; `None` where it has any.
+    /// Takes the minimum ballot out of a row without versions; `None` where it has any.
     pub fn take_promise(&mut self) -> Option<Ballot> {
         self.entries.is_empty().then(|| std::mem::take(&mut self.min_ballot))
     }
@@ -143,13 +143,13 @@ impl Row {
     pub fn oldest(&self) -> u64 {
         self.oldest
     }
-    /// A record of this key lies in a segment of this generation.
+    /// A record of this key is stored in a segment of this generation.
     pub fn note_generation(&mut self, generation: u64) {
         if self.oldest == 0 || generation < self.oldest {
             self.oldest = generation;
         }
     }
-    /// Raises the floor; it never falls.
+    /// Raises the minimum ballot; it never falls.
     pub fn raise_min_ballot(&mut self, ballot: Ballot) {
         self.min_ballot = self.min_ballot.max(ballot);
     }
@@ -172,7 +172,7 @@ impl Row {
     pub fn has_pending(&self) -> bool {
         self.entries.iter().any(|entry| !entry.is_durable())
     }
-    /// The rule of `publish`; `drive_min_ballot` bounds the row's own floor from below.
+    /// The accept rule; `drive_min_ballot` is a lower bound of the row's minimum ballot.
     pub fn evaluate_accept(&self, drive_min_ballot: Ballot, record: &Record) -> AcceptDecision {
         let ballot = record.ballot;
         if self.entries.iter().any(|entry| entry.head.ballot == ballot) {
@@ -245,8 +245,8 @@ impl Row {
         }
         Some(dropped)
     }
-    /// What an answer says of the key: durable records, newest first; `pending` adds those not durable yet, for an answer that is
-    /// given only after they are.
+    /// The key's state for an answer: durable records, newest first; `pending` adds those not durable yet, for an answer that is given only
+    /// after they are.
     pub fn state(&self, drive_min_ballot: Ballot, backfilling: Option<Ballot>, pending: bool) -> KeyState {
         let reported = self.entries.iter().rev().filter(|entry| pending || entry.is_durable());
         let records = reported.map(|entry| entry.head.clone()).collect();
@@ -260,7 +260,7 @@ impl Row {
 }
 
 impl Row {
-    /// Appends what an answer says of the key, durable records alone.
+    /// Appends the key's state for an answer, durable records only.
     pub fn put_state(&self, bytes: &mut Vec<u8>, drive_min_ballot: Ballot, backfilling: Option<Ballot>) {
         let reported = || self.entries.iter().rev().filter(|entry| entry.is_durable());
         state_codec::put_count(bytes, reported().count());
@@ -269,12 +269,12 @@ impl Row {
     }
 }
 
-/// The rule of `prepare`: a ballot above the floor is promised; the floor itself is promised again (it names its sender).
+/// The rule of `prepare`: a ballot above the minimum ballot is promised; the minimum ballot itself is promised again (it names its sender).
 pub(crate) fn may_promise(min_ballot: Ballot, ballot: Ballot) -> bool {
     ballot >= min_ballot && ballot != Ballot::ZERO
 }
 
-/// The clock rule: a ballot must not lie too far ahead of the drive's clock, unless it only counts on from a record that does already.
+/// The clock rule: a ballot must not be too far ahead of the drive's clock, unless it only counts on from a record that already is.
 pub(crate) fn clock_allows(ballot: Ballot, newest: Option<Ballot>, now_ms: u64) -> bool {
     let limit = now_ms.saturating_add(CLOCK_LIMIT_MS);
     ballot.time_ms() <= limit || newest.is_some_and(|newest| ballot.time_ms() == newest.time_ms())

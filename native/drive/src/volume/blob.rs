@@ -23,12 +23,12 @@ pub(crate) struct Blob {
 }
 
 impl Blob {
-    /// A blob that lies in `extents`, which the caller has claimed.
+    /// A blob that is stored in `extents`, which the caller has claimed.
     pub fn new(extents: Vec<Extent>, length: u64, registry: &Rc<ExtentRegistry>) -> Blob {
         let extents = ExtentSet::new(extents, registry);
         Blob { extents, length }
     }
-    /// Reads `length` bytes from `offset` on, whole pages around them, all pieces at once. What lies behind the end is an error.
+    /// Reads `length` bytes from `offset` on, whole pages around them, all pieces at once. Reading past the end is an error.
     pub async fn read_at(&self, io: &DriveIo, offset: u64, length: usize) -> io::Result<Bytes> {
         let skipped = (offset % PAGE_BYTES as u64) as usize;
         let mut pieces = self.read_pieces(io, offset - skipped as u64, skipped + length).await?;
@@ -41,7 +41,7 @@ impl Blob {
         pieces.iter().for_each(|piece| joined.extend_from_slice(piece));
         Ok(joined.freeze().slice(skipped..skipped + length))
     }
-    /// The same from a page on, in the pieces in which they lie on the drive, up to the end of a page.
+    /// The same from a page on, in the pieces in which they are stored on the drive, up to the end of a page.
     pub async fn read_pieces(&self, io: &DriveIo, offset: u64, length: usize) -> io::Result<Vec<Bytes>> {
         let end = offset.checked_add(length as u64).filter(|end| *end <= self.length).ok_or_else(|| {
             let text = format!("{length} bytes at {offset} are outside a blob of {}", self.length);
@@ -141,7 +141,7 @@ impl BlobWriter {
             let part = rest.split_to((length as usize).min(rest.len()));
             writes.push(self.volume.io.write(Place::new(segment, offset), vec![part], Durability::None));
         }
-        // All of them end before the space may go back: a write that is still on its way would hit what lies there next.
+        // All writes must end before the space is freed: one still in flight would corrupt its next user's data.
         let results = futures_util::future::join_all(writes).await;
         let result: io::Result<Vec<_>> = results.into_iter().collect();
         self.written = end;

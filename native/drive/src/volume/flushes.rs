@@ -33,9 +33,9 @@ impl Flushes {
             changed: Signal::default(),
         }
     }
-    /// Returns when the caller's bulk writes are durable, all of which completed before this call. `failed_flushes`: as the device had counted
-    /// them before the first of these writes. Where it counts more by now the bytes may be lost, whatever the flush says; after a failed flush
-    /// of its own the drive has failed.
+    /// Returns when the caller's bulk writes are durable, all of which completed before this call. `failed_flushes`: as the device had
+    /// counted them before the first of these writes. Where it counts more by now the bytes may be lost, even if the flush succeeds; after
+    /// a failed flush of its own the drive has failed.
     pub async fn flush(self: &Rc<Flushes>, failed_flushes: u64) -> Result<(), String> {
         let ticket = self.started.get() + 1;
         loop {
@@ -51,7 +51,7 @@ impl Flushes {
             if !self.running.replace(true) {
                 self.started.set(self.started.get() + 1);
                 let flushes = self.clone();
-                // A task of its own: the one who asked may go away.
+                // A separate task, because the caller may be canceled.
                 self.runtime.spawn(async move {
                     if let Err(error) = flushes.io.flush().await {
                         flushes.health.fail(format!("a flush of bulk space failed: {error}"));

@@ -20,7 +20,7 @@ impl Volume {
         let shared = &self.shared;
         if !shared.is_enabled.get() && !shared.is_enabling.replace(true) {
             let volume = self.clone();
-            // A task of its own: the caller may go away, and two writers at once could tear both copies.
+            // A separate task: the caller may be canceled, and two concurrent writers could tear both copies.
             self.runtime.spawn(async move {
                 match volume.write_feature().await {
                     Ok(()) => volume.shared.is_enabled.set(true),

@@ -16,14 +16,14 @@ use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Staged bytes that were neither accepted nor unstaged, and to which nothing was added for so long: their writer is gone. A body that still
-/// comes brings a stripe more often than that.
+/// Staged bytes that were neither accepted nor unstaged, and to which nothing was added for this long: their writer is gone. A body that
+/// still comes brings a stripe more often than that.
 const STAGED_LIFETIME: Duration = Duration::from_secs(15 * 60);
-/// A part that comes so long after its shard was unstaged was overtaken by that.
+/// A part that arrives within this time after its shard was unstaged was overtaken by the unstage.
 const UNSTAGED_MEMORY: Duration = Duration::from_secs(10);
-/// So many unstaged shards are remembered.
+/// This many unstaged shards are recorded.
 const MOST_UNSTAGED: usize = 4096;
-/// Counted for each shard beside its blocks: table slot, extents.
+/// Overhead per shard: table slot, extents.
 const SHARD_OVERHEAD_BYTES: usize = 256;
 
 /// One block of a staged shard.
@@ -96,7 +96,7 @@ impl Staged {
     pub fn failed_flushes(&self) -> u64 {
         self.failed_flushes
     }
-    /// A flush that began after so many writes has ended.
+    /// A flush that began after this many writes has ended.
     pub fn note_flush(&self, writes: u64, succeeded: bool) {
         if succeeded {
             self.flushed_writes.set(writes);
@@ -124,7 +124,7 @@ impl Staged {
         self.writes.set(self.writes.get() + 1);
         let (done, wait) = oneshot::channel();
         let (io, staged) = (io.clone(), self.clone());
-        // A task of its own: if the caller goes away, the space must stay taken until the device is done with it.
+        // A separate task: if the caller is canceled, the space must stay allocated until the device is done with it.
         runtime.spawn(async move {
             let result = write_pieces(&io, targets, buffers).await;
             staged.writes_in_flight.set(staged.writes_in_flight.get() - 1);
@@ -179,7 +179,7 @@ impl Staged {
 #[derive(Default)]
 pub(crate) struct StagedShards {
     shards: HashMap<WriteId, Rc<Staged>>,
-    /// Shards that their writers gave up lately, oldest first.
+    /// Shards that their writers gave up recently, oldest first.
     unstaged: VecDeque<(Instant, WriteId)>,
 }
 
@@ -256,7 +256,7 @@ async fn write_pieces(io: &DriveIo, targets: Vec<(u32, u32, u64)>, mut buffers: 
         }
         writes.push(io.write(Place::new(segment, offset), taken, Durability::None));
     }
-    // All of them end before the space may go back: a write that is still on its way would hit what lies there next.
+    // All writes must end before the space is freed: one still in flight would corrupt its next user's data.
     let results = futures_util::future::join_all(writes).await;
     results.into_iter().try_for_each(|result| result.map(drop))
 }
