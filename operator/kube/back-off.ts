@@ -1,4 +1,4 @@
-/** How long to wait after repeated failures: twice as long each time, up to a bound, with jitter so that not all clients retry at once. */
+/** Exponential backoff with an upper bound, and with jitter so that clients do not all retry at once. */
 
 export type BackOff = {
   /** Counts a failure, and returns how long to wait before the next try, in milliseconds. */

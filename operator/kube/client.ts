@@ -125,7 +125,7 @@ export function createClient(config: KubeConfig, nowMs: () => number = Date.now)
 
 class Silence extends Error {
   constructor(silenceMs: number) {
-    super(`nothing arrived for ${silenceMs / 1000} s`);
+    super(`no data received for ${silenceMs / 1000} s`);
   }
 }
 
@@ -153,7 +153,7 @@ async function readBody(response: http.IncomingMessage, request: ApiRequest): Pr
     for await (const chunk of response) {
       chunks.push(chunk as Buffer);
       length += (chunk as Buffer).length;
-      if (length > MAXIMUM_BODY_BYTES) throw new Error(`the answer is longer than ${MAXIMUM_BODY_BYTES} bytes`);
+      if (length > MAXIMUM_BODY_BYTES) throw new Error(`the response is longer than ${MAXIMUM_BODY_BYTES} bytes`);
     }
   } catch (error) {
     throw new ConnectionError(describe(request), error);
@@ -183,7 +183,7 @@ function parseJson(text: string, request: ApiRequest): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw new ConnectionError(describe(request), new Error(`the answer is not JSON: ${text.slice(0, 80)}`));
+    throw new ConnectionError(describe(request), new Error(`the response is not JSON: ${text.slice(0, 80)}`));
   }
 }
 

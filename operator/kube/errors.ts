@@ -1,4 +1,4 @@
-/** Errors of requests to the API server, and which of them to retry, to report, or to answer by reading again. */
+/** Errors of API server requests, classified by whether to retry, report, or read the object again. */
 import { messageOf } from '../../node/text/message-of.ts';
 
 /** The API server answered with an error. */
@@ -18,7 +18,7 @@ export class ApiError extends Error {
     readonly action: string;
     readonly retryAfterMs?: number | undefined;
   }) {
-    super(`Cannot ${answer.action}: the API server answers ${answer.status} ${answer.reason}: ${answer.message}`);
+    super(`Cannot ${answer.action}: the API server returned ${answer.status} ${answer.reason}: ${answer.message}`);
     this.name = 'ApiError';
     this.status = answer.status;
     this.reason = answer.reason;

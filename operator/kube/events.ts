@@ -1,7 +1,7 @@
 /**
- * Events on the resource, which `kubectl describe` shows: what the operator did or found.
+ * Records Kubernetes Events on a resource, which `kubectl describe` shows.
  *
- * The same Event is written only once in ten minutes. If writing fails, the pass goes on.
+ * Identical Events are deduplicated for ten minutes. A failed write does not fail the pass.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import type { KubeClient } from './client.ts';

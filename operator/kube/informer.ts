@@ -1,5 +1,5 @@
 /**
- * A local copy of all objects of one kind. It lists them once, and then watches for changes.
+ * An informer: a cache of all objects of one kind. It lists them once, and then watches for changes.
  *
  *     list (pages) -> watch from its resourceVersion -> the server ends it after minutes -> watch again from the last version
  *                  ^--------- 410: too old, list again ---------'   error: back off, watch again
@@ -158,7 +158,7 @@ class WatchBroken extends Error {
   readonly version: string;
 
   constructor(version: string, cause: unknown) {
-    super('the watch broke', { cause });
+    super('the watch failed', { cause });
     this.version = version;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Leader election: of several operators, the one that holds the Lease works, and the others stand by.
+ * Leader election: the replica that holds the Lease reconciles, and the others are standbys.
  *
- * The holder renews the Lease every two seconds. A stand-by takes it when it has not seen it change for `durationMs` by its own clock, so
- * clocks of different machines are never compared. If two try it at once, one gets a conflict.
+ * The holder renews the Lease every two seconds. A standby acquires it after it has seen no change for `durationMs` on its own clock, so
+ * clocks of different machines are never compared. If two try at once, one gets a conflict.
  *
- * A holder that can't renew it for `deadlineMs` counts it as lost and stops. That is shorter than `durationMs`, so it stops before another
- * one begins.
+ * A holder that cannot renew for `deadlineMs` considers the Lease lost and stops. That is shorter than `durationMs`, so it stops before
+ * another replica starts.
  */
 import type { V1Lease } from '@kubernetes/client-node';
 import { sleep } from './back-off.ts';

@@ -1,8 +1,8 @@
 /**
- * The permissions of the operator. The chart's roles are made from them, and tests run with them.
+ * The operator's RBAC rules. The chart's roles are generated from them, and tests run with them.
  *
- * A Role in each watched namespace and each tenant namespace, and a ClusterRole that changes nothing but buckets and users. There is no wildcard, no right to change
- * Nodes, and no access to Secrets of other namespaces.
+ * There is a Role in each watched and each tenant namespace, and a ClusterRole that can modify only buckets and users. There are no
+ * wildcards, no permission to modify Nodes, and no access to the Secrets of other namespaces.
  */
 import { BUCKET_PLURAL } from '../api/bucket.ts';
 import { GROUP, PLURAL } from '../api/cluster.ts';
@@ -69,7 +69,7 @@ export const clusterRules: readonly PolicyRule[] = [
   rule('', ['nodes'], watch),
   // To see which nodes belong to clusters of other namespaces.
   rule(GROUP, [PLURAL], ['list']),
-  // A namespace that is deleted loses the Role first, and waits for these to be let go.
+  // A terminating namespace loses its Role first, and then waits for the finalizers of these resources.
   rule(GROUP, [BUCKET_PLURAL, USER_PLURAL], [...watch, 'patch']),
   // For clusters that are open to namespaces with certain labels.
   rule('', ['namespaces'], ['get']),

@@ -46,7 +46,7 @@ export async function runInBackground(
     const ended = await outcome;
     clearInterval(showing);
     show();
-    if (ended !== 'ready') throw new LocalError(`The supervisor ended with exit code ${ended}; its log is ${paths.supervisorLog}`);
+    if (ended !== 'ready') throw new LocalError(`The supervisor exited with code ${ended}; its log is ${paths.supervisorLog}`);
     child.disconnect();
     child.unref();
   } finally {

@@ -1,5 +1,5 @@
 /**
- * Orders to a running supervisor over HTTP on its own loopback port: stop or start one node.
+ * The control API of a running supervisor, over HTTP on its own loopback port: stops or starts one node.
  *
  *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start        Authorization: Bearer ADMIN_TOKEN
  */
@@ -49,7 +49,7 @@ export async function sendOrder(
 export function parseOrder(method: string | undefined, url: string): ControlOrder | string {
   const { pathname, searchParams } = new URL(url, 'http://supervisor');
   const match = /^\/v1\/pods\/([^/]+)\/(stop|start)$/.exec(pathname);
-  if (method !== 'POST' || match === null) return `no order ${method} ${pathname}: expected POST /v1/pods/NAME/stop or /start`;
+  if (method !== 'POST' || match === null) return `unknown request ${method} ${pathname}: expected POST /v1/pods/NAME/stop or /start`;
   const name = decodeURIComponent(match[1] ?? '');
   if (match[2] === 'start') return { kind: 'start', name };
   const signal = parseSignal(searchParams.get('signal') ?? 'SIGTERM');

@@ -8,8 +8,8 @@ import { noCluster, readState, readStoredState, writeState } from './directory/s
 import { LocalError } from './local-error.ts';
 import { endProcesses, signalProcess, waitForEnd } from './process/identity.ts';
 
-/** A node has 30 s before it is killed, and then the supervisor has to end. */
-const PATIENCE_MS = 45_000;
+/** A node is killed after 30 s, and then the supervisor must exit. */
+const STOP_TIMEOUT_MS = 45_000;
 
 /** Resolves when no process of the cluster is left. Throws LocalError if there is no cluster in the directory. */
 export async function stopCluster(paths: DataPaths, print: (line: string) => void): Promise<void> {
@@ -17,8 +17,8 @@ export async function stopCluster(paths: DataPaths, print: (line: string) => voi
   if (holder !== undefined) {
     print(`stopping the supervisor (pid ${holder.pid}) and its nodes ...`);
     signalProcess(holder, 'SIGTERM');
-    if (!(await waitForEnd([holder], PATIENCE_MS)))
-      throw new LocalError(`The supervisor (pid ${holder.pid}) did not end within ${PATIENCE_MS / 1000} s`);
+    if (!(await waitForEnd([holder], STOP_TIMEOUT_MS)))
+      throw new LocalError(`The supervisor (pid ${holder.pid}) did not exit within ${STOP_TIMEOUT_MS / 1000} s`);
   }
   const state = readState(paths, print);
   const nodes = leftoverNodes(paths, state?.pods ?? []);
@@ -40,5 +40,5 @@ export async function stopCluster(paths: DataPaths, print: (line: string) => voi
       print(`${paths.state} was not written: ${messageOf(error)}`);
     }
   }
-  print(holder === undefined && nodes.length === 0 ? 'it was not running' : 'stopped; the data stays and the next start finds it');
+  print(holder === undefined && nodes.length === 0 ? 'it was not running' : 'stopped; the data is retained for the next start');
 }

@@ -19,7 +19,7 @@ export function readyText(input: ReadyTextInput): string {
   const { state, secrets, endpoint, paths } = input;
   const root = secrets.credentials[0];
   const pools = (state.layout?.pools ?? []).map((pool) => {
-    return `${pool.setSize - pool.parity}+${pool.parity}: writes go on without ${countNodes(pool.writesLose.nodes)}, reads without ${countNodes(pool.readsLose.nodes)}`;
+    return `${pool.setSize - pool.parity}+${pool.parity}: writes tolerate the loss of ${countNodes(pool.writesLose.nodes)}, reads of ${countNodes(pool.readsLose.nodes)}`;
   });
   const folder = typedFolder(paths.root);
   const environment = folder.startsWith('/') ? `${folder}/env` : `./${folder}/env`;
@@ -30,7 +30,7 @@ export function readyText(input: ReadyTextInput): string {
     '',
     ready === state.members.length
       ? `Cluster ${name} is ready after ${(input.tookMs / 1000).toFixed(1)} s: ${nodes}`
-      : `Cluster ${name} runs, but only ${ready} of its nodes are ready: ${nodes}`,
+      : `Cluster ${name} is running, but only ${ready} of its nodes are ready: ${nodes}`,
     '',
     `  endpoint    ${endpoint}`,
     `  access key  ${root?.accessKey}`,
@@ -46,7 +46,7 @@ export function readyText(input: ReadyTextInput): string {
     '',
     input.background
       ? `It runs in the background; \`${openlakeCommand('down', paths.root)}\` stops it.`
-      : 'Ctrl-C stops it; the data stays.',
+      : 'Ctrl-C stops it; the data is retained.',
     '',
   ].join('\n');
 }

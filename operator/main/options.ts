@@ -55,7 +55,7 @@ export function readOptions(args: readonly string[], sources: OptionSources): Op
   const namespaces = asked.length > 0 ? [...new Set(asked)] : [own ?? context ?? 'default'];
   const [, host, port] = /^\[?([^\]]*)\]?:(\d{1,5})$/.exec(values['health-address']) ?? [];
   if (host === undefined || Number(port) > 65_535) {
-    throw new Error(`--health-address ${values['health-address']}: expected HOST:PORT, as ${DEFAULT_HEALTH_ADDRESS}`);
+    throw new Error(`--health-address ${values['health-address']}: expected HOST:PORT, such as ${DEFAULT_HEALTH_ADDRESS}`);
   }
   return {
     config,

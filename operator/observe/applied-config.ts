@@ -1,8 +1,7 @@
 /**
  * The configuration that was last applied to a cluster's nodes, read back from their Secret.
  *
- * If another Secret is lost, it can be written again with the secrets that nodes and clients use. And TLS between nodes, which changes in
- * steps, goes on from the last step.
+ * It lets the operator restore a lost Secret with the values that nodes and clients use, and resume a stepwise mTLS change.
  */
 import { createHash } from 'node:crypto';
 import { parse } from 'smol-toml';
@@ -20,7 +19,7 @@ type SharedPart = {
   readonly peer_tls?: Parameters<typeof readPeerTlsSettings>[0];
 };
 
-/** The secrets in a configuration; undefined if one is missing. They stand in the part that all nodes share. */
+/** The secrets in a configuration; undefined if one is missing. They are in the part that all nodes share. */
 export function readAppliedSecrets(files: Readonly<Record<string, string>>): Snapshot['applied'] {
   let document: unknown;
   try {
@@ -53,7 +52,7 @@ export function readAppliedClusterId(files: Readonly<Record<string, string>>): s
   }
 }
 
-/** 0.1.0 knew neither this table nor that of TLS with clients, so they stand among the later keys. */
+/** 0.1.0 supports neither this table nor that of S3 TLS, so they are among the later keys. */
 function readMasterKeys(files: Readonly<Record<string, string>>): readonly string[] | undefined {
   try {
     return (parse(files[LATER_FILE] ?? '') as Pick<NodeConfig, 'encryption'>).encryption?.keys;

@@ -1,5 +1,5 @@
 /**
- * Local copies of all objects that the operator looks at: those in the namespaces that it watches, and the Nodes.
+ * Informer caches of the objects that the operator reads: those in the watched namespaces, and the Nodes.
  *
  * A change of an object is reported as the key `namespace/name` of the resource that it belongs to.
  */

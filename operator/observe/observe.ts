@@ -227,7 +227,7 @@ export function observeOthers(clusters: readonly RawCluster[], cluster: Pick<Obs
       namespace: metadata?.namespace ?? '',
       uid: metadata?.uid ?? '',
       clusterId: status?.clusterId,
-      // The status has it from the pass on that made the pods.
+      // The status has it from the pass that created the pods onward.
       hasPods: status?.config !== undefined,
       members: status?.members ?? [],
     }));

@@ -1,8 +1,8 @@
 /**
- * Connections to the admin API of nodes over TLS.
+ * TLS connections to nodes, with certificate pinning.
  *
- * Pods are reached by their address, for which no certificate need be, and its authority may be unknown here. But the operator gave the nodes
- * their certificate, so it believes exactly that one.
+ * Pods are reached by IP address, which the certificate need not cover, and its CA may be unknown here. The operator gave the nodes their
+ * certificate, so it trusts exactly that one.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -11,7 +11,7 @@ import { certificatesOf } from '../../node/tls/peer-certificates.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
 
 export type AdminTls = {
-  /** Texts in PEM, each with a certificate that nodes may show first. */
+  /** PEM chains whose leaf certificate a node may present. */
   readonly certificates: readonly string[];
   /** Whether a node that speaks no TLS is refused. */
   readonly isRequired: boolean;
@@ -30,7 +30,7 @@ export async function connectPinned(
   { certificates, isRequired }: AdminTls,
 ): Promise<Socket | undefined> {
   const where = `${place.address} port ${place.port}`;
-  // Whom to believe is decided below, before anything is sent.
+  // The certificate is verified below, before anything is sent.
   const options = {
     host: place.address,
     port: place.port,
@@ -50,7 +50,7 @@ export async function connectPinned(
   if (shown !== undefined && certificates.some((text) => isFirstOf(text, shown))) return socket;
   socket.destroy();
   if (outcome === 'plain') return undefined;
-  throw outcome === 'secured' ? new Error(`${where} shows another certificate than the nodes were given`) : outcome;
+  throw outcome === 'secured' ? new Error(`${where} presents a certificate other than the configured one`) : outcome;
 }
 
 function isFirstOf(text: string, shown: X509Certificate): boolean {

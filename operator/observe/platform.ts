@@ -21,7 +21,7 @@ export async function observePlatform(client: KubeClient, priorityClass: string 
   return { prefersSameNode: minor >= PREFERS_SAME_NODE_SINCE, priorityClass: hasClass ? priorityClass : undefined, hasCertManager };
 }
 
-/** 0 if the server does not say. Some providers write `34+`. */
+/** 0 if the server does not report it. Some providers write `34+`. */
 async function minorVersion(client: KubeClient): Promise<number> {
   try {
     const { minor = '' } = (await client.request({ method: 'GET', path: '/version' })) as { readonly minor?: string };

@@ -66,7 +66,7 @@ function troubleOf(pod: V1Pod): string {
   const { state } = status?.containerStatuses?.[0] ?? {};
   const unscheduled = status?.conditions?.find((condition) => condition.type === 'PodScheduled' && condition.status === 'False');
   const { reason, message } = state?.waiting ?? state?.terminated ?? unscheduled ?? status ?? {};
-  // The termination message says more than the kubelet's own, which tells how long it waits before the next start.
+  // The termination message is more useful than the kubelet's own, which only reports the backoff delay.
   return [reason, (state?.running === undefined && terminationMessageOf(pod)) || message]
     .filter((part) => part !== undefined && part !== '')
     .join(': ')
@@ -79,7 +79,7 @@ function terminationMessageOf({ status }: V1Pod): string {
   return message.trim().slice(-MAXIMUM_TERMINATION_MESSAGE) || (reason === 'OOMKilled' ? reason : '');
 }
 
-/** The node that a DaemonSet's pod is meant for, while it is not scheduled yet. It stands in the pod's affinity. */
+/** The target node of a DaemonSet pod that is not scheduled yet, from the pod's node affinity. */
 function pinnedNode(pod: V1Pod): string {
   const terms = pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
   return terms[0]?.matchFields?.find((field) => field.key === 'metadata.name')?.values?.[0] ?? '';

@@ -1,7 +1,7 @@
 /**
- * Finds the cluster that a bucket or user belongs to, and whether it is open to their namespace.
+ * Finds the cluster that a bucket or user references, and whether it allows their namespace.
  *
- * Keys and addresses are those that its nodes were given last (the Secret NAME-config), so they fit the nodes as they are.
+ * Credentials and addresses come from the nodes' applied configuration (the Secret NAME-config), so they match the running nodes.
  */
 import type { V1Namespace, V1Secret } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -17,19 +17,19 @@ import { type Finding, no } from '../plan/conditions.ts';
 import { describeMismatch } from '../plan/match-labels.ts';
 import { createStorageClient, type StorageClient } from './storage-client.ts';
 
-/** Who asks, and for which cluster. */
-export type ClusterQuestion = {
+/** The namespace of a bucket or user, and the cluster that it references. */
+export type ClusterLookupKey = {
   readonly namespace: string;
   readonly clusterRef: { readonly name: string; readonly namespace?: string | undefined };
 };
 
 export type FoundCluster = {
   readonly storage: StorageClient;
-  /** Whether the resource is in the namespace of the cluster, whose people have the owner's keys. */
+  /** Whether the resource is in the cluster's namespace, whose users have the root credentials. */
   readonly isHome: boolean;
   readonly endpoint: string;
   readonly region: string;
-  /** The certificates by which clients know the nodes over TLS, if they came with that of the nodes. */
+  /** The CA bundle of the S3 certificate, if it came with one. */
   readonly authority: string | undefined;
   /** The bucket that gets the cluster's access log. */
   readonly accessLogBucket?: string | undefined;
@@ -46,19 +46,19 @@ type Sources = { readonly client: KubeClient; readonly caches: Caches; readonly 
 
 /** `closed`: set if the cluster exists and does not allow the namespace. It is then all that the namespace may learn about the cluster. */
 export async function findCluster(
-  question: ClusterQuestion,
+  reference: ClusterLookupKey,
   from: Sources,
 ): Promise<ClusterLookup & { readonly closed: Finding | undefined }> {
-  const { namespace, clusterRef } = question;
+  const { namespace, clusterRef } = reference;
   const home = clusterRef.namespace ?? namespace;
   const cluster = from.caches.namespaces.get(home)?.clusters.get(clusterRef.name) as OpenLakeCluster | undefined;
   const isOpen = cluster === undefined || (await isAllowed(cluster, namespace, from.client));
   const why = `spec.allowedNamespaces of OpenLakeCluster ${home}/${clusterRef.name} does not allow the namespace ${namespace}`;
-  return { ...reachCluster(question, from), closed: isOpen ? undefined : no('NamespaceNotAllowed', why) };
+  return { ...reachCluster(reference, from), closed: isOpen ? undefined : no('NamespaceNotAllowed', why) };
 }
 
 /** The cluster, whether or not it allows the namespace. */
-export function reachCluster({ namespace, clusterRef }: ClusterQuestion, from: Omit<Sources, 'client'>): ClusterLookup {
+export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: Omit<Sources, 'client'>): ClusterLookup {
   const home = clusterRef.namespace ?? namespace;
   const name = `${home}/${clusterRef.name}`;
   const inside = from.caches.namespaces.get(home);
@@ -66,7 +66,7 @@ export function reachCluster({ namespace, clusterRef }: ClusterQuestion, from: O
   if (cluster === undefined) {
     const why =
       inside === undefined
-        ? `this operator runs no OpenLakeCluster in the namespace ${home}: set spec.clusterRef.namespace in a new resource`
+        ? `this operator manages no OpenLakeCluster in the namespace ${home}: set spec.clusterRef.namespace in a new resource`
         : `there is no OpenLakeCluster ${name}`;
     return { kind: 'unusable', finding: no('ClusterNotFound', why), isGone: true };
   }

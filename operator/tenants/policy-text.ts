@@ -1,4 +1,4 @@
-/** Policies as the resources have them: as text, or as the object that the text stands for. */
+/** Normalizes a policy in a resource, which may be a JSON string or an object. */
 
 /** The text of a policy; empty if there is none. */
 export function policyText(policy: unknown): string {

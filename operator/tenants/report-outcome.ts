@@ -8,9 +8,9 @@ import type { WorkResult } from '../kube/queue.ts';
 import { type Finding, no, writeCondition } from '../plan/conditions.ts';
 import type { Outcome, TenantEvent } from './tenant.ts';
 
-/** How often changes that others made in the cluster are looked for. */
+/** How often a resource is checked for drift. */
 const STEADY_MS = 300_000;
-/** How soon it is tried again while something is missing that may come. */
+/** Retry delay while a dependency is missing. */
 const WAITING_MS = 5_000;
 
 export type TenantStatus = { readonly observedGeneration?: number | undefined; readonly conditions?: readonly Condition[] | undefined };

@@ -78,11 +78,11 @@ async function work<Spec extends TenantSpec, Status extends TenantStatus>(
   if (lookup.kind === 'unusable' && !(isDeleted && lookup.isGone)) return unchanged(status, lookup.finding);
   if (!isDeleted && lookup.kind === 'found') {
     // Before anything is made that would have to be removed.
-    await setFinalizer(of, tenant, { isWanted: of.kind.leavesTraces(spec), context });
+    await setFinalizer(of, tenant, { isWanted: of.kind.needsCleanup(spec), context });
     return await of.kind.apply(tenant, lookup.cluster);
   }
   const removed =
-    lookup.kind === 'found' && of.kind.leavesTraces(spec)
+    lookup.kind === 'found' && of.kind.needsCleanup(spec)
       ? await of.kind.remove(tenant, lookup.cluster)
       : { waitsFor: undefined, events: lookup.kind === 'found' ? [] : of.kind.abandon(tenant) };
   if (removed.waitsFor !== undefined) return unchanged(status, removed.waitsFor);
@@ -131,7 +131,7 @@ function unchanged<Status extends TenantStatus>(status: Status, ready: Finding, 
 function explain(error: unknown): [Finding, boolean] {
   if (error instanceof NoAnswer) return [no('StorageUnavailable', error.message), false];
   if (!(error instanceof AwsError)) throw error;
-  if (error.status === 501) return [no('NodesTooOld', `the nodes of the cluster do not know this: ${error.message}`), true];
+  if (error.status === 501) return [no('NodesTooOld', `the cluster's nodes do not support this request: ${error.message}`), true];
   return error.status >= 500 ? [no('StorageUnavailable', error.message), false] : [no('RequestRefused', error.message), true];
 }
 

@@ -1,7 +1,7 @@
 /**
- * Requests to a cluster's S3 port, signed with its owner's keys: buckets and their settings by S3, users by IAM.
+ * Requests to a cluster's S3 port, signed with the root credentials: buckets and their settings by S3, users by IAM.
  *
- * The nodes are tried in turn until one answers. All requests may be repeated.
+ * Nodes are tried in order until one responds. All requests are safe to retry.
  */
 import { AwsError, type AwsRequest, type IamCall, iamRequest, sendSigned } from '../../node/client/aws-client.ts';
 import type { Signer } from '../../node/client/sign-request.ts';
@@ -14,7 +14,7 @@ export type StorageAccess = {
   readonly nodes: readonly string[];
   readonly port: number;
   readonly signer: Signer;
-  /** How nodes are known that have a certificate; undefined where they have none. */
+  /** The pinned certificates of the nodes; undefined without TLS. */
   readonly tls: AdminTls | undefined;
   readonly nowMs: () => number;
 };
@@ -25,14 +25,14 @@ export type StorageClient = { readonly s3: (request: AwsRequest) => Promise<stri
 /** No node answered. Whether the request was carried out is unknown. */
 export class NoAnswer extends Error {
   constructor(cause: unknown) {
-    super(`no node answers: ${messageOf(cause)}`, { cause });
+    super(`no node responds: ${messageOf(cause)}`, { cause });
     this.name = 'NoAnswer';
   }
 }
 
 /** Longer than a node itself waits for drives. */
 const TIMEOUT_MS = 20_000;
-/** How many nodes are tried. More than one is rarely away at a time. */
+/** How many nodes are tried. More than one is rarely down at a time. */
 const TRIES = 3;
 const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
 

@@ -1,4 +1,4 @@
-/** What a pass over a bucket or user works with, and what it finds out. */
+/** The input and outcome of a pass over a bucket or user. */
 import type { Reason } from '../api/reasons.ts';
 import type { Finding } from '../plan/conditions.ts';
 import type { FoundCluster } from './find-cluster.ts';
@@ -16,9 +16,9 @@ export type Tenant<Spec, Status> = {
 export type TenantEvent = { readonly type: 'Normal' | 'Warning'; readonly reason: Reason; readonly message: string };
 
 export type Outcome<Status> = {
-  /** Whether all is as the resource says, for the condition Ready. */
+  /** The condition Ready: whether the spec is applied. */
   readonly ready: Finding;
-  /** Whether a person is needed. */
+  /** Whether an administrator must intervene. */
   readonly isStalled?: boolean;
   readonly status: Omit<Status, 'conditions' | 'observedGeneration'>;
   readonly events?: readonly TenantEvent[];
@@ -30,9 +30,9 @@ export type Outcome<Status> = {
 export type TenantKind<Spec, Status> = {
   readonly finalizer: string;
   /** Whether something has to be removed from the cluster when the resource is deleted. */
-  readonly leavesTraces: (spec: Spec) => boolean;
+  readonly needsCleanup: (spec: Spec) => boolean;
   readonly apply: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Outcome<Status>>;
-  /** Takes away what a namespace must not have once the cluster no longer allows it. */
+  /** Revokes the namespace's access once the cluster no longer allows it. */
   readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
   /** Removes what the resource made. Returns what it waits for, if anything. */
   readonly remove: (

@@ -1,8 +1,8 @@
 /**
- * Looks after buckets and users: local copies of their resources, and a queue of those to work on.
+ * The controller for buckets and users: informer caches and a work queue.
  *
- * One at a time, so that nobody gets a right while the bucket that it is about changes hands. The queue is not that of the clusters: a cluster
- * that answers slowly must not hold up the others.
+ * It has one worker, so that no user is granted a permission while the bucket changes its owner. The queue is separate from that of the
+ * clusters, so that a slow cluster does not delay the reconciliation of others.
  */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { BucketSchema, type BucketSpec, type BucketStatus } from '../api/bucket.ts';
@@ -121,7 +121,7 @@ export function startTenants(options: TenantOptions): Tenants {
         onChange: (change) => {
           if (change.after !== undefined) add(resources.buckets, change.after);
           // Users may name it.
-          if (isNews(change)) addUsers(namespace);
+          if (affectsUsers(change)) addUsers(namespace);
         },
       }),
     );
@@ -202,7 +202,7 @@ async function sweep(
     cachedUsers: (of) => users.get(of)?.list(),
     failed,
     onOrphan: (user) => {
-      const message = `user ${user.name} has no OpenLakeUser, and is locked out: 'openlake user ${user.name} --delete' removes them`;
+      const message = `user ${user.name} has no OpenLakeUser and is locked out: 'openlake user ${user.name} --delete' deletes them`;
       options.record(cluster, { type: 'Warning', reason: 'UserLockedOut', message });
     },
   });
@@ -223,10 +223,10 @@ function ageKey({ metadata }: KubernetesObject): string {
   return `${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
 }
 
-/** Whether what users go by changed: the bucket's spec, whether it is ready, and whether it is there. */
-function isNews({ before, after }: Change<RawBucket>): boolean {
-  const facts = (bucket: RawBucket | undefined): string => hashOf([bucket?.spec, bucket && readyOf(bucket)?.status]);
-  return facts(before) !== facts(after);
+/** Whether a change affects users: the bucket's spec, its readiness, or its existence. */
+function affectsUsers({ before, after }: Change<RawBucket>): boolean {
+  const digestOf = (bucket: RawBucket | undefined): string => hashOf([bucket?.spec, bucket && readyOf(bucket)?.status]);
+  return digestOf(before) !== digestOf(after);
 }
 
 function readyOf(object: KubernetesObject): Condition | undefined {
@@ -234,7 +234,7 @@ function readyOf(object: KubernetesObject): Condition | undefined {
   return status?.conditions?.find(({ type }) => type === 'Ready');
 }
 
-/** What buckets and users go by. */
+/** A hash of the cluster's properties that affect buckets and users. */
 function digest(cluster: OpenLakeCluster | undefined, authority: string | undefined): string {
   const { spec, status } = cluster ?? {};
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;

@@ -1,10 +1,10 @@
-/** How the nodes of a directory are known over TLS: by the certificates in their configurations. */
+/** The pinned certificates of a local cluster's nodes, from their configurations. */
 import type { AdminTls } from '../../observe/pinned-connection.ts';
 import { readIfPresent } from './files.ts';
 import type { DataPaths } from './paths.ts';
 import { readNodeConfigs } from './rebuild.ts';
 
-/** Undefined where they speak none. */
+/** Undefined without TLS. */
 export function readAdminTls(paths: DataPaths): AdminTls | undefined {
   const tables = readNodeConfigs(paths).flatMap(({ s3_tls }) => (s3_tls === undefined ? [] : [s3_tls]));
   if (tables.length === 0) return undefined;

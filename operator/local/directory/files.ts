@@ -47,11 +47,11 @@ export function readJsonFile(file: string): Stored<Readonly<Record<string, unkno
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
       return { kind: 'ok', value: value as Readonly<Record<string, unknown>> };
     }
-    return { kind: 'damaged', reason: 'it holds no JSON object' };
+    return { kind: 'damaged', reason: 'it is not a JSON object' };
   } catch (error) {
     // The parser's message may quote the file, which may hold secrets.
     const place = /line \d+ column \d+/.exec(error instanceof Error ? error.message : '')?.[0];
-    return { kind: 'damaged', reason: place === undefined ? 'it is no JSON, or cut off' : `it is no JSON from ${place} on` };
+    return { kind: 'damaged', reason: place === undefined ? 'it is invalid or truncated JSON' : `it is invalid JSON at ${place}` };
   }
 }
 

@@ -27,7 +27,7 @@ export function takeLock(paths: DataPaths): Lock | { readonly heldBy: ProcessIde
   } finally {
     rmSync(written, { force: true });
   }
-  throw new LocalError(`Cannot take ${paths.lock}: another process takes it again and again`);
+  throw new LocalError(`Cannot acquire ${paths.lock}: another process keeps acquiring it`);
 }
 
 /** Gives a complete file a second name, unless a file has that name already. So no other process sees a half-written lock. */

@@ -50,8 +50,8 @@ function withKeyInFront(keys: readonly string[], id: string | undefined): readon
 export function readSecrets(paths: DataPaths, report: (line: string) => void = () => undefined): LocalSecrets | undefined {
   return storedOrRebuilt(paths.secrets, readStored(paths), {
     rebuild: () => rebuildSecrets(paths),
-    rebuilt: 'ids and keys are taken from the configurations of the nodes',
-    nothingLeft: 'no node ever had any, so new ones are made',
+    rebuilt: 'IDs and keys are recovered from the node configurations',
+    nothingLeft: 'no node has any, so new ones are generated',
     report,
   });
 }
@@ -73,7 +73,7 @@ export function writeEnv(
     readonly secrets: ClusterSecrets;
     readonly endpoint: string;
     readonly region: string;
-    /** The file of the authority that clients have to believe. */
+    /** The CA bundle that clients must trust. */
     readonly authority?: string | undefined;
   },
 ): void {

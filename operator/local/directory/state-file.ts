@@ -18,8 +18,8 @@ import { rebuildState } from './rebuild.ts';
 export function readState(paths: DataPaths, report: (line: string) => void = () => undefined): LocalState | undefined {
   return storedOrRebuilt(paths.state, readStored(paths), {
     rebuild: () => rebuildState(paths),
-    rebuilt: 'nodes, sets and ports are taken from the configurations of the nodes',
-    nothingLeft: 'no cluster was ever whole here, so this counts as a first start',
+    rebuilt: 'nodes, sets and ports are recovered from the node configurations',
+    nothingLeft: 'no cluster was ever in service here, so this counts as a first start',
     report,
   });
 }

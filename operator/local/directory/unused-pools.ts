@@ -45,7 +45,7 @@ export function forgetUnusedPools(
   };
 }
 
-/** Whether a node may have served at any time: its log says so, or it has no log, but something lies on its drives. */
+/** Whether a node may ever have served: its log shows it, or it has no log but its drives are not empty. */
 function mayHaveServed(node: NodePaths): boolean {
   let descriptor: number;
   try {

@@ -1,7 +1,8 @@
 /**
- * How much of the disk each drive of a local cluster may use: an equal share of what is free, as all drives are folders on one filesystem.
+ * The capacity limit of each drive of a local cluster: an equal share of the free space, because all drives are directories on one
+ * filesystem.
  *
- * A drive that is told nothing takes all for its own, and puts aside a part of it at once; four on one disk would put aside four times as
+ * A drive without a limit assumes that it owns the filesystem and preallocates part of it; four drives would preallocate four times as
  * much.
  */
 import { statfsSync, statSync } from 'node:fs';
@@ -35,11 +36,11 @@ export function shareDisk(root: string, folders: readonly string[]): DiskShare |
     const neededBytes = leftBytes + drives * LEAST_DRIVE_BYTES;
     throw new LocalError(
       `Cannot start: the disk of ${root} has ${gigabytes(freeBytes)} free: expected at least ${gigabytes(neededBytes)} for ${drives} drives ` +
-        `(${gigabytes(leftBytes)} of it stay free); use a folder on another disk (--data) or fewer drives`,
+        `(${gigabytes(leftBytes)} of it are kept free); use a directory on another disk (--data) or fewer drives`,
     );
   }
   const firstBytes = drives * Math.max(driveBytes / FIRST_SHARE, LEAST_FIRST_BYTES);
-  const note = `of ${gigabytes(freeBytes)} of free disk, ${drives} drives may use ${gigabytes(drives * driveBytes)}, and take ${gigabytes(firstBytes)} at once`;
+  const note = `of ${gigabytes(freeBytes)} of free disk space, ${drives} drives may use ${gigabytes(drives * driveBytes)} and preallocate ${gigabytes(firstBytes)}`;
   return { driveBytes, note };
 }
 

@@ -24,7 +24,7 @@ export function chooseResource(previous: LocalState | undefined, given: Resource
   if (given === undefined) {
     if (previous === undefined) throw new LocalError('Cannot start: no resource was given and the directory has none; use --file');
     if (previous.lastReady === undefined) return { cluster: previous.cluster, notes: [] };
-    const notes = ['the resource that was given last never became ready, so the one before it runs; give the other again with --file'];
+    const notes = ['the most recent resource never became ready, so the previous one is used; pass it with --file to try again'];
     return { cluster: previous.lastReady, notes };
   }
   const cluster = readResource(given);
@@ -77,7 +77,7 @@ function checkAddedPools(cluster: OpenLakeCluster, previous: LocalState): Proble
           {
             path: `spec.pools[${index}]`,
             value: name,
-            expected: `no pool beside ${known.join(', ')}: a cluster that has data cannot grow yet`,
+            expected: `no pool other than ${known.join(', ')}: a cluster that has data cannot be expanded yet`,
           },
         ],
   );
@@ -85,7 +85,7 @@ function checkAddedPools(cluster: OpenLakeCluster, previous: LocalState): Proble
 
 function refusal(given: ResourceSource, found: { readonly problems: readonly Problem[]; readonly previous: LocalState }): string {
   const way = found.previous.bootstrapped
-    ? 'Run this resource in a directory of its own (--data) and copy the objects there (`aws s3 sync`)'
+    ? 'Run this resource in a separate directory (--data) and copy the objects there (`aws s3 sync`)'
     : 'This directory never had all its nodes ready: remove it if nothing in it is needed, or use another one (--data)';
   return `${describeProblems(given.name, found.problems)}\nNothing was changed. ${way}`;
 }
@@ -97,9 +97,9 @@ function noteKept(cluster: OpenLakeCluster, previous: LocalState): string[] {
     const renamed = nodes.names !== undefined && nodes.names.some((node) => !members.includes(node));
     const set = previous.layout?.sets.find((candidate) => candidate.pool === name);
     return [
-      ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), with which their data lies here`] : []),
+      ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), under which their data is stored`] : []),
       ...(set !== undefined && set.weight !== weight
-        ? [`pool ${name}: its weight stays ${set.weight}, as objects lie where it put them`]
+        ? [`pool ${name}: its weight remains ${set.weight}, because object placement depends on it`]
         : []),
     ];
   });

@@ -1,7 +1,7 @@
 /**
  * Changes a resource so that it can run on one machine, with a note to the user for each change.
  *
- * There are no labels of nodes, drives are folders, and all nodes share processors and memory.
+ * There are no node labels, drives are directories, and all nodes share CPUs and memory.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
@@ -24,9 +24,9 @@ export function localize(
   // All nodes together get half of the memory, but each at least what it needs to start.
   const share = Math.max(64, Math.floor(machine.memoryBytes / 2 / nodes / 2 ** 20));
   const asked = Math.floor(parseBytes(io.memory) / 2 ** 20);
-  if (asked > share) notes.push(`io.memory is ${share}Mi a node instead of ${io.memory}: all nodes share this machine`);
-  if (adopt !== undefined) notes.push('adopt is not looked at: the data directory says which cluster its drives belong to');
-  if (kms !== undefined) notes.push('encryption.kms is not looked at: Secrets exist only on Kubernetes');
+  if (asked > share) notes.push(`io.memory is ${share}Mi per node instead of ${io.memory}: all nodes share this machine`);
+  if (adopt !== undefined) notes.push('adopt is ignored: the data directory determines which cluster its drives belong to');
+  if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
   return {
     cluster: {
@@ -40,7 +40,7 @@ export function localize(
 function localizePool(pool: PoolSpec, notes: string[]): PoolSpec {
   const { selector, ...nodes } = pool.nodes;
   if (selector !== undefined || nodes.gpu === 'Require' || nodes.rdma === 'Require') {
-    notes.push(`pool ${pool.name}: selector, gpu and rdma are not looked at; this machine stands for all nodes`);
+    notes.push(`pool ${pool.name}: selector, gpu and rdma are ignored, because all nodes run on this machine`);
   }
   return { ...pool, nodes: { ...nodes, gpu: 'Ignore', rdma: 'Ignore' }, drives: localizeDrives(pool, notes) };
 }
@@ -48,10 +48,10 @@ function localizePool(pool: PoolSpec, notes: string[]): PoolSpec {
 function localizeDrives(pool: PoolSpec, notes: string[]): PoolSpec['drives'] {
   const { directories, devices: _, ...rest } = pool.drives;
   if (directories !== undefined) {
-    if (directories.mountCheck === 'Strict') notes.push(`pool ${pool.name}: drives are plain folders, not mount points`);
+    if (directories.mountCheck === 'Strict') notes.push(`pool ${pool.name}: drives are plain directories, not mount points`);
     return { ...rest, directories: { ...directories, mountCheck: 'Directory' } };
   }
-  notes.push(`pool ${pool.name}: drives are plain folders, not raw devices`);
+  notes.push(`pool ${pool.name}: drives are plain directories, not raw devices`);
   return { ...rest, directories: { parent: '/mnt/openlake', names: localDriveNames(pool.drives), mountCheck: 'Directory' } };
 }
 

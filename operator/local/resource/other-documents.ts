@@ -1,4 +1,4 @@
-/** The documents beside the cluster in its file: the buckets that `up` creates, and a note for each document that it skips. */
+/** The other documents in a cluster's file: the buckets that `up` creates, and a note for each document that it skips. */
 import { check, type Problem } from '../../../node/config/check.ts';
 import { BUCKET_KIND, BucketSchema, type BucketSpec } from '../../api/bucket.ts';
 import { checkBucketRules } from '../../api/bucket-rules.ts';

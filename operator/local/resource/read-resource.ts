@@ -67,13 +67,13 @@ function itemsOf(document: YamlDocument): YamlDocument[] {
 
 function chooseDocument(documents: readonly YamlDocument[]): YamlDocument {
   const [first] = documents;
-  if (first === undefined) throw new Error('there is nothing in it');
+  if (first === undefined) throw new Error('it is empty');
   if (documents.length === 1) return first;
   const clusters = documents.filter(({ value }) => fieldsOf(value)['kind'] === KIND);
   const [cluster, another] = clusters;
   if (cluster !== undefined && another === undefined) return cluster;
   const found = (clusters.length === 0 ? documents : clusters).slice(0, SHOWN_PROBLEMS).map(describeDocument);
-  throw new Error(`it holds ${clusters.length === 0 ? 'none' : clusters.length}, but ${found.join(', ')}`);
+  throw new Error(`it has ${clusters.length === 0 ? 'none' : clusters.length}; its documents are ${found.join(', ')}`);
 }
 
 /** Its kind, name and line. */

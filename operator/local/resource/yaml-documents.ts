@@ -55,7 +55,7 @@ function checkSize(text: string): void {
     if (token.includes('\n')) line += token.split('\n').length - 1;
     if (parser.stack.length > MAXIMUM_DEPTH) throw new Error(`line ${line} is nested more than ${MAXIMUM_DEPTH} levels deep`);
     if (aliases > MAXIMUM_ALIASES) throw new Error(`there are more than ${MAXIMUM_ALIASES} aliases (*NAME) up to line ${line}`);
-    if (tokens > MAXIMUM_TOKENS) throw new Error(`there are more than ${MAXIMUM_TOKENS} words and marks up to line ${line}`);
+    if (tokens > MAXIMUM_TOKENS) throw new Error(`there are more than ${MAXIMUM_TOKENS} tokens up to line ${line}`);
   }
 }
 
@@ -69,7 +69,7 @@ function refuseAmbiguity(document: Document.Parsed, lines: LineCounter): void {
       const [from = 0, to = 0] = node.resolve(document)?.range ?? [];
       const at = node.range?.[0] ?? 0;
       if (from <= at && at < to)
-        throw new Error(`the alias *${node.source} of line ${lines.linePos(at).line} stands for a part that it is in`);
+        throw new Error(`the alias *${node.source} of line ${lines.linePos(at).line} refers to a node that contains it`);
     }
     if (!isMap(node)) continue;
     const seen = new Map<unknown, number>();
@@ -78,7 +78,7 @@ function refuseAmbiguity(document: Document.Parsed, lines: LineCounter): void {
       if (!isScalar(pair.key)) continue;
       const { line } = lines.linePos(pair.key.range?.[0] ?? 0);
       const first = seen.get(pair.key.value);
-      if (first !== undefined) throw new Error(`the key ${JSON.stringify(pair.key.value)} of line ${first} stands again in line ${line}`);
+      if (first !== undefined) throw new Error(`the key ${JSON.stringify(pair.key.value)} of line ${first} is repeated in line ${line}`);
       seen.set(pair.key.value, line);
     }
   }

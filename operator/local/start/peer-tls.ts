@@ -34,7 +34,7 @@ export function readPeerTls(cluster: OpenLakeCluster, from: PeerTlsSource): Peer
   const reason = `${found.finding.message}\n${describeFolders(from.paths, names)}`;
   const last = readLast(from);
   if (last === undefined) throw new LocalError(`Cannot start: ${reason}`);
-  from.note?.(`the nodes use the certificates of the last start, since the new ones are of no use: ${reason.replace('\n', '. ')}`);
+  from.note?.(`the nodes keep the certificates of the last start, because the new ones are invalid: ${reason.replace('\n', '. ')}`);
   return { ...last, mode: nodeMode };
 }
 

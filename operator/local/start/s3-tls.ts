@@ -1,4 +1,4 @@
-/** The certificate that S3 clients of a local cluster see. As that between nodes (peer-tls.ts), it is read at each start. */
+/** The S3 certificate of a local cluster. Like the mTLS certificate (peer-tls.ts), it is read at each start. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { readS3Tls as readNodeS3Tls } from '../../../node/config/s3-tls.ts';
@@ -26,13 +26,13 @@ export function readS3Tls(cluster: OpenLakeCluster, from: Omit<PeerTlsSource, 'm
   for (const config of readNodeConfigs(paths)) {
     const last = readNodeS3Tls(config);
     if (last.kind === 'invalid' || last.tls === undefined || (last.notAfterMs ?? 0) <= nowMs) continue;
-    note?.(`S3 clients see the certificate of the last start, since the new one is of no use: ${reason.replace('\n', '. ')}`);
+    note?.(`the nodes keep the S3 certificate of the last start, because the new one is invalid: ${reason.replace('\n', '. ')}`);
     return { certificate: last.tls.certificate, key: last.tls.key, mode: nodeMode };
   }
   throw new LocalError(`Cannot start: ${reason}`);
 }
 
-/** The certificate of the authority, if the folder of the Secret has it; for clients on this machine. */
+/** The CA bundle, if the Secret's directory has one; for clients on this machine. */
 export function authorityFile(cluster: OpenLakeCluster, paths: DataPaths): string | undefined {
   const wish = desiredS3Tls(cluster, false);
   if (wish.kind === 'off') return undefined;

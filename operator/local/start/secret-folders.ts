@@ -16,9 +16,9 @@ export function readSecretFolders(paths: DataPaths, names: readonly string[]): O
   });
 }
 
-/** Where they are, for who has to correct them. */
+/** Describes their location, for error messages. */
 export function describeFolders(paths: DataPaths, names: readonly string[]): string {
-  const folders = names.map((name) => `${name} is the folder ${paths.secret(name)}`).join(', ');
+  const folders = names.map((name) => `${name} is the directory ${paths.secret(name)}`).join(', ');
   return `On this machine Secret ${folders}, with one file for each key`;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Brings the settings of a bucket to what its resource names.
+ * Reconciles the settings of a bucket with its resource.
  *
- * A cluster answers a setting in its own words, so what was asked for and what is there can't be compared. Instead, the status keeps a hash of
- * both as they were after the last write: if neither changed, nothing is to be done.
+ * The cluster normalizes a setting, so the desired and the stored document cannot be compared directly. Instead, the status keeps a hash of
+ * both as of the last write: if the hash is unchanged, there is nothing to do.
  */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
@@ -10,20 +10,20 @@ import { hashOf } from '../../desired/hash.ts';
 import type { StorageClient } from '../storage-client.ts';
 import type { WantedSetting } from './wanted-settings.ts';
 
-type Marks = Readonly<Record<string, string>>;
+type Hashes = Readonly<Record<string, string>>;
 
 export type AppliedSettings = {
   /** By field of the resource: the hash for the status. */
-  readonly marks: Marks;
-  /** Fields that somebody else had changed. */
+  readonly marks: Hashes;
+  /** Fields that had drifted. */
   readonly restored: readonly string[];
   readonly refused: readonly { readonly field: string; readonly message: string }[];
 };
 
-/** A setting that is refused does not keep the others from being written. */
+/** A rejected setting does not prevent the others from being written. */
 export async function applySettings(
   storage: StorageClient,
-  bucket: { readonly name: string; readonly wanted: readonly WantedSetting[]; readonly marks: Marks },
+  bucket: { readonly name: string; readonly wanted: readonly WantedSetting[]; readonly marks: Hashes },
 ): Promise<AppliedSettings> {
   const marks: Record<string, string> = {};
   const restored: string[] = [];
@@ -33,14 +33,14 @@ export async function applySettings(
     const known = bucket.marks[field];
     try {
       const found = await readSetting(storage, bucket.name, parameter);
-      const mark = markOf(document, found);
+      const mark = driftHash(document, found);
       if (known === mark) {
         marks[field] = mark;
         continue;
       }
       if (document !== '') await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: parameter, body: document });
       else if (found !== '') await storage.s3({ method: 'DELETE', path: `/${bucket.name}`, query: parameter });
-      marks[field] = markOf(document, await readSetting(storage, bucket.name, parameter));
+      marks[field] = driftHash(document, await readSetting(storage, bucket.name, parameter));
       if (known === marks[field]) restored.push(field);
     } catch (error) {
       if (!(error instanceof AwsError) || error.status === 503 || error.code === 'NoSuchBucket') throw error;
@@ -50,7 +50,7 @@ export async function applySettings(
   return { marks, restored, refused };
 }
 
-function markOf(document: string, found: string): string {
+function driftHash(document: string, found: string): string {
   return hashOf([document, found]).slice(0, 16);
 }
 

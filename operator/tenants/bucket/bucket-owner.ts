@@ -1,4 +1,4 @@
-/** Which namespace a bucket belongs to. The bucket itself says so, where only the cluster's owner can write it (node/s3, bucket-namespace). */
+/** The namespace that owns a bucket. It is stored in a bucket setting that only the root user can write (node/s3, bucket-namespace). */
 import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { xmlElement } from './xml.ts';
@@ -20,7 +20,7 @@ export async function findOwner(storage: StorageClient, bucket: string): Promise
   }
 }
 
-/** Makes a bucket that belongs to the namespace. False: there is one already, of somebody else. */
+/** Creates a bucket that the namespace owns. Returns false if the bucket already exists. */
 export async function createBucket(
   storage: StorageClient,
   bucket: { readonly name: string; readonly namespace: string },
@@ -34,7 +34,7 @@ export async function createBucket(
   }
 }
 
-/** Gives a bucket that is there to the namespace. */
+/** Assigns an existing bucket to the namespace. */
 export async function adoptBucket(storage: StorageClient, bucket: { readonly name: string; readonly namespace: string }): Promise<void> {
   await writeOwner(storage, bucket, false);
 }

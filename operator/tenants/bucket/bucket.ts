@@ -1,8 +1,8 @@
 /**
- * An OpenLakeBucket: makes the bucket, and keeps the settings that the resource names.
+ * Reconciles an OpenLakeBucket: creates the bucket and applies the settings in the spec.
  *
- * A bucket belongs to a namespace. One that is there already and belongs to none can only be taken by a resource in the namespace of the
- * cluster, whose people have the owner's keys anyway.
+ * A bucket is owned by a namespace. An existing bucket without an owner can be adopted only from the cluster's namespace, whose users have
+ * the root credentials anyway.
  */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
@@ -15,7 +15,7 @@ import type { StorageClient } from '../storage-client.ts';
 import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
 import { applySettings } from './apply-settings.ts';
-import { adoptBucket, createBucket, findOwner } from './bucket-owner.ts';
+import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
@@ -25,17 +25,17 @@ export function bucketNameOf(bucket: { readonly name: string; readonly spec: Pic
 }
 
 export type BucketContext = {
-  /** The name of an older resource in the namespace that is about the same bucket. */
+  /** The name of an older resource in the namespace that manages the same bucket. */
   readonly findRival: (bucket: Bucket) => string | undefined;
 };
 
 export const bucketKind = ({ findRival }: BucketContext): TenantKind<BucketSpec, BucketStatus> => ({
   finalizer: `${GROUP}/bucket`,
-  leavesTraces: ({ deletionPolicy }) => deletionPolicy === 'Delete',
+  needsCleanup: ({ deletionPolicy }) => deletionPolicy === 'Delete',
   apply: async (bucket, cluster) => {
     const rival = findRival(bucket);
     if (rival === undefined) return await applyBucket(bucket, cluster);
-    const message = `OpenLakeBucket ${rival} is about the bucket ${bucketNameOf(bucket)} already`;
+    const message = `bucket ${bucketNameOf(bucket)} is already managed by OpenLakeBucket ${rival}`;
     return { ready: no('NameTaken', message), isStalled: true, status: {} };
   },
   remove: async (bucket, cluster) => {
@@ -51,15 +51,15 @@ export const bucketKind = ({ findRival }: BucketContext): TenantKind<BucketSpec,
       if (error instanceof AwsError && error.code === 'AccessDenied' && !cluster.isHome)
         return {
           waitsFor: undefined,
-          events: [{ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} stays: ${error.message}` }],
+          events: [{ type: 'Warning', reason: 'BucketRetained', message: `bucket ${name} is retained: ${error.message}` }],
         };
       if (!(error instanceof AwsError) || error.code !== 'BucketNotEmpty') throw error;
       const message =
-        `bucket ${name} is not empty: remove its objects, older versions and open uploads too, ` +
+        `bucket ${name} is not empty: delete its objects, noncurrent versions and incomplete multipart uploads, ` +
         'or set spec.deletionPolicy to Retain to keep the bucket';
       return { waitsFor: no('BucketNotEmpty', message), events: [] };
     }
-    return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `removed the empty bucket ${name}` }] };
+    return { waitsFor: undefined, events: [{ type: 'Normal', reason: 'BucketDeleted', message: `deleted the empty bucket ${name}` }] };
   },
   abandon: () => [],
 });
@@ -68,25 +68,9 @@ async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outco
   const { storage, endpoint } = cluster;
   const name = bucketNameOf(bucket);
   const { settings = {} } = bucket.status;
-  const events: Outcome<BucketStatus>['events'] & object = [];
-  const status = { bucketName: name, endpoint, settings };
-  const place = { name, namespace: bucket.namespace };
   const owner = await findOwner(storage, name);
-  if (owner.kind === 'absent' && name === cluster.accessLogBucket && !cluster.isHome) {
-    const message = `the name ${name} is reserved by the cluster: set spec.bucketName to another name in a new resource`;
-    return { ready: no('NameTaken', message), isStalled: true, status: { endpoint } };
-  }
-  const isTaken =
-    owner.kind === 'absent'
-      ? !(await makeBucket(cluster, place))
-      : owner.namespace !== bucket.namespace && !(cluster.isHome && owner.namespace === undefined);
-  if (isTaken) {
-    const message =
-      `the cluster has a bucket ${name} already, which does not belong to the namespace ${bucket.namespace}: set spec.bucketName to another ` +
-      `name in a new resource, or have the cluster's owner run 'openlake bucket ${name} --namespace ${bucket.namespace}'`;
-    return { ready: no('NameTaken', message), isStalled: true, status: { endpoint } };
-  }
-  if (owner.kind === 'present' && owner.namespace === undefined) await adoptBucket(storage, place);
+  const conflict = await claimBucket({ name, namespace: bucket.namespace }, owner, cluster);
+  if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint } };
 
   const { wanted, denied, repair } = await restrictSettings(storage, { name, spec: bucket.spec }, cluster.deniesComplianceLock === true);
   const asNamespace = storageFor(bucket, cluster);
@@ -96,34 +80,53 @@ async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outco
   // What an administrator's own policy grants is their decision.
   const unrepaired = 'policy' in marks ? [] : repaired.refused.filter(({ message }) => !message.includes(SET_BY_ADMINISTRATOR));
   const refused = [...denied, ...rejected, ...unrepaired];
-  // The status goes on saying that the resource applied a setting, also while a change of it is refused.
+  // The status keeps recording that the resource applied a setting, even while a change of it is rejected.
   const kept = Object.entries(settings).filter(([field]) => refused.some((refusal) => refusal.field === field));
   const ready =
     refused.length === 0
-      ? yes('InForce', `bucket ${name} is as the resource says`)
+      ? yes('InForce', `bucket ${name} matches the spec`)
       : no('SettingRefused', refused.map(({ field, message }) => `spec.${field}: ${message}`).join('; '));
   return {
     ready,
     isStalled: refused.length > 0,
-    status: { ...status, settings: { ...Object.fromEntries(kept), ...marks } },
+    status: { bucketName: name, endpoint, settings: { ...Object.fromEntries(kept), ...marks } },
     events: [
-      ...events,
-      ...(owner.kind === 'absent' ? [{ type: 'Normal', reason: 'BucketCreated', message: `made the bucket ${name}` } as const] : []),
+      ...(owner.kind === 'absent' ? [{ type: 'Normal', reason: 'BucketCreated', message: `created the bucket ${name}` } as const] : []),
       ...restored.map(
-        (field) => ({ type: 'Normal', reason: 'SettingRestored', message: `spec.${field} had been changed, and is restored` }) as const,
+        (field) =>
+          ({
+            type: 'Normal',
+            reason: 'SettingRestored',
+            message: `spec.${field} was changed outside this resource and has been restored`,
+          }) as const,
       ),
     ],
   };
 }
 
-/** Whoever had rights to an earlier bucket of this name must not get at the new one. */
-async function makeBucket({ storage }: FoundCluster, place: { readonly name: string; readonly namespace: string }): Promise<boolean> {
-  await revokeBucket(storage, place);
-  return await createBucket(storage, place);
+/** Creates or adopts the bucket for the namespace, unless it owns it already. Returns why that is impossible, if it is. */
+async function claimBucket(
+  place: { readonly name: string; readonly namespace: string },
+  owner: BucketOwner,
+  { storage, isHome, accessLogBucket }: FoundCluster,
+): Promise<string | undefined> {
+  const { name, namespace } = place;
+  const advice = 'set spec.bucketName to another name in a new resource';
+  if (owner.kind === 'absent') {
+    if (name === accessLogBucket && !isHome) return `the name ${name} is reserved by the cluster: ${advice}`;
+    // Users with permissions on an earlier bucket of this name must not gain access to the new one.
+    await revokeBucket(storage, place);
+    if (await createBucket(storage, place)) return undefined;
+  } else if (owner.namespace === undefined && isHome) {
+    await adoptBucket(storage, place);
+    return undefined;
+  } else if (owner.namespace === namespace) return undefined;
+  const command = `openlake bucket ${name} --namespace ${namespace}`;
+  return `bucket ${name} already exists and does not belong to the namespace ${namespace}: ${advice}, or ask an administrator to run '${command}'`;
 }
 
 /**
- * Outside of the cluster's namespace, requests say whom they are for, and nodes refuse those that would lift a restriction of an administrator
+ * Requests for other namespaces name the namespace that they act for, and nodes reject those that would lift an administrator's restriction
  * (node/s3/namespace/protected-settings.ts).
  */
 function storageFor({ namespace, status }: Bucket, { storage, isHome }: FoundCluster): StorageClient {

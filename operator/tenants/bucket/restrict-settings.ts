@@ -1,4 +1,4 @@
-/** The settings of a resource, within what the cluster allows its namespace. */
+/** Restricts the desired settings of a bucket to what the cluster allows its namespace. */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
 import type { BucketSpec } from '../../api/bucket.ts';

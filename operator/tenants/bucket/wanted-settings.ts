@@ -1,7 +1,7 @@
 /**
- * The settings that a bucket's resource names, as the documents that S3 takes. Pure.
+ * Converts the settings in a bucket's spec to S3 configuration documents. Pure.
  *
- * What it does not name is not here, and stays as it is. An empty value names a setting too: the bucket is to have none.
+ * A setting that the spec omits is not managed. An empty value is managed: the setting is deleted.
  */
 import { readSize } from '../../../node/text/size.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
@@ -30,7 +30,7 @@ export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
   if (encryption !== undefined) want('encryption', 'encryption', encryptionDocument(encryption));
   if (quota !== undefined) {
     const { maxBytes, maxObjects } = quota;
-    // The cluster says what is wrong with an amount that is too large.
+    // The cluster reports an amount that is too large.
     const limits = { MaxBytes: maxBytes && (readSize(maxBytes) ?? maxBytes), MaxObjects: maxObjects };
     want('quota', 'quota', maxBytes === undefined && maxObjects === undefined ? '' : xmlElement('QuotaConfiguration', limits));
   }
@@ -83,7 +83,7 @@ function lifecycleRule(rule: LifecycleRule, index: number): XmlContent {
   };
 }
 
-/** Several conditions stand in an element of their own. */
+/** Several conditions must be wrapped in an And element. */
 function lifecycleFilter(filter: LifecycleRule['filter']): XmlContent {
   const { prefix, tags = {}, objectSizeGreaterThan, objectSizeLessThan } = filter;
   const conditions = {

@@ -1,4 +1,4 @@
-/** XML of S3's documents. */
+/** Serializes S3 configuration documents as XML. */
 
 export type XmlContent = string | number | boolean | readonly XmlContent[] | { readonly [name: string]: XmlContent | undefined };
 

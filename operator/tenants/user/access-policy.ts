@@ -1,4 +1,4 @@
-/** The policy that lets a user use buckets, in AWS's language. Pure. */
+/** Builds the IAM policy that grants a user access to buckets. Pure. */
 import { bucketArns } from '../../../node/names/namespace-protocol.ts';
 import type { ACCESS_LEVELS } from '../../api/user.ts';
 
@@ -8,7 +8,7 @@ export type BucketAccess = { readonly name: string; readonly access: Access };
 const READ = ['s3:Get*', 's3:List*'];
 const WRITE = ['s3:PutObject', 's3:PutObjectTagging', 's3:PutObjectAcl', 's3:AbortMultipartUpload'];
 
-/** Settings of buckets are for their resources to write. Older versions stay, so that no job can remove them. */
+/** Bucket settings are managed by the bucket's resource. No level may delete noncurrent versions, so that a job cannot destroy them. */
 const ACTIONS: Readonly<Record<Access, readonly string[]>> = {
   ReadOnly: READ,
   WriteOnly: [...WRITE, 's3:ListMultipartUploadParts', 's3:GetBucketLocation'],

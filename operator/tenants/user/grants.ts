@@ -1,4 +1,4 @@
-/** The policies that a resource gives its user, in the cluster. Others that the user has are left alone. */
+/** Manages the inline policies that a resource grants its user. The user's other policies are not modified. */
 
 import { AwsError, listMembers, parseResponse } from '../../../node/client/aws-client.ts';
 import { BUCKETS_POLICY, LOCKOUT_POLICY, namesBucket, RESOURCE_POLICY_PREFIX } from '../../../node/names/namespace-protocol.ts';
@@ -24,7 +24,7 @@ export async function lockOut(storage: StorageClient, name: string): Promise<voi
   if (refusal !== undefined) throw new Error(`user ${name} is not locked out: ${refusal}`);
 }
 
-/** The policy for buckets, and those that the resource has in its own words. */
+/** The policy for `spec.buckets`, and those of `spec.policies`. */
 export function grantsOf(buckets: readonly BucketAccess[], policies: readonly string[]): readonly Grant[] {
   const forBuckets: Grant = {
     name: BUCKETS_POLICY,
@@ -58,7 +58,7 @@ export async function writeGrants(
     const refusal = before === document ? undefined : await putPolicy(storage, place, document);
     if (refusal === undefined) continue;
     refused.push(field === undefined ? refusal : `${field}: ${refusal}`);
-    // The one before can't just stay: it may be about buckets that are others' by now.
+    // The previous policy cannot simply stay: it may cover buckets that another namespace owns by now.
     const rest = remainder?.(before) ?? '';
     if (rest !== before && (rest === '' || (await putPolicy(storage, place, rest)) !== undefined)) await removePolicy(storage, place);
   }

@@ -1,11 +1,10 @@
 /**
- * The Secret with the keys of a user, as `envFrom` takes it: AWS's tools and libraries find all they need in these variables.
+ * The Secret with a user's access key, for `envFrom`: it has the environment variables that the AWS CLI and SDKs read.
  *
- * They take the authority's certificate from a file only, so it has the key by which pods mount it everywhere. As a variable it would have to
- * be AWS_CA_BUNDLE with a path, and whoever mounts nothing there could not even start. `envFrom` leaves `ca.crt` out, or from Kubernetes 1.30
- * on makes a variable of that name, which nobody reads.
+ * They read a CA bundle only from a file, so it is stored under the conventional key `ca.crt`. Setting AWS_CA_BUNDLE would break pods that
+ * mount nothing at its path. `envFrom` skips `ca.crt` or, from Kubernetes 1.30, creates an unused variable of that name.
  *
- * It is always read from the API server, as it decides which keys the cluster may forget.
+ * The Secret is always read from the API server, not from a cache, because it determines which access keys are revoked.
  */
 import type { V1Secret } from '@kubernetes/client-node';
 import { GROUP } from '../../api/cluster.ts';
@@ -18,10 +17,10 @@ import { isNotFound } from '../../kube/errors.ts';
 import { applyObject, createObject, getObject, mergeObject } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
 
-/** Hash of both keys, by which a Secret that somebody edited is noticed. */
+/** Hash of the access key ID and secret key, to detect edits of the Secret. */
 const KEYS_HASH = `${GROUP}/keys-hash`;
 const ROTATION = `${GROUP}/keys-rotation`;
-const AUTHORITY = 'ca.crt';
+const CA_KEY = 'ca.crt';
 
 export type KeyPair = { readonly accessKeyId: string; readonly secretKey: string };
 export type SecretPlace = {
@@ -33,7 +32,7 @@ export type SecretPlace = {
 export type SecretSeen =
   | { readonly kind: 'absent' }
   | { readonly kind: 'taken' }
-  /** `keys` is undefined if somebody changed them. */
+  /** `keys` is undefined if they were edited. */
   | {
       readonly kind: 'ours';
       readonly keys: (KeyPair & { readonly rotation: string }) | undefined;
@@ -74,11 +73,11 @@ function dataOf({ accessKeyId, secretKey, endpoint, region, authority }: SecretC
     AWS_ENDPOINT_URL: endpoint,
     AWS_REGION: region,
     AWS_DEFAULT_REGION: region,
-    ...(authority === undefined ? {} : { [AUTHORITY]: authority }),
+    ...(authority === undefined ? {} : { [CA_KEY]: authority }),
   };
 }
 
-/** Writes it, unless it has this content already. Throws a conflict (409) if somebody else made one meanwhile. */
+/** Writes the Secret unless it already has this content. Throws a conflict (409) if it was created concurrently. */
 export async function writeKeysSecret(
   client: KubeClient,
   place: SecretPlace,
@@ -104,6 +103,6 @@ export async function writeKeysSecret(
   };
   await (seen.kind === 'absent' ? createObject(client, secret) : applyObject(client, secret));
   // What was there when the Secret was created is not taken back by leaving it out.
-  const isOutdated = seen.kind === 'ours' && AUTHORITY in seen.data && !(AUTHORITY in data);
-  if (isOutdated) await mergeObject(client, resources.secrets, { ...place, body: { data: { [AUTHORITY]: null } } });
+  const isOutdated = seen.kind === 'ours' && CA_KEY in seen.data && !(CA_KEY in data);
+  if (isOutdated) await mergeObject(client, resources.secrets, { ...place, body: { data: { [CA_KEY]: null } } });
 }

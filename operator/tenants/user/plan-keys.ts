@@ -1,8 +1,8 @@
 /**
- * Decides which access keys of a user stay, which go, and whether new ones are made. Pure.
+ * Plans the rotation of a user's access keys: which to keep, which to revoke, and whether to create one. Pure.
  *
- * A user has at most two. Nothing is lost if the operator is killed between two steps: what counts is which keys the cluster knows, which of
- * them the Secret holds, and which one the status names as the last.
+ * A user has at most two. The operator may be killed between any two steps: the plan depends only on the keys in the cluster, the key in
+ * the Secret, and the last key in the status.
  */
 
 export type KeysSeen = {
@@ -21,19 +21,19 @@ export type KeysSeen = {
 export type OldKey = { readonly accessKeyId: string; readonly untilMs: number };
 
 export type KeysPlan = {
-  /** Go at once. */
+  /** Revoked immediately. */
   readonly remove: readonly string[];
   readonly isNewWanted: boolean;
-  /** Works until its time, beside those in the Secret. */
+  /** The previous key, valid until the end of its grace period. */
   readonly old: OldKey | undefined;
-  /** New keys were asked for, and are made when the old ones have ended. */
+  /** A rotation was requested, and waits for the previous key's grace period to end. */
   readonly isWaiting: boolean;
 };
 
 export function planKeys(seen: KeysSeen): KeysPlan {
   const { known, nowMs } = seen;
   const held = seen.held !== undefined && known.includes(seen.held.accessKeyId) ? seen.held : undefined;
-  // A resource that was made anew, over drives that know the user, has no status yet.
+  // A resource that was recreated over drives that have the user has no status yet.
   const last = seen.last ?? known.findLast((key) => key !== held?.accessKeyId);
   const isOther = (key: string | undefined): key is string => key !== undefined && key !== held?.accessKeyId && known.includes(key);
   const ending = isOther(seen.old?.accessKeyId) && (seen.old?.untilMs ?? 0) > nowMs ? seen.old : undefined;

@@ -1,4 +1,4 @@
-/** Which namespace a user belongs to. A tag of his says so; his name may be cut short. */
+/** The namespace that owns a user. It is stored in a tag, because the user name may be truncated. */
 
 import { parseResponse } from '../../../node/client/aws-client.ts';
 import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
@@ -20,7 +20,7 @@ export async function findUser(storage: StorageClient, UserName: string): Promis
   }
 }
 
-/** Makes a user who belongs to the namespace. Returns his ARN. */
+/** Creates a user that the namespace owns. Returns their ARN. */
 export async function createUser(storage: StorageClient, user: { readonly name: string; readonly namespace: string }): Promise<string> {
   const tag = { 'Tags.member.1.Key': NAMESPACE_TAG, 'Tags.member.1.Value': user.namespace };
   const [arn = ''] = parseResponse(await storage.iam('CreateUser', { UserName: user.name, ...tag })).texts('Arn');

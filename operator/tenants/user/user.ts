@@ -1,8 +1,8 @@
 /**
- * An OpenLakeUser: a user in the cluster with the rights that the resource names, and a Secret with his keys.
+ * Reconciles an OpenLakeUser: an IAM user with the permissions in the spec, and a Secret with their access key.
  *
- * He gets at buckets of his own namespace only. Policies in free words could be about anything, so they are for resources in the namespace of
- * the cluster, whose people have the owner's keys anyway.
+ * The user can access only buckets of their own namespace. Arbitrary policies could grant anything, so they are allowed only in the
+ * cluster's namespace, whose users have the root credentials anyway.
  */
 
 import { parseResponse } from '../../../node/client/aws-client.ts';
@@ -36,7 +36,7 @@ export type UserContext = {
 export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus> {
   return {
     finalizer: `${GROUP}/user`,
-    leavesTraces: () => true,
+    needsCleanup: () => true,
     apply: (user, cluster) => applyUser(user, { ...context, cluster }),
     close: async (user, { storage }) => {
       const userName = userNameOf(user);
@@ -48,7 +48,7 @@ export function userKind(context: UserContext): TenantKind<UserSpec, UserStatus>
       return { waitsFor: undefined, events: [] };
     },
     abandon: (user) => {
-      const message = `the cluster is gone; if its drives are adopted, 'openlake user ${userNameOf(user)} --delete' removes the user with his keys`;
+      const message = `the cluster no longer exists; if its drives are adopted, 'openlake user ${userNameOf(user)} --delete' deletes the user and their access keys`;
       return user.status.accessKeyId === undefined ? [] : [{ type: 'Warning', reason: 'UserLeft', message }];
     },
   };
@@ -62,13 +62,13 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
   const userName = userNameOf(user);
   const seen = await findUser(storage, userName);
   if (seen !== undefined && seen.namespace !== user.namespace) {
-    const message = `the cluster has a user ${userName} already, which no resource of the namespace ${user.namespace} made`;
+    const message = `user ${userName} already exists and was not created by a resource in the namespace ${user.namespace}`;
     return { ready: no('NameTaken', message), isStalled: true, status: {} };
   }
   const arn = seen?.arn ?? (await createUser(storage, { name: userName, namespace: user.namespace }));
-  const rights = await applyRights(user, context);
+  const permissions = await applyPermissions(user, context);
   const keys = await applyKeys(user, context);
-  const ready = keys.problem ?? rights ?? yes('InForce', keys.note);
+  const ready = keys.problem ?? permissions ?? yes('InForce', keys.note);
   return {
     ready,
     isStalled: ready.reason !== 'InForce' && ready.reason !== 'BucketsMissing',
@@ -78,8 +78,8 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
   };
 }
 
-/** Gives the user what the resource says, as far as it may say that. Returns what is missing. */
-async function applyRights(user: User, { cluster, findBucket }: Context): Promise<Finding | undefined> {
+/** Grants the permissions in the spec, as far as the namespace may. Returns what could not be granted. */
+async function applyPermissions(user: User, { cluster, findBucket }: Context): Promise<Finding | undefined> {
   const { storage, isHome } = cluster;
   const { buckets, policies = [], clusterRef } = user.spec;
   const usable: BucketAccess[] = [];
@@ -89,7 +89,7 @@ async function applyRights(user: User, { cluster, findBucket }: Context): Promis
     const isHere = (bucket?.spec.clusterRef.namespace ?? user.namespace) === (clusterRef.namespace ?? user.namespace);
     const isSame = bucket !== undefined && isHere && bucket.spec.clusterRef.name === clusterRef.name;
     const bucketName = bucket === undefined ? name : bucketNameOf(bucket);
-    // What the resource says of itself proves nothing: the bucket has to be the namespace's.
+    // The resource's status is not trusted: the cluster must confirm that the namespace owns the bucket.
     const owner = isSame ? await findOwner(storage, bucketName) : undefined;
     if (owner?.kind === 'present' && owner.namespace === user.namespace) usable.push({ name: bucketName, access });
     else missing.push(name);
@@ -98,9 +98,9 @@ async function applyRights(user: User, { cluster, findBucket }: Context): Promis
   const refused = await writeGrants(storage, { name: userNameOf(user), grants: grantsOf(usable, own) });
   if (refused.length > 0) return no('PolicyRefused', refused.join('; '));
   if (!isHome && policies.length > 0)
-    return no('PolicyRefused', 'spec.policies: expected none, as they are only for users in the namespace of the cluster');
+    return no('PolicyRefused', 'spec.policies: expected none, because they are allowed only in the namespace of the cluster');
   if (missing.length === 0) return undefined;
-  return no('BucketsMissing', `spec.buckets: there is no OpenLakeBucket in this namespace that is ready and called ${missing.join(', ')}`);
+  return no('BucketsMissing', `spec.buckets: this namespace has no ready OpenLakeBucket named ${missing.join(', ')}`);
 }
 
 type KeysResult = {
@@ -138,13 +138,13 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
     for (const AccessKeyId of ended) {
       await unlessMissing(storage.iam('DeleteAccessKey', { UserName, AccessKeyId }));
       if (AccessKeyId === oldKey?.accessKeyId || AccessKeyId === last)
-        events.push({ type: 'Normal', reason: 'KeysEnded', message: `the old access key ${AccessKeyId} is no longer valid` });
+        events.push({ type: 'Normal', reason: 'KeysEnded', message: `revoked the previous access key ${AccessKeyId}` });
     }
   };
 
   let { secret, plan } = await look();
   if (secret.kind === 'taken') {
-    const message = `Secret ${secretName} exists and is not this resource's: remove it, or set spec.secretName to another name`;
+    const message = `Secret ${secretName} exists and is not owned by this resource: delete it, or set spec.secretName to another name`;
     return { problem: no('SecretTaken', message), note: '', status: { secretName }, events };
   }
   await remove(plan);
@@ -160,9 +160,10 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
   const held = secret.kind === 'ours' ? secret.keys?.accessKeyId : undefined;
   const { old, isWaiting } = plan;
   const until = old === undefined ? undefined : new Date(old.untilMs).toISOString();
-  const keysNote = old === undefined ? '' : `; the old ones work until ${until}${isWaiting ? ', and new ones are made then' : ''}`;
+  const keysNote =
+    old === undefined ? '' : `; the previous one is valid until ${until}${isWaiting ? ', when the next rotation starts' : ''}`;
   return {
-    note: `Secret ${secretName} has the keys${keysNote}`,
+    note: `Secret ${secretName} has the access key${keysNote}`,
     status: {
       secretName,
       ...(held === undefined ? {} : { accessKeyId: held }),
@@ -180,7 +181,7 @@ async function createKeys(storage: StorageClient, UserName: string): Promise<Key
   return { accessKeyId, secretKey };
 }
 
-/** His keys go first: from then on he is refused everywhere. */
+/** Access keys are deleted first, which revokes all access. */
 async function removeUser(storage: StorageClient, UserName: string): Promise<void> {
   const of = { UserName };
   for (const AccessKeyId of await listAll(storage, 'ListAccessKeys', 'AccessKeyId', of))

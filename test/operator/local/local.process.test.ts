@@ -208,5 +208,5 @@ test('a changed resource with which no node starts does not replace the one befo
   assert.match(failed.errors, /Cannot start: node p0-0 ended before it was ready/);
   const again = await openlake('up', '--data', data, '--detach');
   assert.equal(again.code, 0, again.errors);
-  assert.match(again.output, /note: the resource that was given last never became ready, so the one before it runs/);
+  assert.match(again.output, /note: the most recent resource never became ready, so the previous one is used/);
 });

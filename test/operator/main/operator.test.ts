@@ -134,7 +134,7 @@ test('what the API server refuses is Stalled at once, in its own words', async (
   await using operators = new AsyncDisposableStack();
   operators.use(startOperator(kube));
   await eventually(() => condition(kube, 'Stalled').startsWith('True ChildRefused'));
-  assert.match(condition(kube, 'Stalled'), /PATCH daemonsets ns\/sample-p0: the API server answers 422 Invalid: as the test asked for/);
+  assert.match(condition(kube, 'Stalled'), /PATCH daemonsets ns\/sample-p0: the API server returned 422 Invalid: as the test asked for/);
 });
 
 test('times are those of the API server, whatever our own clock says', async () => {

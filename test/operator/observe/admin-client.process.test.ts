@@ -37,7 +37,7 @@ test('nodes are known by the certificate that they were given, or the one before
   const [before, now, other] = [certify(), certify(), certify()];
   const pins = { certificates: [now.certificate, before.certificate], isRequired: true };
   for (const own of [before, now]) assert.deepEqual(await ask(own, pins), { answer: '1.2.3', asked: 1 });
-  const refused = { answer: '127.0.0.1 port PORT shows another certificate than the nodes were given', asked: 0 };
+  const refused = { answer: '127.0.0.1 port PORT presents a certificate other than the configured one', asked: 0 };
   assert.deepEqual(await ask(other, pins), refused);
   assert.deepEqual(await ask(other, { ...pins, isRequired: false }), refused);
 });

@@ -120,7 +120,7 @@ describe("a namespace's bucket", () => {
       assert.match(await read('data', 'quota'), />1</);
       assert.equal(await read('data', 'policy'), denial);
     }
-    assert.match(tenants.events.join('\n'), /BucketRetained: bucket data stays: .*quota/);
+    assert.match(tenants.events.join('\n'), /BucketRetained: bucket data is retained: .*quota/);
   });
 
   test('takes a user for an administrator if their own policy allows the request', async () => {

@@ -87,7 +87,7 @@ describe('a pass over a bucket', () => {
 
   test('says that no node answers', async () => {
     const [reason = ''] = readyOf(await run({ s3Port: 1, clusterName: 'trial' }));
-    assert.match(reason, /^StorageUnavailable: no node answers: .*ECONNREFUSED/);
+    assert.match(reason, /^StorageUnavailable: no node responds: .*ECONNREFUSED/);
   });
 
   test('waits for a cluster that is not there; a deleted resource does not', async () => {

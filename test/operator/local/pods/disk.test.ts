@@ -18,7 +18,7 @@ test('drives share what is free, and leave some of it', () => {
   const { driveBytes, note } = share;
   // Other programs write to this disk meanwhile.
   assert.ok(4 * driveBytes < 1.1 * (bavail * bsize - (blocks * bsize) / 20) && driveBytes % 2 ** 20 === 0);
-  assert.match(note, /^of \d+\.\d GB of free disk, 4 drives may use \d+\.\d GB, and take \d+\.\d GB at once$/);
+  assert.match(note, /^of \d+\.\d GB of free disk space, 4 drives may use \d+\.\d GB and preallocate \d+\.\d GB$/);
 });
 
 test('drives on other disks take no share', () => {

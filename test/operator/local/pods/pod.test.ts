@@ -107,7 +107,7 @@ test('orders name a node and a signal', () => {
   assert.deepEqual(parseOrder('POST', '/v1/pods/p0-1/stop?signal=KILL'), { kind: 'stop', name: 'p0-1', signal: 'SIGKILL' });
   assert.deepEqual(parseOrder('POST', '/v1/pods/p0-1/stop'), { kind: 'stop', name: 'p0-1', signal: 'SIGTERM' });
   assert.deepEqual(parseOrder('POST', '/v1/pods/p0-1/start'), { kind: 'start', name: 'p0-1' });
-  assert.match(String(parseOrder('GET', '/v1/pods/p0-1/start')), /no order GET/);
+  assert.match(String(parseOrder('GET', '/v1/pods/p0-1/start')), /unknown request GET/);
   assert.match(String(parseOrder('POST', '/v1/pods/p0-1/stop?signal=HUP')), /no signal HUP/);
   assert.equal(parseSignal('kill'), 'SIGKILL');
 });

@@ -122,7 +122,7 @@ test('a further pool, fewer nodes, other drives: refused with field, value and w
   const grown = sampleDocument(({ spec }) => Object.assign(spec, { network, pools: [...(spec['pools'] as unknown[]), pool] }));
   await assert.rejects(
     prepare(paths, { document: grown }),
-    /cluster\.yaml: 1 problem\n {2}spec\.pools\[1\] = "p1": expected no pool beside p0: .*\nNothing was changed\. Run this resource in a directory of its own/,
+    /cluster\.yaml: 1 problem\n {2}spec\.pools\[1\] = "p1": expected no pool other than p0: .*\nNothing was changed\. Run this resource in a separate directory/,
   );
   const other = sampleDocument(({ spec, pool: only }) => {
     Object.assign(spec, { network });

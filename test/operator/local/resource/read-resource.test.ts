@@ -41,15 +41,19 @@ for (const [name, content] of Object.entries(forms)) {
 }
 
 const refused: readonly (readonly [string, string | Uint8Array, RegExp])[] = [
-  ['nothing', '# only this\n---\n', /there is nothing in it$/],
-  ['two clusters', `${cluster}---\n${cluster}`, /it holds 2, but OpenLakeCluster sample \(line 1\), OpenLakeCluster sample \(line \d+\)$/],
-  ['other objects only', `${secret}---\n${secret}`, /it holds none, but Secret keys \(line 1\), Secret keys \(line 5\)$/],
-  ['a doubled key', `${cluster}kind: OpenLakeCluster\n`, /the key "kind" of line 2 stands again in line \d+$/],
+  ['nothing', '# only this\n---\n', /it is empty$/],
+  [
+    'two clusters',
+    `${cluster}---\n${cluster}`,
+    /it has 2; its documents are OpenLakeCluster sample \(line 1\), OpenLakeCluster sample \(line \d+\)$/,
+  ],
+  ['other objects only', `${secret}---\n${secret}`, /it has none; its documents are Secret keys \(line 1\), Secret keys \(line 5\)$/],
+  ['a doubled key', `${cluster}kind: OpenLakeCluster\n`, /the key "kind" of line 2 is repeated in line \d+$/],
   ['a tab', 'spec:\n\tpools: []\n', /Tabs are not allowed as indentation at line 2/],
-  ['an alias of what it is in', 'spec: &all [*all]', /the alias \*all of line 1 stands for a part that it is in$/],
+  ['an alias of what it is in', 'spec: &all [*all]', /the alias \*all of line 1 refers to a node that contains it$/],
   ['many levels', '['.repeat(500_000), /line 1 is nested more than 64 levels deep$/],
   ['many levels by dashes', `a:\n${'- '.repeat(100_000)}`, /line 2 is nested more than 64 levels deep$/],
-  ['many keys', Array.from({ length: 60_000 }, (_, index) => `k${index}: 1`).join('\n'), /more than 200000 words and marks up to line/],
+  ['many keys', Array.from({ length: 60_000 }, (_, index) => `k${index}: 1`).join('\n'), /more than 200000 tokens up to line/],
   ['many aliases', `a: &a 1\nb: [${'*a, '.repeat(65)}]`, /more than 64 aliases/],
   ['a long file', `# ${'x'.repeat(2 ** 20)}`, /Cannot read .*: the file is longer than 1048576 bytes$/],
   ['many wrong keys', Array.from({ length: 500 }, (_, index) => `k${index}: 1`).join('\n'), /problems\n(.*\n){20} {2}and \d+ more$/],

@@ -18,7 +18,7 @@ test('without the folder it says where it looks; with it, nodes get their certif
   assert.equal(refused.code, 1);
   assert.match(refused.errors, /Cannot start: Secret default\/lake-tls does not exist/);
   const secret = path.join(data, 'secrets/lake-tls');
-  assert.ok(refused.errors.includes(`lake-tls is the folder ${secret}, with one file for each key`), refused.errors);
+  assert.ok(refused.errors.includes(`lake-tls is the directory ${secret}, with one file for each key`), refused.errors);
 
   const authority = new Authority(path.dirname(data), 'ours');
   const place = (): void => {
@@ -56,7 +56,7 @@ test('without the folder it says where it looks; with it, nodes get their certif
   assert.equal(third.code, 0, third.errors);
   assert.match(
     third.output + third.errors,
-    /the nodes use the certificates of the last start.*key tls\.crt: expected a certificate in PEM/,
+    /the nodes keep the certificates of the last start.*key tls\.crt: expected a certificate in PEM/,
   );
   assert.deepEqual(peerTls(), second, 'one of no use leaves the last one in force');
 });

@@ -34,7 +34,7 @@ test('a state needs two nodes that agree', () => {
   assert.equal(merged([view(0, 4)]).state, 'Unknown');
   assert.equal(merged([]).reason, 'no node responds');
   assert.equal(merged([view(0, 4), view(1, 3)]).state, 'Unknown');
-  assert.match(merged([view(0, 4), view(1, 3)]).reason, /no 2 agree: node 0 sees 4 voting, node 1 sees 3 voting/);
+  assert.match(merged([view(0, 4), view(1, 3)]).reason, /no 2 agree: node 0 reports 4 slots available, node 1 reports 3 slots available/);
   assert.equal(merged([view(0, 4), view(1, 3), view(2, 3)]).state, 'Degraded');
   assert.equal(merged([view(0, 4), view(1, 4), view(2, 3), view(3, 3)]).state, 'Degraded');
 });
