@@ -1,4 +1,4 @@
-//! What one block of a large shard costs, whose checksums lie all together in its record.
+//! The cost of reading one block of a large shard, whose record holds all its checksums.
 //!
 //! `cargo bench -p openlake-drive --bench large_shard -- <directory> [blocks]`: the directory is formatted and left to the caller to
 //! remove. Blocks are of 4 KiB, so that a record as long as that of 5 GiB in blocks of 64 KiB (81,920 blocks) needs few bytes.

@@ -81,7 +81,7 @@ impl Drive {
     }
     /// The same with sizes that tests make small.
     pub fn open_tuned(runtime: &Runtime, options: DriveOptions, tuning: Tuning) -> LocalBoxFuture<'_, Result<Drive, OpenError>> {
-        Box::pin(async move { Ok(Drive::of(open(runtime, options, tuning, Handover::Whole).await?)) })
+        Box::pin(async move { Ok(Drive::of(open(runtime, options, tuning, Handover::Complete).await?)) })
     }
     /// Like [`Drive::open`], but does not wait for an index rebuild or a slow device: such a drive reports its identity, and fails every
     /// request until [`Drive::serving`]. One that does not even report that times out.
@@ -301,8 +301,8 @@ impl Drive {
         DriveStatus {
             identity: self.identity(),
             state: parts.state(),
-            durability_class: parts.storage.facts.durability_class(),
-            storage: parts.storage.facts.clone(),
+            durability_class: parts.storage.info.durability_class(),
+            storage: parts.storage.info.clone(),
             warnings: parts.storage.warnings.clone(),
             boot: self.boot(),
             keys: parts.index.borrow().keys(),

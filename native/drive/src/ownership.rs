@@ -179,9 +179,5 @@ impl Ownership {
 }
 
 fn owners_key() -> Key {
-    Key {
-        bucket: LOCAL_BUCKET,
-        space: Space::Object,
-        name: Bytes::from_static(b"heirs"),
-    }
+    Key::new(LOCAL_BUCKET, Space::Object, Bytes::from_static(b"heirs"))
 }

@@ -1,4 +1,4 @@
-//! Tests of the drive as a whole, and of its parts where only they can be seen from inside.
+//! Tests of the entire drive, and of parts that are not visible from outside.
 
 mod abandoned;
 mod acceptor;

@@ -1,4 +1,4 @@
-//! A drive on a real block device: a loop device over a file. Needs root, as any raw device does; without it the tests say so.
+//! A drive on a real block device: a loop device over a file. Needs root, as any raw device does; without it the tests are skipped.
 
 use bytes::Bytes;
 use openlake_drive::{

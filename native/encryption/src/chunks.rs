@@ -67,7 +67,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn spans_lie_in_the_payload_and_hold_their_range(size in 1u64..1 << 40, first: u64, length: u64) {
+        fn spans_are_within_the_payload_and_cover_their_range(size in 1u64..1 << 40, first: u64, length: u64) {
             let first = first % size;
             let length = 1 + length % (size - first);
             let span = SealedSpan::of(first, length, size);

@@ -7,7 +7,7 @@
 //!              |                                         |                        ^ bytes
 //! store        | Store::put                              | get.rs                 | object_body.rs
 //!              v                                         v                        |
-//! multipart    |                                         | manifest.rs -> part_reader.rs, only for objects in parts
+//! multipart    |                                         | manifest.rs -> part_reader.rs, only for multipart objects
 //!              v                                         |                        |
 //! write       put.rs ---------> stage.rs: large bodies   |                        |
 //!              | unconditional.rs or conditional.rs      v                        |

@@ -4,9 +4,9 @@
 //! daily.rs       when a set's buckets are due
 //!    v
 //! pass.rs        walks the keys of a bucket in one set
-//!    | rules.rs  judges each of them
+//!    | rules.rs  evaluates each of them
 //!    v
-//! removal.rs     removes exactly what was judged, if the rules are still in force
+//! removal.rs     removes exactly what was evaluated, if the rules still apply
 //! ```
 //!
 //! The node of a set's first reachable drive does this. If two nodes do it at once, the work is idempotent.

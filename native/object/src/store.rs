@@ -365,11 +365,7 @@ impl Store {
 }
 
 fn object_key(bucket: BucketView, key: &Bytes) -> Key {
-    Key {
-        bucket: bucket.id,
-        space: Space::Object,
-        name: key.clone(),
-    }
+    Key::new(bucket.id, Space::Object, key.clone())
 }
 
 fn check_key(key: &Bytes) -> Result<(), StoreError> {

@@ -1,4 +1,4 @@
-//! Settings of buckets: one value for all nodes at any time, in force when a write returns, gone with the bucket.
+//! Settings of buckets: one value for all nodes at any time, applied when a write returns, gone with the bucket.
 
 mod support;
 
@@ -49,32 +49,32 @@ fn what_one_node_wrote_every_node_reads_at_once() {
 
 /// A node that was not told goes by the old setting until it meets another one, or asks.
 #[test]
-fn what_a_node_remembers_changes_with_the_setting() {
+fn the_cache_of_a_node_changes_with_the_setting() {
     run(async move |runtime| {
         let world = World::new(&runtime, 8, 1, 2, 2);
         let (one, two, deaf) = (world.store(0), world.store(1), world.store(3));
         let bucket = one.create_bucket("photos").await.expect("create");
-        let recall = async |store: &Store, current| {
+        let cached = async |store: &Store, current| {
             let text = store.cached_bucket_settings("photos", NAME, current).await.expect("recall");
             text.map(|text| text.to_string())
         };
         for store in [&one, &two, &deaf] {
-            assert_eq!(recall(store, false).await, None);
+            assert_eq!(cached(store, false).await, None);
         }
         let asked = world.calls.get();
-        assert_eq!(recall(&two, false).await, None);
+        assert_eq!(cached(&two, false).await, None);
         assert_eq!(world.calls.get(), asked, "what is remembered costs nothing");
         world.deafen(&[3]);
         for text in ["first", "second"] {
             write(&one, text).await.expect("write");
-            assert_eq!(recall(&two, false).await.as_deref(), Some(text));
-            assert_ne!(recall(&deaf, false).await.as_deref(), Some(text));
+            assert_eq!(cached(&two, false).await.as_deref(), Some(text));
+            assert_ne!(cached(&deaf, false).await.as_deref(), Some(text));
             if text == "first" {
                 let found = deaf.head(bucket, &Bytes::from_static(b"key"), None).await;
                 assert_eq!(found.map(drop), Err(StoreError::NoSuchKey));
-                assert_eq!(recall(&deaf, false).await.as_deref(), Some(text), "after any request");
+                assert_eq!(cached(&deaf, false).await.as_deref(), Some(text), "after any request");
             } else {
-                assert_eq!(recall(&deaf, true).await.as_deref(), Some(text), "when it asks");
+                assert_eq!(cached(&deaf, true).await.as_deref(), Some(text), "when it asks");
             }
         }
     });
@@ -102,7 +102,7 @@ fn settings_belong_to_the_bucket_and_not_to_its_name() {
 }
 
 #[test]
-fn conditions_are_about_the_setting_in_force() {
+fn conditions_refer_to_the_applied_setting() {
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 2);
         let store = world.store(0);
@@ -151,7 +151,7 @@ fn what_is_too_large_or_misnamed_is_refused_before_anything_is_asked() {
 
 /// Once anybody has read a setting, no request gets through that was made by a node that may not know it.
 #[test]
-fn a_setting_that_was_read_is_in_force_though_its_writer_died() {
+fn a_setting_that_was_read_is_applied_though_its_writer_died() {
     run(async move |runtime| {
         let mut halfway = 0;
         for cut_ms in 0..80 {

@@ -79,7 +79,7 @@ fn only_an_empty_bucket_is_deleted_and_its_name_can_be_used_again() {
 }
 
 #[test]
-fn a_deletion_that_is_not_in_force_everywhere_says_so_and_can_be_repeated() {
+fn a_deletion_that_is_not_applied_everywhere_reports_that_and_can_be_repeated() {
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 1);
         let store = world.store(0);
@@ -99,7 +99,7 @@ fn a_deletion_that_is_not_in_force_everywhere_says_so_and_can_be_repeated() {
 }
 
 #[test]
-fn a_write_that_was_seen_before_its_bucket_went_does_not_say_that_there_was_none() {
+fn a_write_seen_before_its_bucket_was_deleted_does_not_return_no_such_bucket() {
     run(async move |runtime| {
         let world = World::new(&runtime, 7, 1, 2, 2);
         let (one, two) = (world.store(0), world.store(1));
@@ -158,7 +158,7 @@ fn nodes_join_by_registering_their_slots_and_refuse_strangers() {
 }
 
 #[test]
-fn joining_waits_for_a_quorum_and_says_so() {
+fn joining_waits_for_a_quorum_and_reports_that() {
     run(async move |runtime| {
         let world = World::new(&runtime, 5, 1, 2, 2);
         [0, 1, 2].into_iter().for_each(|slot| world.set_down(slot, true));

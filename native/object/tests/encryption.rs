@@ -1,4 +1,4 @@
-//! Encrypted objects: their bytes come back whole and in ranges, by the right keys alone.
+//! Encrypted objects can be read entirely and in ranges, with the correct keys only.
 
 #![forbid(unsafe_code)]
 

@@ -1,7 +1,7 @@
 //! A write that fails as "unavailable" had no effect: its client repeats it without a look. A read never has one.
 //!
-//! Each operation that writes meets an outage that begins at each of its calls in turn. What clients see afterwards is what they saw before,
-//! unless the operation said that its outcome is unknown.
+//! Each operation that writes meets an outage that begins at each of its calls in turn. What clients see afterwards is what they saw
+//! before, unless the operation reported that its outcome is unknown.
 
 mod support;
 
@@ -189,7 +189,7 @@ impl Scene {
 }
 
 #[test]
-fn what_is_said_to_have_had_no_effect_had_none() {
+fn definite_failures_have_no_effect() {
     run(async move |runtime| {
         let mut had_none = 0;
         for write in WRITES {

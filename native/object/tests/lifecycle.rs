@@ -234,7 +234,7 @@ fn a_version_that_was_locked_in_time_stays() {
 }
 
 #[test]
-fn uploads_that_nobody_completes_end() {
+fn incomplete_uploads_are_aborted() {
     run_for(1, YEAR, async move |runtime| {
         let shop = shop(
             &World::new(&runtime, 1, 2, 2, 1),

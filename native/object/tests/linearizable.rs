@@ -1,5 +1,5 @@
-//! Random histories of one key, with loss, delay, crashed coordinators, restarting and absent drives, clocks that differ: whatever clients
-//! were told must be explained by some order of their operations.
+//! Random histories of one key, with loss, delay, crashed coordinators, restarting and absent drives, clocks that differ: all responses
+//! must be explained by some order of their operations.
 //!
 //! A failure prints its seed; `OPENLAKE_SEED=<seed> cargo test -p openlake-object --test linearizable` runs just that one.
 

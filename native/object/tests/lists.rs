@@ -198,7 +198,7 @@ fn a_blank_drives_list_does_not_count() {
 }
 
 #[test]
-fn a_key_that_cannot_be_told_hides_nothing_in_front_of_it() {
+fn an_undecidable_key_hides_no_keys_before_it() {
     run(async move |runtime| {
         let (world, store, bucket) = world(&runtime, 5, 8).await;
         let names: Vec<String> = (0..40).map(|n| format!("key-{n:02}")).collect();
@@ -248,7 +248,7 @@ fn a_short_page_behind_many_deleted_keys_takes_few_rounds() {
 }
 
 #[test]
-fn a_page_ends_after_many_deleted_keys_and_the_next_one_goes_on_there() {
+fn a_page_ends_after_many_deleted_keys_and_the_next_one_continues_there() {
     run(async move |runtime| {
         let (_world, store, bucket) = world(&runtime, 7, 1).await;
         put(&store, bucket, "a").await;

@@ -1,4 +1,4 @@
-//! What a slot that is away costs a GET: the work of rebuilding, and no round trips beyond those that a GET takes anyway.
+//! Degraded reads: an unavailable slot costs a GET reconstruction but no further round trips, and each cause has its counter.
 
 mod support;
 
@@ -47,7 +47,7 @@ async fn get(world: &World, store: &Store, bucket: BucketView, bytes: &[u8]) -> 
 }
 
 #[test]
-fn a_slot_that_is_away_costs_a_get_no_further_round_trips() {
+fn an_unavailable_slot_costs_a_get_no_further_round_trips() {
     for lost in 0..4 {
         run(async move |runtime| {
             let (world, store, bucket, bytes) = cluster(&runtime).await;
@@ -63,7 +63,7 @@ fn a_slot_that_is_away_costs_a_get_no_further_round_trips() {
 }
 
 #[test]
-fn a_slot_that_is_late_is_stood_in_for_by_one_request_a_span() {
+fn a_late_slot_is_hedged_by_one_request_per_span() {
     run(async move |runtime| {
         let (world, store, bucket, bytes) = cluster(&runtime).await;
         let (usual, calls) = get(&world, &store, bucket, &bytes).await;
@@ -75,7 +75,7 @@ fn a_slot_that_is_late_is_stood_in_for_by_one_request_a_span() {
 }
 
 #[test]
-fn who_waits_for_its_turn_at_the_port_takes_no_slot_for_late() {
+fn waiting_for_a_grant_causes_no_hedged_read() {
     run(async move |runtime| {
         let (world, store, bucket, bytes) = cluster(&runtime).await;
         let (usual, calls) = get(&world, &store, bucket, &bytes).await;
@@ -85,9 +85,9 @@ fn who_waits_for_its_turn_at_the_port_takes_no_slot_for_late() {
         let clock = runtime.clone();
         runtime.spawn(async move {
             for _ in 0..20 {
-                let turn = port.request_grant(9, Urgency::Read, 1).await;
+                let grant = port.request_grant(9, Urgency::Read, 1).await;
                 clock.sleep(Duration::from_millis(40)).await;
-                turn.arrived();
+                grant.arrived();
             }
         });
         let (took, paced_calls) = get(&world, &store, bucket, &bytes).await;

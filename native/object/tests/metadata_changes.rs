@@ -1,4 +1,4 @@
-//! The metadata of an object changes, and nothing else: neither its bytes, nor what somebody else writes meanwhile.
+//! Changing an object's metadata affects neither its bytes nor concurrent writes.
 
 #![forbid(unsafe_code)]
 
@@ -125,7 +125,7 @@ fn a_change_does_not_bring_back_what_is_overwritten_meanwhile() {
 }
 
 #[test]
-fn an_object_in_parts_keeps_them() {
+fn a_multipart_object_keeps_its_parts() {
     run(async move |runtime| {
         let world = World::new(&runtime, 3, 1, 2, 2);
         let (store, bucket, upload) = start(&world).await;

@@ -1,4 +1,4 @@
-//! The version `null` is told from a later `null`, and has a place among the versions of its key also after it was removed.
+//! The version `null` is distinguished from a later `null`, and has a place among the versions of its key also after it was removed.
 
 #![forbid(unsafe_code)]
 

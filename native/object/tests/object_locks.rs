@@ -1,5 +1,5 @@
-//! Locked versions are never lost: whatever calls come, in whatever order, each is refused or allowed as a simple model says, and all that the
-//! model still has can be read, with the lock that it should have.
+//! Locked versions are never lost: whatever calls come, in whatever order, each is refused or allowed as in a simple model, and all that
+//! the model still has can be read, with the lock that it should have.
 
 #![forbid(unsafe_code)]
 
@@ -258,7 +258,7 @@ impl Vault {
         }
     }
     /// What would take more than one version with it.
-    async fn sweep_away(&mut self) {
+    async fn sweep_all(&mut self) {
         match self.random(5) {
             0 => {
                 let suspended = self.store.set_versioning(BUCKET, Versioning::Suspended).await;
@@ -294,7 +294,7 @@ impl Vault {
             0..=2 => self.put(key).await,
             3 => self.put_multipart(key).await,
             4 => self.delete(key).await,
-            5 | 6 => self.sweep_away().await,
+            5 | 6 => self.sweep_all().await,
             _ if versions == 0 => {}
             step => {
                 let place = self.random(versions) as usize;

@@ -43,7 +43,7 @@ async fn read(store: &Store, bucket: BucketView, key: &str, range: Option<Range>
 }
 
 #[test]
-fn a_body_may_tell_its_length_at_its_end() {
+fn a_body_may_have_unknown_length() {
     for (data, parity) in [(1, 0), (2, 1)] {
         run(async move |runtime| {
             let world = World::new(&runtime, 1, 1, data, parity);
@@ -227,7 +227,7 @@ fn deleting_hides_and_may_be_conditional() {
 }
 
 #[test]
-fn conditional_puts_judge_what_is_there() {
+fn conditional_puts_evaluate_the_current_version() {
     run(async move |runtime| {
         let world = World::new(&runtime, 6, 1, 2, 1);
         let (store, bucket) = bucket(&world).await;

@@ -53,7 +53,7 @@ fn of_several_copies_of_a_part_the_last_one_stays_and_counts() {
 
 /// During an upgrade, a node of the first release may still complete an upload with an earlier copy.
 #[test]
-fn beside_a_node_of_the_first_release_all_copies_stay_until_the_upload_ends() {
+fn with_a_node_of_release_0_1_all_copies_stay_until_the_upload_ends() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         world.oldest_version.set(1);

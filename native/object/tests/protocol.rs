@@ -61,7 +61,7 @@ fn back(world: &World, slots: &[u8]) {
 }
 
 #[test]
-fn two_plus_two_writes_with_one_drive_away_and_reads_with_two() {
+fn two_plus_two_writes_with_one_drive_down_and_reads_with_two() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 1, 2, 2);
         let bucket = bucket(&world).await;

@@ -1,4 +1,4 @@
-//! Quotas: what fits is taken, what does not is refused, whoever writes it, and little gets past them.
+//! Quotas: what fits is accepted, what does not is refused on every node, and the overshoot is small.
 
 #![forbid(unsafe_code)]
 
@@ -73,7 +73,7 @@ fn a_write_beyond_the_quota_is_refused_on_every_node_until_something_is_deleted(
 }
 
 #[test]
-fn a_quota_is_in_force_everywhere_when_it_is_set_and_gone_when_it_is_removed() {
+fn a_quota_applies_everywhere_when_it_is_set_and_nowhere_when_it_is_removed() {
     run(async move |runtime| {
         let (_world, stores) = cluster(&runtime, "").await;
         for store in &stores {

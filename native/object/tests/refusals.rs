@@ -67,7 +67,7 @@ fn a_write_that_the_links_know_to_be_hopeless_leaves_nothing_behind() {
 }
 
 #[test]
-fn full_drives_refuse_without_effect_and_go_on_with_reads_and_deletes() {
+fn full_drives_refuse_without_effect_and_still_serve_reads_and_deletes() {
     run(async move |runtime| {
         let (world, bucket, key) = cluster(&runtime).await;
         let store = world.store(0);
@@ -139,7 +139,7 @@ fn a_write_that_one_drive_took_and_full_ones_did_not_is_refused_as_they_are_full
 }
 
 #[test]
-fn a_write_whose_turn_would_come_too_late_had_no_effect_if_nobody_can_adopt_it() {
+fn a_write_whose_lease_would_come_too_late_had_no_effect_if_it_cannot_be_adopted() {
     run(async move |runtime| {
         for busy in [&[0u8, 1, 2, 3][..], &[1, 2, 3], &[2, 3]] {
             let (world, bucket, key) = cluster(&runtime).await;
@@ -170,7 +170,7 @@ fn a_write_whose_turn_would_come_too_late_had_no_effect_if_nobody_can_adopt_it()
 }
 
 #[test]
-fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_another_away() {
+fn a_definite_failure_stays_one_when_a_drive_that_refused_it_is_blank_and_another_down() {
     run(async move |runtime| {
         for deletes in [true, false] {
             for leases_end in [true, false] {
@@ -191,12 +191,9 @@ fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_a
                     true => store.delete(target(bucket)).await.map(drop),
                     false => put(&store, bucket, b"other").await,
                 };
-                let is_said_to_have_none = matches!(refused, Err(StoreError::Unavailable(_)));
-                assert_eq!(is_said_to_have_none, leases_end, "{deletes}: {refused:?}");
-                assert!(
-                    is_said_to_have_none || matches!(refused, Err(StoreError::Unknown(_))),
-                    "{refused:?}"
-                );
+                let claims_no_effect = matches!(refused, Err(StoreError::Unavailable(_)));
+                assert_eq!(claims_no_effect, leases_end, "{deletes}: {refused:?}");
+                assert!(claims_no_effect || matches!(refused, Err(StoreError::Unknown(_))), "{refused:?}");
                 (1..4).for_each(|slot| world.drive(slot, |drive| drive.is_leased = false));
                 runtime.sleep(Duration::from_secs(1)).await;
                 let now = Ballot {
@@ -208,7 +205,7 @@ fn what_had_no_effect_has_none_later_when_a_drive_that_refused_it_is_blank_and_a
                 world.set_down(2, true);
                 let found = get(&store, bucket).await;
                 assert!(
-                    !is_said_to_have_none || found.as_deref() == Ok(b"first"),
+                    !claims_no_effect || found.as_deref() == Ok(b"first"),
                     "{deletes}, {leases_end}: {found:?}; {:?}",
                     world.newest(&key)
                 );

@@ -1,4 +1,4 @@
-//! SDKs repeat a request by themselves if its outcome is unknown. A conditional write must not lose against its own first try.
+//! SDKs retry a request automatically if its outcome is unknown. A conditional write must not lose against its own first attempt.
 
 mod support;
 
@@ -107,7 +107,7 @@ fn a_first_try_that_reached_two_drives_is_finished_by_its_repetition() {
 
 /// Of many who take a lock over bad links, and repeat as SDKs do, one has it and knows so.
 #[test]
-fn of_many_who_take_a_lock_and_repeat_exactly_one_is_told_that_it_has_it() {
+fn exactly_one_of_many_retrying_clients_acquires_a_lock() {
     for seed in 0..60 {
         run_seeded(seed, async move |runtime| {
             let world = World::new(&runtime, seed, 1, 2, 2);
@@ -132,12 +132,12 @@ fn of_many_who_take_a_lock_and_repeat_exactly_one_is_told_that_it_has_it() {
                     }
                 }
             };
-            let told = join_all((0..5).map(take)).await;
+            let reported = join_all((0..5).map(take)).await;
             world.faults.set(Faults::default());
             let (_, _, _, body) = world.store(0).get(bucket, &LOCK, None, None).await.expect("get");
             let holder = collect(body).await.expect("body")[0];
             let expected: Vec<bool> = (0..5).map(|client| client == holder).collect();
-            assert_eq!(told, expected, "seed {seed}");
+            assert_eq!(reported, expected, "seed {seed}");
         });
     }
 }

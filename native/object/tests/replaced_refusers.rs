@@ -1,4 +1,4 @@
-//! A drive that refused a write and is blank, or was, told readers nothing against it: one of them may have completed the write.
+//! A drive that refused a write and was then replaced no longer testifies against it: a reader may have committed the write.
 
 mod support;
 
@@ -66,10 +66,10 @@ async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> 
         false => world.drive(3, |drive| drive.raise_barrier(min_ballot)),
     }
     world.delay_answers(0, Duration::from_millis(450));
-    let (told, hears) = futures_channel::oneshot::channel();
+    let (reported, hears) = futures_channel::oneshot::channel();
     let deleting = writer.clone();
     runtime.spawn(async move {
-        let _ = told.send(deleting.delete(target(bucket)).await.map(drop));
+        let _ = reported.send(deleting.delete(target(bucket)).await.map(drop));
     });
     runtime.sleep(Duration::from_millis(50)).await;
     if !course.refuses_blank {
@@ -98,7 +98,7 @@ async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> 
 }
 
 #[test]
-fn a_delete_that_a_reader_completed_beside_a_blank_drive_never_returns_on_top_of_its_successor() {
+fn a_delete_that_a_reader_completed_with_a_blank_drive_never_returns_on_top_of_its_successor() {
     for number in 0..16 {
         let is = |bit: u8| number & (1 << bit) != 0;
         let course = Course {

@@ -1,4 +1,4 @@
-//! Complete, Abort and looks at one upload that meet: one of the first two wins, and all are told so.
+//! Concurrent Complete, Abort and reads of one upload: one of the first two wins, and all responses agree.
 
 mod support;
 
@@ -40,7 +40,7 @@ fn abort_removes_parts_and_races_with_complete() {
 }
 
 #[test]
-fn a_complete_that_finds_its_parts_removed_by_an_abort_says_that_the_upload_is_gone() {
+fn a_complete_whose_parts_an_abort_removed_returns_no_such_upload() {
     run(async move |runtime| {
         let world = World::new(&runtime, 11, 1, 2, 2);
         let (store, bucket, upload) = start(&world).await;
@@ -58,7 +58,7 @@ fn a_complete_that_finds_its_parts_removed_by_an_abort_says_that_the_upload_is_g
 }
 
 #[test]
-fn a_list_of_parts_is_whole_or_says_that_the_upload_is_gone() {
+fn a_list_of_parts_is_complete_or_returns_no_such_upload() {
     run(async move |runtime| {
         let world = World::new(&runtime, 12, 1, 2, 2);
         let (store, bucket, upload) = start(&world).await;

@@ -1,4 +1,4 @@
-//! What buckets use, summed over the sets of a cluster: also while drives are away, behind, or older than the question.
+//! Bucket usage, summed over the sets of a cluster: also while drives are unavailable, stale, or of an older release.
 
 #![forbid(unsafe_code)]
 
@@ -71,7 +71,7 @@ fn deleted_and_overwritten_objects_do_not_count() {
 }
 
 #[test]
-fn the_sum_stays_right_while_a_drive_is_away_and_when_it_is_back_and_lacks_something() {
+fn the_sum_stays_correct_while_a_drive_is_unavailable_and_when_it_returns_stale() {
     run(async move |runtime| {
         let (world, store, bucket, mut expected) = filled(&runtime).await;
         world.set_down(0, true);
@@ -93,7 +93,7 @@ fn the_sum_stays_right_while_a_drive_is_away_and_when_it_is_back_and_lacks_somet
 }
 
 #[test]
-fn drives_that_cannot_tell_are_passed_over_and_a_set_without_others_is_named() {
+fn drives_without_usage_are_skipped_and_a_set_without_others_is_reported() {
     run(async move |runtime| {
         let (world, store, _, expected) = filled(&runtime).await;
         for set in 0..SETS {

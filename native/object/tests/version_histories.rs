@@ -1,5 +1,5 @@
-//! Random histories of one key in a bucket that keeps versions, with loss, delay, crashed coordinators, restarting and absent drives, clocks
-//! that differ: whatever clients were told must be explained by some order of their operations.
+//! Random histories of one key in a versioned bucket, with loss, delay, crashed coordinators, restarting and absent drives, clocks that
+//! differ: all responses must be explained by some order of their operations.
 //!
 //! A failure prints its seed; `OPENLAKE_SEED=<seed> cargo test -p openlake-object --test version_histories` runs just that one.
 
@@ -355,12 +355,12 @@ async fn removed_at_once(runtime: &openlake_io::Runtime, seed: u64) -> Option<St
     });
     let removed = join_all(removals).await;
     let newest = read(&store, bucket, None).await;
-    let is_right = removed.iter().all(Result::is_ok) && newest == Ok(1);
-    (!is_right).then(|| format!("seed {seed}: {removed:?}, and the newest version is {newest:?}"))
+    let is_correct = removed.iter().all(Result::is_ok) && newest == Ok(1);
+    (!is_correct).then(|| format!("seed {seed}: {removed:?}, and the newest version is {newest:?}"))
 }
 
 #[test]
-fn removals_of_neighbours_do_not_bring_each_other_back() {
+fn removals_of_adjacent_versions_do_not_resurrect_each_other() {
     for seed in 0..300 {
         let wrong = run_seeded(seed, async move |runtime| removed_at_once(&runtime, seed).await);
         assert_eq!(wrong, None);
@@ -376,7 +376,7 @@ fn a_removal_that_only_reads_is_found() {
 }
 
 #[test]
-fn a_version_kept_too_late_is_found() {
+fn a_version_preserved_too_late_is_found() {
     switch_on(Some(Mutation::PreservedUnchecked));
     let found = (0..3000).any(|seed| run_seeded(seed, async move |runtime| one_history(&runtime, seed).await).is_err());
     switch_on(None);

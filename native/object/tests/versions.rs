@@ -1,4 +1,4 @@
-//! Buckets that keep versions, held against a simple model: what is written, deleted and removed in turn is listed and read as it should be.
+//! Versioned buckets, compared with a simple model: what is written, deleted and removed is listed and read as it should be.
 
 #![forbid(unsafe_code)]
 
@@ -236,7 +236,7 @@ async fn shop(world: &Rc<World>, seed: u64) -> Shop {
 }
 
 #[test]
-fn versions_are_kept_listed_and_removed_as_a_simple_model_says() {
+fn versions_are_preserved_listed_and_removed_as_in_a_simple_model() {
     for seed in 1..=12 {
         println!("seed {seed}");
         run(async move |runtime| {
@@ -283,7 +283,7 @@ fn suspended_buckets_hold_one_null_version() {
 }
 
 #[test]
-fn lists_of_versions_know_prefixes_and_go_on_where_a_page_ended() {
+fn lists_of_versions_support_prefixes_and_continue_where_a_page_ended() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 2, 2, 1);
         let mut shop = shop(&world, 5).await;
@@ -296,27 +296,27 @@ fn lists_of_versions_know_prefixes_and_go_on_where_a_page_ended() {
             key: Bytes::new(),
             version: None,
         };
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         loop {
             let page = shop
                 .store
                 .list_versions(shop.bucket, (&prefix, b"/"), &after, 1)
                 .await
                 .expect("list");
-            told.extend(page.rows.iter().map(|row| String::from_utf8_lossy(&row.row.key).into_owned()));
-            told.extend(page.prefixes.iter().map(|prefix| String::from_utf8_lossy(prefix).into_owned()));
+            reported.extend(page.rows.iter().map(|row| String::from_utf8_lossy(&row.row.key).into_owned()));
+            reported.extend(page.prefixes.iter().map(|prefix| String::from_utf8_lossy(prefix).into_owned()));
             match page.next {
                 Some(next) => after = next,
                 None => break,
             }
         }
-        assert_eq!(told, ["a", "a", "a/", "b"]);
+        assert_eq!(reported, ["a", "a", "a/", "b"]);
         runtime.sleep(Duration::from_millis(1)).await;
     });
 }
 
 #[test]
-fn whoever_removes_each_page_of_versions_before_the_next_one_removes_them_all() {
+fn removing_each_page_of_versions_before_the_next_removes_them_all() {
     run(async move |runtime| {
         for limit in 1..=5 {
             let world = World::new(&runtime, 1, 2, 2, 1);
@@ -377,7 +377,7 @@ fn a_version_is_read_to_its_end_though_it_is_overwritten() {
 }
 
 #[test]
-fn no_bucket_keeps_versions_beside_nodes_that_would_overwrite_them() {
+fn versioning_is_refused_while_nodes_would_overwrite_versions() {
     run(async move |runtime| {
         let world = World::new(&runtime, 1, 2, 2, 1);
         let store = world.store(0);

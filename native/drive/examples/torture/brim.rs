@@ -1,5 +1,5 @@
-//! A filesystem that is smaller than its drive was told: filled to the brim the drive says `Full`, serves reads and deletes, and takes
-//! data again when enough was deleted, all without a restart and after one.
+//! A filesystem smaller than the drive's configured capacity: when it fills up, the drive answers `Full`, serves reads and deletes, and
+//! accepts data again once enough was deleted, both without a restart and after one.
 
 use crate::content::{key, payload};
 use crate::write::{Version, publish};

@@ -1,5 +1,5 @@
-//! The judgement: every key holds a version that was begun and none older than the last acknowledged one, whole and exact; a list
-//! shows just these keys.
+//! The check: every key holds an intact version that was written, none older than the last acknowledged one; a list shows exactly these
+//! keys.
 
 use crate::content::{key, number_of, payload};
 use crate::{open, runtime};

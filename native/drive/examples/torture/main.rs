@@ -1,4 +1,4 @@
-//! Loads a drive until it is killed, and says afterwards whether anything acknowledged was lost or anything else came to light.
+//! Writes to a drive until it is killed, then reports whether anything acknowledged was lost or anything unexpected appeared.
 //!
 //! ```text
 //! torture write PATH RUN [seconds]   opens the drive at PATH (a directory or device; formats a blank one), loads it for ever, for

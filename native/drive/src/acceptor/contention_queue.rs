@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_without_refusals_has_no_turns() {
+    fn a_key_without_refusals_has_no_leases() {
         let leases = ContentionQueue::new(true);
         assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
         assert_eq!(leases.take(&key(), ballot(2), at(0)), Ok(()));
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_ends_with_its_publish_when_it_is_given_up_or_with_its_time() {
+    fn a_lease_ends_with_its_accept_its_release_or_its_expiry() {
         let leases = ContentionQueue::new(true);
         leases.note_refusal(&key(), at(0));
         assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn turns_are_as_long_as_publishes_take_of_late() {
+    fn lease_duration_follows_the_recent_delay_of_accepts() {
         let leases = ContentionQueue::new(true);
         leases.note_refusal(&key(), at(0));
         assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_goes_on_in_order_of_ballots_and_not_after_giving_up() {
+    fn waiters_proceed_in_ballot_order_unless_they_gave_up() {
         let leases = ContentionQueue::new(true);
         leases.note_refusal(&key(), at(0));
         assert_eq!(leases.take(&key(), ballot(1), at(0)), Ok(()));

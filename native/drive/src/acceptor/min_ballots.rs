@@ -118,7 +118,7 @@ impl Acceptor {
         let in_use = !self.health.is_closing() && now.saturating_sub(self.last_prepare_ms.get()) < BOUND_IN_USE_MS;
         let highest = self.highest_promise.get();
         let short = self.state.get().bound_clock < highest.clock.saturating_add((BOUND_AHEAD_MS / 2) << 16);
-        if in_use && short && self.log.borrow().fits_beside(STATE_RECORD_BYTES, false) {
+        if in_use && short && self.log.borrow().fits_alongside(STATE_RECORD_BYTES, false) {
             // The open batch has room, so nothing can fail here but a log that has failed altogether.
             self.append_bound(bound_clock(highest)).ok();
         }

@@ -131,11 +131,7 @@ impl Acceptor {
 }
 
 fn own_key(name: &'static [u8]) -> Key {
-    Key {
-        bucket: LOCAL_BUCKET,
-        space: Space::Object,
-        name: Bytes::from_static(name),
-    }
+    Key::new(LOCAL_BUCKET, Space::Object, Bytes::from_static(name))
 }
 
 fn cursor_key() -> Key {

@@ -42,10 +42,10 @@ impl Capacity {
     fn wants_segments(&self) -> bool {
         self.log.borrow().ready_segments() < READY_SEGMENTS
     }
-    /// Gives the log one more segment; false when no more than `kept` are free.
-    pub async fn add_ready(self: &Rc<Capacity>, kept: u32) -> bool {
+    /// Gives the log one more segment; false when no more than `withheld` are free.
+    pub async fn add_ready(self: &Rc<Capacity>, withheld: u32) -> bool {
         loop {
-            let taken = self.volume.space_mut().take_log(kept);
+            let taken = self.volume.space_mut().take_log(withheld);
             if let Some(segment) = taken {
                 self.log.borrow_mut().add_ready(segment);
                 self.volume.changed.notify();

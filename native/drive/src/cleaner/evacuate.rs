@@ -177,9 +177,5 @@ fn records_in(bytes: &[u8], count: u32) -> impl Iterator<Item = (usize, &[u8])> 
 }
 
 fn key_of(bucket: u64, space: Space, name: &[u8]) -> Key {
-    Key {
-        bucket,
-        space,
-        name: Bytes::copy_from_slice(name),
-    }
+    Key::new(bucket, space, Bytes::copy_from_slice(name))
 }

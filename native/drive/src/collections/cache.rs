@@ -6,7 +6,7 @@
 //! to the main part.)
 //!
 //! ```text
-//!  new --> window (1/8) --> gone, its key remembered --> asked for again --> main (CLOCK) --> gone
+//!  new --> window (1/8) --> evicted, key in the ghost list --> requested again --> main (CLOCK) --> evicted
 //!                 \--- while there is room ---------------------------------/
 //! ```
 //! Records are keyed by their segment's generation and their offset, which is unique: when the segment is reused, stale entries are never
@@ -22,7 +22,7 @@ const ITEM_OVERHEAD_BYTES: usize = 224;
 /// The window's share, and that of the largest item: one item may not push out most of the others.
 const WINDOW_SHARE: usize = 8;
 /// Minimum length of the ghost list of keys that left the window; otherwise it is the number of items.
-const LEAST_REMEMBERED: usize = 64;
+const LEAST_GHOSTS: usize = 64;
 
 /// Queue entries looked at for each item that comes, where most of them are left from forgotten ones.
 const STALE_STEPS: usize = 8;
@@ -49,8 +49,8 @@ pub(crate) struct Cache<K = RecordKey> {
     window: VecDeque<(K, u64)>,
     main: VecDeque<(K, u64)>,
     /// Keys that left the window, oldest first.
-    remembered: VecDeque<K>,
-    is_remembered: Table<K, ()>,
+    ghosts: VecDeque<K>,
+    is_ghost: Table<K, ()>,
     stamps: u64,
 }
 
@@ -66,8 +66,8 @@ impl<K: Copy + Eq + Hash> Cache<K> {
             items: Table::for_rows(most),
             window: VecDeque::new(),
             main: VecDeque::new(),
-            remembered: VecDeque::new(),
-            is_remembered: Table::for_rows(most),
+            ghosts: VecDeque::new(),
+            is_ghost: Table::for_rows(most),
             stamps: 0,
         }
     }
@@ -97,7 +97,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
     /// Takes verified bytes in. `bytes` must own its memory alone.
     pub fn insert(&mut self, key: K, bytes: Bytes) {
         if self.takes(bytes.len()) && !self.items.contains_key(&key) {
-            let came_back = self.is_remembered.remove(&key).is_some();
+            let came_back = self.is_ghost.remove(&key).is_some();
             self.put(key, bytes, came_back);
             self.shrink();
         }
@@ -135,7 +135,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
         let items = &self.items;
         for queue in [&mut self.window, &mut self.main] {
             for _ in 0..STALE_STEPS {
-                if queue.len() <= items.len() * 2 + LEAST_REMEMBERED {
+                if queue.len() <= items.len() * 2 + LEAST_GHOSTS {
                     break;
                 }
                 if let Some((key, stamp)) = queue.pop_front()
@@ -161,7 +161,7 @@ impl<K: Copy + Eq + Hash> Cache<K> {
             let Some(key) = self.oldest_of_window() else { break };
             if self.held_bytes > self.limit_bytes {
                 self.take_out(key);
-                self.remember(key);
+                self.add_ghost(key);
             } else if let Some(item) = self.take_out(key) {
                 self.put(key, item.bytes, true);
             }
@@ -194,13 +194,13 @@ impl<K: Copy + Eq + Hash> Cache<K> {
             }
         }
     }
-    fn remember(&mut self, key: K) {
-        if self.is_remembered.insert(key, ()).is_none() {
-            self.remembered.push_back(key);
+    fn add_ghost(&mut self, key: K) {
+        if self.is_ghost.insert(key, ()).is_none() {
+            self.ghosts.push_back(key);
         }
-        while self.remembered.len() > self.items.len().max(LEAST_REMEMBERED) {
-            if let Some(oldest) = self.remembered.pop_front() {
-                self.is_remembered.remove(&oldest);
+        while self.ghosts.len() > self.items.len().max(LEAST_GHOSTS) {
+            if let Some(oldest) = self.ghosts.pop_front() {
+                self.is_ghost.remove(&oldest);
             }
         }
     }

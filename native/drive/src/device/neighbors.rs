@@ -19,9 +19,9 @@ pub fn shared_storage(drive: &Neighbor<'_>, all: &[Neighbor<'_>]) -> Vec<String>
         .iter()
         .filter(|other| other.path != drive.path && !(is_for_trials(drive) && is_for_trials(other)));
     let near: Vec<_> = others.clone().filter(|other| has_common_disk(drive, other)).collect();
-    let beside: Vec<_> = others.filter(|other| is_on_filesystem_of(drive, other)).collect();
+    let on_filesystem: Vec<_> = others.filter(|other| is_on_filesystem_of(drive, other)).collect();
     let is_disk_reported = near.iter().any(|other| !is_on_filesystem_of(drive, other));
-    let tell = |with: &[&Neighbor<'_>], what: &str, how: &str| {
+    let warn = |with: &[&Neighbor<'_>], what: &str, how: &str| {
         let is_with = |one: &&Neighbor<'_>| one.path == drive.path || with.iter().any(|other| other.path == one.path);
         let paths: Vec<_> = all.iter().filter(is_with).map(|one| one.path).collect();
         let is_common = |disk: &&String| with.iter().any(|other| other.storage.disks.contains(disk));
@@ -33,8 +33,8 @@ pub fn shared_storage(drive: &Neighbor<'_>, all: &[Neighbor<'_>]) -> Vec<String>
         };
         format!("{} share one {what}{on}: they {how} together", paths.join(" and "))
     };
-    let filesystem = (!beside.is_empty()).then(|| tell(&beside, "filesystem", "fill up and fail"));
-    let disk = is_disk_reported.then(|| tell(&near, "disk", "fail"));
+    let filesystem = (!on_filesystem.is_empty()).then(|| warn(&on_filesystem, "filesystem", "fill up and fail"));
+    let disk = is_disk_reported.then(|| warn(&near, "disk", "fail"));
     filesystem.into_iter().chain(disk).collect()
 }
 

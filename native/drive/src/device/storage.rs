@@ -7,15 +7,15 @@ use openlake_io::{Filesystem, FilesystemKind, Runtime, StorageInfo};
 
 /// What the Linux kernel reports about it, and the resulting warnings.
 pub(crate) struct Storage {
-    pub facts: StorageInfo,
+    pub info: StorageInfo,
     /// For people to read; the drive serves all the same.
     pub warnings: Vec<String>,
 }
 
 /// Refuses to make a drive in a directory where it could not keep its promises, unless that was asked for.
 pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Result<(), OpenError> {
-    let facts = facts(runtime, options).await?;
-    match unfit(options, &facts) {
+    let info = info(runtime, options).await?;
+    match unfit(options, &info) {
         None => Ok(()),
         Some(text) => Err(OpenError::Unavailable(format!(
             "{text}. mountCheck Strict requires xfs, ext4 or a raw device: mount one of these there, or use a plain \
@@ -26,14 +26,14 @@ pub(crate) async fn check_blank(runtime: &Runtime, options: &DriveOptions) -> Re
 
 /// Evaluates the storage of an existing drive; `is_locked`: other processes are excluded. It already holds data, so nothing is refused.
 pub(crate) async fn evaluate(runtime: &Runtime, options: &DriveOptions, is_locked: bool) -> Result<Storage, OpenError> {
-    let facts = facts(runtime, options).await?;
+    let info = info(runtime, options).await?;
     let path = options.path.display();
-    let unfit = unfit(options, &facts).map(|text| format!("{text}; replace it with a drive on xfs, ext4 or a raw device"));
-    let thin = facts
+    let unfit = unfit(options, &info).map(|text| format!("{text}; replace it with a drive on xfs, ext4 or a raw device"));
+    let thin = info
         .thin_on
         .as_ref()
         .map(|thin| format!("{path} is on {thin}, which can overcommit space: when that runs out, everything stored there fails at once"));
-    let has_local_locks = facts.filesystem.as_ref().is_some_and(|filesystem| filesystem.has_local_locks);
+    let has_local_locks = info.filesystem.as_ref().is_some_and(|filesystem| filesystem.has_local_locks);
     let unlocked = match (is_locked, has_local_locks) {
         (false, _) => Some(format!(
             "{path} does not support file locks: a second process that opens this drive would corrupt it"
@@ -45,18 +45,18 @@ pub(crate) async fn evaluate(runtime: &Runtime, options: &DriveOptions, is_locke
     };
     Ok(Storage {
         warnings: [unfit, thin, unlocked].into_iter().flatten().collect(),
-        facts,
+        info,
     })
 }
 
-async fn facts(runtime: &Runtime, options: &DriveOptions) -> Result<StorageInfo, OpenError> {
-    let facts = runtime.storage(&options.path).await;
-    facts.map_err(|error| opening(&options.path, &error))
+async fn info(runtime: &Runtime, options: &DriveOptions) -> Result<StorageInfo, OpenError> {
+    let info = runtime.storage(&options.path).await;
+    info.map_err(|error| opening(&options.path, &error))
 }
 
 /// Why a filesystem is no place for a drive that is meant to last.
-fn unfit(options: &DriveOptions, facts: &StorageInfo) -> Option<String> {
-    let Filesystem { name, kind, .. } = facts.filesystem.as_ref()?;
+fn unfit(options: &DriveOptions, info: &StorageInfo) -> Option<String> {
+    let Filesystem { name, kind, .. } = info.filesystem.as_ref()?;
     let why = match kind {
         FilesystemKind::InPlace => return None,
         FilesystemKind::CopyOnWrite => "is copy-on-write, so drives on it fragment and fill up early",

@@ -28,10 +28,6 @@ impl<'bytes> LogRecord<'bytes> {
             LogRecord::Version(record) => (record.bucket, record.space, record.name),
             LogRecord::Mark(mark) => (mark.bucket, mark.space, mark.name),
         };
-        Key {
-            bucket,
-            space,
-            name: Bytes::copy_from_slice(name),
-        }
+        Key::new(bucket, space, Bytes::copy_from_slice(name))
     }
 }

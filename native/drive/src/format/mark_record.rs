@@ -9,7 +9,7 @@
 //!       4     4 total              bytes of the record, a multiple of 8
 //!       8     8 bucket
 //!      16    16 ballot             settled: of the record known to be committed; drop: of the tombstone; big-endian
-//!      32    16 floor              of the key
+//!      32    16 min ballot         of the key
 //!      48     8 crc                CRC-64/NVME of salt, ballot, then all from header to name without this field
 //!      56     1 space
 //!      57     1 more flags         reserved, zero: 1 named, 2 has a version (16 bytes behind the name)

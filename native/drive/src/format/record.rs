@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  offset bytes field
-//!       0     1 type               1 publish inline, 2 publish bulk, 4 delete (3, 5, 7 reserved: part, hint, block map; see also
+//!       0     1 type               1 inline object, 2 bulk object, 4 delete (3, 5, 7 reserved: part, hint, block map; see also
 //!                                  `mark_record`, `state_record`, `segment_open`)
 //!       1     1 flags              1 moved, 2 replicated, 4 delete marker (reserved), 8 unconditional, 16 has a base, 32 manifest,
 //!                                  64 committed: known to be committed when this copy was made

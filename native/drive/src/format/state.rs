@@ -2,9 +2,9 @@
 //!
 //! ```text
 //!  offset bytes field
-//!       0    16 drive floor        lower bound of all floors
+//!       0    16 drive min ballot   lower bound of the minimum ballots of all keys
 //!      16    16 backfilling              for ballots <= this, a missing record is unknown; zero: none
-//!      32     8 bound              clock part of B: promises are kept in memory up to it; after a restart it becomes the floor
+//!      32     8 bound              clock part of B: promises are kept in memory up to it; after a restart it becomes the minimum ballot
 //!      40     4 boot               the node's boot number
 //!      44     4 zero
 //! ```

@@ -156,7 +156,7 @@ proptest! {
     }
 
     #[test]
-    fn batches_verify_only_whole_and_in_their_place(
+    fn batches_verify_only_intact_and_in_their_place(
         records in proptest::collection::vec(any::<u8>(), 0..5000), numbers in any::<(u64, u64, u64, u64)>(), flip in any::<proptest::sample::Index>(),
     ) {
         let used = 64 + records.len();

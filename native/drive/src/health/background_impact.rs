@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tail_stands_where_one_sample_in_a_hundred_is_above() {
+    fn the_tail_converges_to_the_99th_percentile() {
         let mut tail = Tail::default();
         let mut state = 7_u64;
         for _ in 0..200_000 {

@@ -187,11 +187,7 @@ impl Index {
     }
     /// The key as the index holds it, or a copy of it.
     pub fn own_key(&self, key: &Key) -> Key {
-        let copied = || Key {
-            bucket: key.bucket,
-            space: key.space,
-            name: Bytes::copy_from_slice(&key.name),
-        };
+        let copied = || key.to_own();
         self.rows.get_key_value(key).map_or_else(copied, |(own, _)| own.clone())
     }
     /// Brings the accounts of the row changed last up to date: its memory, whether its key counts, and what its bucket uses.

@@ -2,11 +2,11 @@
 //!
 //! ```text
 //!  row (numbers are varints unless a size is given)
-//!      1 flags                1 committed, 2 committed is the first version's ballot, 4 mark, 8 the floor is the last version's ballot,
+//!      1 flags                1 committed, 2 committed is the first version's ballot, 4 mark, 8 min ballot is the last version's ballot,
 //!                             16 the mark is the trace of a collected tombstone
 //!        versions             then each, oldest first
 //!        committed            a ballot, if 1 without 2
-//!        floor                a ballot, if not 8
+//!        min ballot           a ballot, if not 8
 //!        mark                 segment and offset, if 4
 //!        oldest               generation of the oldest log segment that may hold a record of the key; 0: not known
 //!        collected            generation of the newest log segment that the trace is kept for, if 16

@@ -61,11 +61,11 @@ pub(crate) fn decode_key(bytes: &[u8]) -> Option<Key> {
     }
     let (bucket, rest) = bytes.split_first_chunk::<8>()?;
     let (space, name) = rest.split_first()?;
-    Some(Key {
-        bucket: u64::from_be_bytes(*bucket),
-        space: Space::from_byte(*space)?,
-        name: Bytes::copy_from_slice(name),
-    })
+    Some(Key::new(
+        u64::from_be_bytes(*bucket),
+        Space::from_byte(*space)?,
+        Bytes::copy_from_slice(name),
+    ))
 }
 
 /// The name in a run key, if it is one of this bucket and space.

@@ -25,7 +25,7 @@ impl RunWriter {
     pub fn new(volume: &Rc<Volume>, salt: u64, run: u64, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
         RunWriter {
             encoder: RunEncoder::new(RunSeed { salt, run }, expected_entries),
-            blob: BlobWriter::keeping(volume, withheld_segments),
+            blob: BlobWriter::withholding(volume, withheld_segments),
             salt,
             level,
         }

@@ -1,4 +1,4 @@
-//! Rows as values of runs: written and read back whole, and no bytes mislead the decoder.
+//! Rows as values of runs: they round-trip, and no bytes mislead the decoder.
 
 use crate::format::{Extent, Place};
 use crate::index::{decode_row, encode_row, is_deleted, put_stored_state};
@@ -184,11 +184,11 @@ proptest! {
         assert_same(&row, &read);
         let newest = row.newest().filter(|entry| entry.head.kind == Kind::Tombstone && row.entries().len() == 1);
         prop_assert_eq!(is_deleted(&bytes), newest.is_some_and(|entry| row.committed() == Some(entry.head.ballot)));
-        let (mut told, mut of_row, mut of_state) = (Vec::new(), Vec::new(), Vec::new());
-        prop_assert_eq!(put_stored_state(&mut told, &bytes, Ballot::ZERO, None), Some(true));
+        let (mut reported, mut of_row, mut of_state) = (Vec::new(), Vec::new(), Vec::new());
+        prop_assert_eq!(put_stored_state(&mut reported, &bytes, Ballot::ZERO, None), Some(true));
         row.put_state(&mut of_row, Ballot::ZERO, None);
         put_state(&mut of_state, &row.state(Ballot::ZERO, None, false));
-        prop_assert_eq!((&told, &told), (&of_row, &of_state));
+        prop_assert_eq!((&reported, &reported), (&of_row, &of_state));
         // A row that leaves memory keeps its space; versions dropped from one that was read give it back.
         registry.take_returned();
         drop(read);

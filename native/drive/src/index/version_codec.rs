@@ -5,7 +5,7 @@
 //!      8 clock
 //!        node, boot
 //!  version
-//!      2 flags                1 tombstone, 2 unconditional, 4 base, 8 the base is zero, 16 the origin is the ballot, 32 whole,
+//!      2 flags                1 tombstone, 2 unconditional, 4 base, 8 the base is zero, 16 the origin is the ballot, 32 replicated,
 //!                             64 manifest, 128 bulk, 256 write id of the version before, 512 extents of the version before,
 //!                             1024 the payload has the object's size, 2048 the record's payload has the shard's length,
 //!                             4096 etag is zero, 8192 shared, as in the record

@@ -234,7 +234,7 @@ impl<E> Log<E> {
         self.open.add_effect(bytes, effect);
     }
     /// Whether a record of `bytes` can be appended now without closing a batch that has records; `may_roll` as for [`Log::has_room`].
-    pub fn fits_beside(&self, bytes: usize, may_roll: bool) -> bool {
+    pub fn fits_alongside(&self, bytes: usize, may_roll: bool) -> bool {
         (self.open.is_empty() || self.fits_open(bytes)) && self.has_room(bytes, may_roll)
     }
     /// Whether the open batch should leave now.

@@ -134,7 +134,7 @@ impl Marks {
         let bytes = parts.encoded_bytes();
         let may_roll = self.capacity.may_roll(Claim::Mark);
         let mut log = self.log.borrow_mut();
-        if !log.fits_beside(bytes, may_roll) {
+        if !log.fits_alongside(bytes, may_roll) {
             return Err(mark);
         }
         let salt = self.log.seed.salt;

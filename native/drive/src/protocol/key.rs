@@ -53,6 +53,10 @@ pub struct Key {
 }
 
 impl Key {
+    /// The key of `name` in one space of a bucket.
+    pub fn new(bucket: u64, space: Space, name: Bytes) -> Key {
+        Key { bucket, space, name }
+    }
     /// A copy that pins no request's memory.
     pub fn to_own(&self) -> Key {
         Key {

@@ -19,11 +19,7 @@ impl Queries {
             Some((bucket, Space::Version)) => bucket.checked_add(1).map(|bucket| (bucket, Space::Object)),
         };
         let Some((bucket, space)) = start else { return Answer::Space(None) };
-        let start = Key {
-            bucket,
-            space,
-            name: Bytes::new(),
-        };
+        let start = Key::new(bucket, space, Bytes::new());
         loop {
             let generation = self.index.borrow().generation();
             let stored = match self.next_stored(&start).await {

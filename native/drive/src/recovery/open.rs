@@ -29,7 +29,7 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Handover {
     /// When it serves.
-    Whole,
+    Complete,
     /// When it is known who it is; it serves later.
     Early,
     /// The same, but no start waits for it: identification has no timeout.
@@ -65,7 +65,7 @@ impl Handover {
 /// Opens or formats, recovers, and starts the drive's tasks.
 pub(crate) async fn open(runtime: &Runtime, options: DriveOptions, tuning: Tuning, handover: Handover) -> Result<Rc<Parts>, OpenError> {
     let (parts, found) = located(runtime, &options, tuning, handover).await?;
-    if handover == Handover::Whole {
+    if handover == Handover::Complete {
         recover_and_serve(&parts, &options, &found).await?;
         return Ok(parts);
     }
@@ -134,7 +134,7 @@ pub(crate) async fn recovered(
     options: &DriveOptions,
     tuning: Tuning,
 ) -> Result<(Rc<Parts>, RecoveredDrive, AcceptorState), OpenError> {
-    let (parts, found) = located(runtime, options, tuning, Handover::Whole).await?;
+    let (parts, found) = located(runtime, options, tuning, Handover::Complete).await?;
     let recovered = recover_drive(&parts, &found).await;
     let recovered = recovered.map_err(|text| OpenError::Damaged(format!("{}: {text}", options.path.display())))?;
     Ok((parts, recovered, known_state(&found)))

@@ -104,11 +104,7 @@ fn apply_version(
     record: StoredRecord<'_>,
     found: Found,
 ) -> Vec<Extent> {
-    let key = index.own_key(&Key {
-        bucket: record.bucket,
-        space: record.space,
-        name: Bytes::copy_from_slice(record.name),
-    });
+    let key = index.own_key(&Key::new(record.bucket, record.space, Bytes::copy_from_slice(record.name)));
     let row = index.get_or_insert(key.clone());
     row.note_generation(found.generation);
     let ballot = record.head.ballot;
@@ -146,11 +142,7 @@ fn apply_version(
 }
 
 fn apply_mark(index: &mut Index, ledger: &mut Ledger, mark: StoredMark<'_>, found: Found) {
-    let key = index.own_key(&Key {
-        bucket: mark.bucket,
-        space: mark.space,
-        name: Bytes::copy_from_slice(mark.name),
-    });
+    let key = index.own_key(&Key::new(mark.bucket, mark.space, Bytes::copy_from_slice(mark.name)));
     let row = index.get_or_insert(key.clone());
     row.note_generation(found.generation);
     if mark.kind == MarkKind::Settled {

@@ -74,11 +74,7 @@ pub(crate) fn decode_cursor(bytes: &Bytes) -> Option<(Ballot, Key)> {
     let (backfilling, rest) = bytes.split_first_chunk::<16>()?;
     let (bucket, rest) = rest.split_first_chunk::<8>()?;
     let (space, name) = rest.split_first()?;
-    let key = Key {
-        bucket: u64::from_be_bytes(*bucket),
-        space: Space::from_byte(*space)?,
-        name: Bytes::copy_from_slice(name),
-    };
+    let key = Key::new(u64::from_be_bytes(*bucket), Space::from_byte(*space)?, Bytes::copy_from_slice(name));
     Some((Ballot::from_bytes(*backfilling), key))
 }
 

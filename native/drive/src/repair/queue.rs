@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_come_back_wait_until_all_others_had_their_turn() {
+    fn requeued_keys_wait_behind_all_others() {
         let repairs = RepairQueue::default();
         let key = |name: &'static str| Key {
             bucket: 1,

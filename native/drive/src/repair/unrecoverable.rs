@@ -62,11 +62,7 @@ pub(crate) fn decode_unrecoverable(bytes: &[u8]) -> Option<Vec<(Key, Ballot)>> {
         let length = u16::from_be_bytes(*take_array(&mut rest)?);
         let (name, behind) = rest.split_at_checked(usize::from(length))?;
         rest = behind;
-        let key = Key {
-            bucket,
-            space: Space::from_byte(space)?,
-            name: Bytes::copy_from_slice(name),
-        };
+        let key = Key::new(bucket, Space::from_byte(space)?, Bytes::copy_from_slice(name));
         keys.push((key, unknown));
     }
     Some(keys)

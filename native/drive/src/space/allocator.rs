@@ -152,24 +152,24 @@ impl Space {
             return None;
         }
         // What bulk segments lack in free granules, cleaning cannot give them.
-        let kept = if self.is_full(supply) {
+        let withheld = if self.is_full(supply) {
             u32::MAX
         } else {
             self.withheld_from_bulk(supply)
         };
-        if self.free <= kept && self.takes_last_gaps(bytes) {
+        if self.free <= withheld && self.takes_last_gaps(bytes) {
             return None;
         }
-        self.allocate_keeping(bytes, kept, None)
+        self.allocate_withholding(bytes, withheld, None)
     }
     /// The same for the manifest of parts that are stored already, also where there is no room for data.
     pub fn allocate_for_manifest(&mut self, bytes: u64, supply: Supply) -> Option<Vec<Extent>> {
-        self.allocate_keeping(bytes, self.withheld_from_manifests(supply), None)
+        self.allocate_withholding(bytes, self.withheld_from_manifests(supply), None)
     }
     /// As [`Space::allocate`], until only `withheld_segments` are free: for what the drive needs to give space back.
     pub fn allocate_own(&mut self, bytes: u64, withheld_segments: u32) -> Option<Vec<Extent>> {
         let held = self.held.take();
-        let extents = self.allocate_keeping(bytes, withheld_segments, held.as_ref());
+        let extents = self.allocate_withholding(bytes, withheld_segments, held.as_ref());
         self.held = held;
         extents
     }

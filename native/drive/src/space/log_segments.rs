@@ -59,9 +59,9 @@ impl Space {
     pub fn retire_again(&mut self, number: u32) {
         self.retired.push(number);
     }
-    /// Takes a free segment that exists for the log, if more than `kept` are free.
-    pub fn take_log(&mut self, kept: u32) -> Option<u32> {
-        if self.free <= kept {
+    /// Takes a free segment that exists for the log, if more than `withheld` are free.
+    pub fn take_log(&mut self, withheld: u32) -> Option<u32> {
+        if self.free <= withheld {
             return None;
         }
         let number = self

@@ -10,7 +10,7 @@
 //!   removals   tombstones, collections:   REMOVAL  1 segment
 //!   moves      the cleaner's copies:      MOVES    2 segments, more than a victim's life takes
 //!   marks      marks, promises, closing:  MARKS    1 segment
-//!   merges     runs of the index anew:    all of it once more, if it is larger than what the next line has
+//!   merges     rewritten runs:            all of it once more, if it is larger than what the next line has
 //!   index      checkpoints:               INDEX    2 segments; a checkpoint is made before changed rows take one
 //!   start      the next run of the drive: START    2 segments
 //! ```
@@ -142,7 +142,7 @@ impl Space {
         supply.ready + self.free_segments().saturating_sub(WITHHELD_FROM_LOG)
     }
     /// How many of them a claim leaves to others.
-    fn kept_by(&self, claim: Claim, supply: Supply) -> u32 {
+    fn withheld_by(&self, claim: Claim, supply: Supply) -> u32 {
         let more = self.reserve_segments() - LEAST_RESERVE;
         let merge = self.merge_segments(supply);
         match claim {
@@ -170,12 +170,12 @@ impl Space {
     }
     /// Whether the log may continue in another segment for a claim.
     pub fn may_roll(&self, claim: Claim, supply: Supply) -> bool {
-        let (spare, kept) = (self.spare(supply), self.kept_by(claim, supply));
+        let (spare, withheld) = (self.spare(supply), self.withheld_by(claim, supply));
         let is_sparse = |percent: u64| {
             let live_bytes = self.segment(supply.head_segment).map_or(0, |segment| segment.live_bytes);
             live_bytes * 100 <= u64::from(self.geometry().segment_bytes) * percent
         };
-        spare > kept || spare == kept && last_segment_percent(claim, self.geometry()).is_some_and(is_sparse)
+        spare > withheld || spare == withheld && last_segment_percent(claim, self.geometry()).is_some_and(is_sparse)
     }
     /// Whether `bytes` of data would take the last gaps in bulk segments, which are kept for large settings.
     pub(super) fn takes_last_gaps(&self, bytes: u64) -> bool {
@@ -186,11 +186,11 @@ impl Space {
     }
     /// Free segments that new bulk leaves to others.
     pub fn withheld_from_bulk(&self, supply: Supply) -> u32 {
-        (self.kept_by(Claim::Data, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
+        (self.withheld_by(Claim::Data, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
     /// The same for large manifests.
     pub(super) fn withheld_from_manifests(&self, supply: Supply) -> u32 {
-        (self.kept_by(Claim::Settling, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
+        (self.withheld_by(Claim::Settling, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
     /// Bytes in use as the rule above counts them.
     pub fn counted_bytes(&self) -> u64 {
@@ -209,7 +209,7 @@ impl Space {
         // The log's next segment is neither free nor used.
         let log = self.log_bytes() / segment_bytes;
         let gained = (u64::from(self.reachable_free_segments()) + log).saturating_sub(packed + 1) as u32;
-        gained <= self.kept_by(Claim::Data, supply) + WITHHELD_FROM_LOG || self.is_full_with(0, supply)
+        gained <= self.withheld_by(Claim::Data, supply) + WITHHELD_FROM_LOG || self.is_full_with(0, supply)
     }
     /// Log segments, with their numbers.
     pub fn log_segments(&self) -> impl Iterator<Item = (u32, &Segment)> {

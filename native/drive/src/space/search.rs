@@ -13,7 +13,7 @@ const EXTENTS_LIMIT: usize = 4096;
 impl Space {
     /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `withheld_segments` are; `None` (nothing
     /// taken) when there is too little, or only in too many pieces. What is `held` counts as used.
-    pub(super) fn allocate_keeping(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
+    pub(super) fn allocate_withholding(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
         let found = self.allocate_in_open(bytes, withheld_segments, held);
         if found.is_some() || self.closed.is_empty() {
             return found;
@@ -182,10 +182,10 @@ mod tests {
     }
 
     impl Plain {
-        fn allocate(&mut self, granules: usize, kept: usize, own: bool) -> Option<Vec<Extent>> {
+        fn allocate(&mut self, granules: usize, withheld: usize, own: bool) -> Option<Vec<Extent>> {
             let (mut missing, mut extents) = (granules, Vec::new());
             while missing > 0 {
-                let Some(extent) = self.find(missing, kept, own) else {
+                let Some(extent) = self.find(missing, withheld, own) else {
                     extents.into_iter().for_each(|extent| self.release(extent, !own));
                     return None;
                 };
@@ -195,14 +195,14 @@ mod tests {
             }
             Some(extents)
         }
-        fn find(&mut self, wanted: usize, kept: usize, own: bool) -> Option<Extent> {
+        fn find(&mut self, wanted: usize, withheld: usize, own: bool) -> Option<Extent> {
             let fit = if wanted >= RUN { (RUN, RUN) } else { (wanted, 1) };
             let free = self.used.iter().filter(|used| used.is_none()).count();
             let untouched = |number: &usize| !own || self.held.is_none_or(|held| held[*number] == [false; GRANULES]);
             let fresh = (0..self.used.len()).filter(|number| self.used[*number].is_none()).find(untouched);
             let found = self.behind_cursor(wanted, fit, own);
             let found = found.or_else(|| {
-                let number = fresh.filter(|_| free > kept)?;
+                let number = fresh.filter(|_| free > withheld)?;
                 self.used[number] = Some(vec![false; GRANULES]);
                 self.find_in(number, wanted, fit, own)
             });
@@ -246,14 +246,14 @@ mod tests {
 
     #[derive(Clone, Debug)]
     enum Step {
-        Allocate { granules: usize, kept: u32, own: bool },
+        Allocate { granules: usize, withheld: u32, own: bool },
         Release(usize),
         Hold(bool),
     }
 
     fn step() -> impl Strategy<Value = Step> {
         let allocate =
-            |granules| (granules, 0..3_u32, any::<bool>()).prop_map(|(granules, kept, own)| Step::Allocate { granules, kept, own });
+            |granules| (granules, 0..3_u32, any::<bool>()).prop_map(|(granules, withheld, own)| Step::Allocate { granules, withheld, own });
         prop_oneof![
             4 => allocate(1..6_usize),
             2 => allocate(1..200_usize),
@@ -275,10 +275,10 @@ mod tests {
             let mut taken: Vec<Extent> = Vec::new();
             for step in steps {
                 match step {
-                    Step::Allocate { granules, kept, own } => {
+                    Step::Allocate { granules, withheld, own } => {
                         let bytes = granules as u64 * u64::from(GRANULE_BYTES);
-                        let found = if own { space.allocate_own(bytes, kept) } else { space.allocate_keeping(bytes, kept, None) };
-                        prop_assert_eq!(&found, &plain.allocate(granules, kept as usize, own));
+                        let found = if own { space.allocate_own(bytes, withheld) } else { space.allocate_withholding(bytes, withheld, None) };
+                        prop_assert_eq!(&found, &plain.allocate(granules, withheld as usize, own));
                         taken.extend(found.into_iter().flatten());
                     }
                     Step::Release(at) if !taken.is_empty() => {

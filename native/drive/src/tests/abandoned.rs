@@ -1,5 +1,5 @@
-//! A batch that the device reported as failed and that is on the medium all the same: it never comes back, not even when the segment
-//! that named the end before it is long used again and the index is made anew.
+//! A batch that reached the medium although the device reported a failure never reappears, not even after the segment that named the end
+//! before it was reused and the index rebuilt.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -65,7 +65,7 @@ async fn is_given_back(runtime: &Runtime, drive: &Drive, (segment, generation): 
 }
 
 #[test]
-fn what_was_abandoned_stays_so_when_nobody_names_the_end_before_it_any_more() {
+fn an_abandoned_batch_stays_abandoned_when_no_segment_names_the_end_before_it() {
     come_back_behind_an_end();
 }
 

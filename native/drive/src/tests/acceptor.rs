@@ -1,6 +1,6 @@
-//! The whole public interface against a small acceptor written down from docs/internals/protocol.md: requests one at a time,
-//! so every answer is known in advance, to the reason of a refusal. Between lives, which end in peace, by a kill or by a power cut, only
-//! two things are open: floors may rise up to the bound of promises, and marks of the last second may be lost.
+//! The entire public interface against a small acceptor written down from docs/internals/protocol.md: requests one at a time, so every
+//! answer is known in advance, to the reason of a refusal. Between lives, which end cleanly, by a kill or by a power cut, only two things
+//! are open: minimum ballots may rise up to the bound of promises, and marks of the last second may be lost.
 //!
 //! What runs at the same time is the business of the simulation. A failure names its seed; `OPENLAKE_SEED` replays it.
 

@@ -133,7 +133,7 @@ fn staged_bytes_become_a_version_and_a_held_one_shares_them() {
 }
 
 #[test]
-fn the_highest_ballot_is_told_after_a_restart_too() {
+fn the_highest_ballot_is_reported_after_a_restart_too() {
     let (folder, runtime) = (Folder::new("highest"), runtime());
     runtime.run(async {
         let now = runtime.wall_ms();
@@ -143,7 +143,7 @@ fn the_highest_ballot_is_told_after_a_restart_too() {
         // All of the log lies below its checkpoint.
         drive.close().await;
         drop(drive);
-        let told = async |drive: &Drive| match drive
+        let reported = async |drive: &Drive| match drive
             .handle(Request::Barrier {
                 min_ballot: ballot(now, 0),
             })
@@ -153,11 +153,11 @@ fn the_highest_ballot_is_told_after_a_restart_too() {
             other => panic!("{other:?}"),
         };
         let drive = open(&runtime, folder.path()).await;
-        assert_eq!(told(&drive).await, highest);
+        assert_eq!(reported(&drive).await, highest);
         drive.close().await;
         drop(drive);
         crate::offline::rebuild_index(&runtime, folder.path()).await.expect("an index");
         let drive = open(&runtime, folder.path()).await;
-        assert_eq!(told(&drive).await, highest);
+        assert_eq!(reported(&drive).await, highest);
     });
 }

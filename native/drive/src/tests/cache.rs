@@ -1,4 +1,4 @@
-//! The cache: bounded, what is in steady use stays whatever passes by, and what it says is never old.
+//! The cache is bounded, scan-resistant, and never stale.
 
 use super::harness::*;
 use crate::collections::cache::Cache;

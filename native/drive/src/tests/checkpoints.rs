@@ -17,9 +17,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// What was acknowledged, by key: number of the write and its bytes; `None` for a tombstone.
-type Told = Rc<RefCell<Vec<(String, Option<Vec<u8>>)>>>;
+type Reported = Rc<RefCell<Vec<(String, Option<Vec<u8>>)>>>;
 
-async fn write(drive: &Drive, now: u64, number: u64, told: &Told) {
+async fn write(drive: &Drive, now: u64, number: u64, reported: &Reported) {
     let name = format!("k{}", number % 7);
     let at = ballot(now, number);
     let (payload, answer) = match number % 5 {
@@ -62,7 +62,7 @@ async fn write(drive: &Drive, now: u64, number: u64, told: &Told) {
         }
     };
     if answer == Answer::Ack {
-        told.borrow_mut().push((name.clone(), payload));
+        reported.borrow_mut().push((name.clone(), payload));
         if number % 3 != 1 {
             committed(drive, &name, at).await;
         }
@@ -70,12 +70,12 @@ async fn write(drive: &Drive, now: u64, number: u64, told: &Told) {
 }
 
 /// What was told last of every key is there, and the drive is exactly what its log says.
-async fn check(drive: &Drive, told: &Told) {
-    let told = told.borrow().clone();
+async fn check(drive: &Drive, reported: &Reported) {
+    let reported = reported.borrow().clone();
     for number in 0..7 {
         let name = format!("k{number}");
         let state = heads(drive, &name).await;
-        if let Some((_, payload)) = told.iter().rev().find(|(told, _)| *told == name) {
+        if let Some((_, payload)) = reported.iter().rev().find(|(reported, _)| *reported == name) {
             let newest = state.records.first().unwrap_or_else(|| panic!("{name} is gone"));
             let expected = if payload.is_some() { Kind::Data } else { Kind::Tombstone };
             // A newer one that was not acknowledged may be there instead.
@@ -88,7 +88,7 @@ async fn check(drive: &Drive, told: &Told) {
     }
 }
 
-async fn work(runtime: Runtime, told: Told, from: u64, over: Rc<Cell<bool>>) {
+async fn work(runtime: Runtime, reported: Reported, from: u64, over: Rc<Cell<bool>>) {
     let drive = open(&runtime, Path::new("/data")).await;
     if from > 0 {
         // No row stays in memory longer than it must.
@@ -96,10 +96,10 @@ async fn work(runtime: Runtime, told: Told, from: u64, over: Rc<Cell<bool>>) {
     }
     let now = runtime.wall_ms();
     for number in from..from + 10 {
-        write(&drive, now, number, &told).await;
+        write(&drive, now, number, &reported).await;
     }
     for round in 0..3 {
-        let writes = (0..4).map(|number| write(&drive, now, from + 10 + round * 4 + number, &told));
+        let writes = (0..4).map(|number| write(&drive, now, from + 10 + round * 4 + number, &reported));
         let (checkpoint, _) =
             futures_util::future::join(drive.parts().checkpoints.checkpoint(), futures_util::future::join_all(writes)).await;
         checkpoint.expect("a checkpoint");
@@ -123,12 +123,12 @@ fn cut_at(seed: u64, cut: u64) -> bool {
         ..SimOptions::default()
     };
     let world = SimWorld::new(seed, options);
-    let told = Told::default();
+    let reported = Reported::default();
     let over = Rc::new(Cell::new(false));
     for life in 0..2 {
         let runtime = start_node(&world);
         let over = if life == 0 { over.clone() } else { Rc::default() };
-        runtime.spawn(work(runtime.clone(), told.clone(), life * 100, over));
+        runtime.spawn(work(runtime.clone(), reported.clone(), life * 100, over));
         steps(&world, if life == 0 { cut } else { cut / 2 + 40 });
         world.crash_node(1);
     }
@@ -138,7 +138,7 @@ fn cut_at(seed: u64, cut: u64) -> bool {
         audit_at_rest(&opening, Path::new("/data")).await;
         let drive = open(&opening, Path::new("/data")).await;
         assert_eq!(drive.status().state, DriveState::Healthy);
-        check(&drive, &told).await;
+        check(&drive, &reported).await;
     };
     world.run(&runtime, look, Duration::from_secs(600));
     !over.get()

@@ -179,7 +179,7 @@ fn a_full_drive_takes_data_again_after_deletes() {
 }
 
 #[test]
-fn lone_records_are_packed_when_nobody_writes() {
+fn lone_records_are_packed_when_the_drive_is_idle() {
     let (folder, runtime) = (Folder::new("packing"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

@@ -1,5 +1,5 @@
-//! Power cuts, killed processes and clean ends at any moment, in a simulated world: what was acknowledged or promised is there
-//! afterwards, nothing is half-visible, floors never fall. Every case is a seed; `OPENLAKE_SEED` replays one.
+//! Power cuts, killed processes and clean ends at any moment, in a simulated world: what was acknowledged or promised is there afterwards,
+//! nothing is half-visible, minimum ballots never fall. Every case is a seed; `OPENLAKE_SEED` replays one.
 
 use super::harness::*;
 use super::model::Model;
@@ -44,7 +44,7 @@ fn acknowledged_records_and_promises_survive_any_end() {
 }
 
 #[test]
-fn rows_that_are_let_go_and_read_again_say_the_same() {
+fn evicted_rows_are_the_same_when_read_again() {
     let forgetful = Way {
         forgetful: true,
         ..Way::default()
@@ -55,7 +55,7 @@ fn rows_that_are_let_go_and_read_again_say_the_same() {
 #[test]
 fn errors_of_the_device_cost_no_acknowledged_record() {
     let failing = Way {
-        error_chance: 0.003,
+        error_probability: 0.003,
         ..Way::default()
     };
     run_cases(|seed| run_case(seed, failing));
@@ -73,7 +73,7 @@ fn a_cleaner_that_never_rests_loses_nothing() {
 /// What is special about a case.
 #[derive(Clone, Copy, Default)]
 pub struct Way {
-    pub error_chance: f64,
+    pub error_probability: f64,
     /// No row stays in memory that needs not.
     pub forgetful: bool,
     pub clean_always: bool,
@@ -84,13 +84,13 @@ fn run_cases(case: impl Fn(u64) -> usize) {
         Some(seed) => seed..seed + 1,
         None => 0..SEEDS,
     };
-    let mut told = 0;
+    let mut reported = 0;
     for seed in seeds {
         eprintln!("seed {seed}");
-        told += case(seed);
+        reported += case(seed);
     }
-    eprintln!("{told} acknowledgements and promises");
-    assert!(told > 0, "nothing was tested");
+    eprintln!("{reported} acknowledgements and promises");
+    assert!(reported > 0, "nothing was tested");
 }
 
 /// Several lives of one drive; how much was acknowledged and promised in them.
@@ -135,7 +135,7 @@ pub fn run_case(seed: u64, way: Way) -> usize {
         assert_eq!(drive.status().state, DriveState::Healthy);
         let check = check(drive.clone(), model.clone());
         world.run(&runtime, check, Duration::from_secs(60));
-        world.change_options(|options| options.disk_error_probability = way.error_chance);
+        world.change_options(|options| options.disk_error_probability = way.error_probability);
         if way.forgetful {
             // What is read again comes from many small runs.
             runtime.spawn(checkpoint_forever(drive.parts().clone()));
@@ -159,7 +159,7 @@ pub fn run_case(seed: u64, way: Way) -> usize {
         world.change_options(|options| options.disk_error_probability = 0.0);
         model.borrow_mut().begin_life();
     }
-    model.borrow().told()
+    model.borrow().reported()
 }
 
 /// `forgetful`: no row stays in memory longer than it must.

@@ -49,7 +49,7 @@ async fn publish_staged(drive: &Drive, now: u64, id: u64) -> Answer {
 }
 
 #[test]
-fn a_shard_staged_anew_while_its_publish_waits_is_flushed_as_well() {
+fn a_shard_staged_again_while_its_accept_waits_is_flushed_as_well() {
     let world = SimWorld::new(1, SimOptions::default());
     let (runtime, drive) = life(&world);
     let own = runtime.clone();

@@ -76,10 +76,10 @@ fn a_blank_drive_is_refused_where_none_may_be_adopted() {
 
 #[test]
 fn a_fill_adds_marks_and_drops_what_is_older_but_keeps_what_is_newer() {
-    fill_beside_newer_versions();
+    fill_below_newer_versions();
 }
 
-pub(super) fn fill_beside_newer_versions() {
+pub(super) fn fill_below_newer_versions() {
     let (folder, runtime) = (Folder::new("fill"), runtime());
     runtime.run(async {
         let now = runtime.wall_ms();
@@ -371,7 +371,7 @@ fn damaged_bytes_are_noticed_and_replaced() {
 }
 
 #[test]
-fn keys_that_were_missed_are_remembered_until_they_are_taken() {
+fn missed_keys_stay_queued_until_they_are_taken() {
     let (folder, runtime) = (Folder::new("missed"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

@@ -76,7 +76,7 @@ fn an_open_drive_is_busy_and_containers_without_superblock_are_kept() {
 }
 
 #[test]
-fn a_drive_whose_files_were_taken_away_takes_no_more_writes() {
+fn a_drive_whose_files_were_removed_takes_no_more_writes() {
     type Deed = fn(&Path) -> std::io::Result<()>;
     let deeds: [(&str, Deed, &str); 3] = [
         (

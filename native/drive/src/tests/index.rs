@@ -1,4 +1,4 @@
-//! The index as a whole: rows come and go, checkpoints and merges run beside them, and nobody can tell.
+//! The entire index: eviction, checkpoints and merges run concurrently with requests, and change no answer.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -90,7 +90,7 @@ fn rows_in_many_runs_are_found_scanned_and_merged() {
 }
 
 #[test]
-fn a_damaged_block_of_the_index_is_told_and_never_taken_for_absence() {
+fn a_damaged_block_of_the_index_is_reported_and_never_taken_for_absence() {
     let (folder, runtime) = (Folder::new("damaged-index"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

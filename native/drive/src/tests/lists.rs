@@ -106,17 +106,17 @@ async fn check(drive: &Drive, names: &Names, dice: &mut Dice) {
         for from in [prefix, some.map_or("", |some| some.as_str())] {
             let expected = shown(names, prefix, delimiter, from);
             for limit in [7, 1000] {
-                let (mut told, mut from) = (Vec::new(), from.to_owned());
+                let (mut reported, mut from) = (Vec::new(), from.to_owned());
                 loop {
                     let (page, covers) = list(drive, (prefix, delimiter), &from, limit).await;
                     assert!(page.len() <= limit);
-                    told.extend(page);
+                    reported.extend(page);
                     let Covers::UpTo(end) = covers else { break };
                     from = behind(&String::from_utf8_lossy(&end), prefix, delimiter);
                 }
                 assert!(
-                    told == expected,
-                    "{prefix:?} by {delimiter:?} from {from:?}: {told:?} instead of {expected:?}"
+                    reported == expected,
+                    "{prefix:?} by {delimiter:?} from {from:?}: {reported:?} instead of {expected:?}"
                 );
             }
         }

@@ -66,9 +66,9 @@ fn watch(runtime: &Runtime, drive: &Drive) -> Rc<RefCell<DriveMemory>> {
 
 /// Keys that nobody wrote before, by many writers at once; how many were acknowledged.
 async fn flood(runtime: Runtime, drive: Drive, settle: bool) -> u64 {
-    let told = Rc::new(Cell::new(0));
+    let reported = Rc::new(Cell::new(0));
     let writers = (0..WRITERS).map(|writer| {
-        let (runtime, drive, told) = (runtime.clone(), drive.clone(), told.clone());
+        let (runtime, drive, reported) = (runtime.clone(), drive.clone(), reported.clone());
         async move {
             for number in 0..KEYS_EACH {
                 let (name, id) = (format!("flood/{writer}/{number}"), writer * KEYS_EACH + number + 1);
@@ -77,12 +77,12 @@ async fn flood(runtime: Runtime, drive: Drive, settle: bool) -> u64 {
                 if settle {
                     committed(&drive, &name, near).await;
                 }
-                told.set(told.get() + 1);
+                reported.set(reported.get() + 1);
             }
         }
     });
     futures_util::future::join_all(writers).await;
-    told.get()
+    reported.get()
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_flood_of_new_keys_on_a_slow_disk_waits_and_stays_within_its_memory() {
 }
 
 #[test]
-fn versions_that_nobody_settles_do_not_fill_the_memory() {
+fn unresolved_versions_do_not_fill_the_memory() {
     let (world, runtime) = world(1, SimOptions::default());
     let (own, hour) = (runtime.clone(), Duration::from_secs(3600));
     let drive = world.run(&runtime, async move { open_small(&own).await }, hour);

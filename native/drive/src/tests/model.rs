@@ -1,4 +1,4 @@
-//! What a drive has said so far, and what it must therefore say later: the acceptor's promises as a checker.
+//! The acceptor's promises as a checker: what a drive has answered so far determines what it must answer later.
 
 use crate::protocol::{Answer, Ballot, KeyState, Record};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,7 @@ impl Model {
         );
     }
     /// How much was acknowledged and promised.
-    pub fn told(&self) -> usize {
+    pub fn reported(&self) -> usize {
         self.keys.values().map(|key| key.acknowledged.len() + key.promises.len()).sum()
     }
     /// Names of keys of which anything was acknowledged.
@@ -149,21 +149,21 @@ impl Model {
     /// The same of a read that took a while: it must hold what was owed when it began.
     pub fn check_state_since(&self, (acknowledged, min_ballot): &Owed, name: &str, state: &KeyState) {
         let Some(key) = self.keys.get(name) else { return };
-        let told: Vec<Ballot> = state.records.iter().map(|head| head.ballot).collect();
-        assert!(told.is_sorted_by(|newer, older| newer > older), "{name}: {told:?}");
+        let reported: Vec<Ballot> = state.records.iter().map(|head| head.ballot).collect();
+        assert!(reported.is_sorted_by(|newer, older| newer > older), "{name}: {reported:?}");
         assert!(
             state.min_ballot >= *min_ballot,
             "{name}: the floor fell from {min_ballot} to {}",
             state.min_ballot
         );
-        for ballot in &told {
+        for ballot in &reported {
             assert!(key.attempts.contains_key(ballot), "{name}: nobody sent {ballot}");
         }
         for ballot in acknowledged {
             let dropped = key.committed > Some(*ballot);
             assert!(
-                dropped || told.contains(ballot),
-                "{name}: {ballot} was acknowledged and is gone: {told:?}, committed {:?}",
+                dropped || reported.contains(ballot),
+                "{name}: {ballot} was acknowledged and is gone: {reported:?}, committed {:?}",
                 key.committed
             );
         }

@@ -2,7 +2,7 @@
 
 use super::abandoned::come_back_behind_an_end;
 use super::crash::{Way, run_case};
-use super::healing::fill_beside_newer_versions;
+use super::healing::fill_below_newer_versions;
 use super::rebuilds::compare_spilled_with_held;
 use crate::mutation::{Mutation, switch_on};
 use std::panic::catch_unwind;
@@ -61,13 +61,13 @@ fn a_rebuild_that_does_not_find_what_it_wrote_out_is_found() {
 #[test]
 fn a_fill_by_force_is_found() {
     switch_on(Some(Mutation::HealByForce));
-    let failed = catch_unwind(fill_beside_newer_versions).is_err();
+    let failed = catch_unwind(fill_below_newer_versions).is_err();
     switch_on(None);
     assert!(failed);
 }
 
 #[test]
-fn an_end_that_nobody_names_any_more_is_found() {
+fn a_forgotten_segment_end_is_found() {
     switch_on(Some(Mutation::EndForgotten));
     let failed = catch_unwind(come_back_behind_an_end).is_err();
     switch_on(None);

@@ -19,7 +19,7 @@ async fn prepare(drive: &Drive, name: &str, ballot: Ballot) -> Answer {
 }
 
 #[test]
-fn publish_acks_duplicates_and_refuses_below_the_floor() {
+fn accept_acks_duplicates_and_refuses_below_the_min_ballot() {
     with_drive(async |_, drive, now, _| {
         assert_eq!(put(&drive, "k", ballot(now, 5), 5, b"five").await, Answer::Ack);
         assert_eq!(put(&drive, "k", ballot(now, 5), 5, b"five").await, Answer::Ack);

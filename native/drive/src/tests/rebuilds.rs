@@ -1,4 +1,4 @@
-//! Making the index anew from the log: beside the work of other drives, and where memory does not hold all rows.
+//! Rebuilding the index from the log: while other drives serve, and when memory does not hold all rows.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -20,25 +20,25 @@ const KEYS: u64 = 1200;
 const NO_MEMORY: u64 = 0;
 
 /// What the newest version of each key holds; `None`: a tombstone.
-type Told = BTreeMap<String, Option<Vec<u8>>>;
+type Reported = BTreeMap<String, Option<Vec<u8>>>;
 
 /// Versions of many keys over many segments: overwritten ones, tombstones, some of them collected, bulk, and some nobody settled.
-async fn fill(runtime: &Runtime, drive: &Drive) -> Told {
+async fn fill(runtime: &Runtime, drive: &Drive) -> Reported {
     let now = runtime.wall_ms();
-    let mut told = Told::new();
+    let mut reported = Reported::new();
     for round in 0..2 {
         let writes = (0..KEYS).map(|number| write(drive, now, round, number));
         let written = futures_util::future::join_all(writes).await;
-        told.extend(written.into_iter().flatten());
+        reported.extend(written.into_iter().flatten());
     }
     for number in (0..KEYS).filter(|number| number % 40 == 3 && !number.is_multiple_of(11)) {
         let name = format!("key {number}");
         let ballot = ballot(now, KEYS + number);
         let dropped = drive.handle(Request::Drop { key: key(&name), ballot }).await;
         assert_eq!(dropped, Answer::Ack);
-        told.remove(&name);
+        reported.remove(&name);
     }
-    told
+    reported
 }
 
 /// The write of a round, if the key has one in it.
@@ -84,8 +84,8 @@ pub async fn order_rebuild(drive: &Drive) {
 }
 
 /// Everything that was told is there.
-async fn holds_all(drive: &Drive, told: &Told) {
-    for (name, payload) in told {
+async fn holds_all(drive: &Drive, reported: &Reported) {
+    for (name, payload) in reported {
         let state = heads(drive, name).await;
         let newest = state.records.first().unwrap_or_else(|| panic!("{name} is gone"));
         let kind = if payload.is_some() { Kind::Data } else { Kind::Tombstone };
@@ -121,7 +121,7 @@ pub fn compare_spilled_with_held(before_rebuilds: impl Fn()) {
     let (folder, runtime) = (Folder::new("spill"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;
-        let told = fill(&runtime, &drive).await;
+        let reported = fill(&runtime, &drive).await;
         order_rebuild(&drive).await;
         drop(drive);
         before_rebuilds();
@@ -144,7 +144,7 @@ pub fn compare_spilled_with_held(before_rebuilds: impl Fn()) {
             }
             options.path = copy.path().to_owned();
             let drive = open_with(&runtime, options).await.expect("the drive opens");
-            holds_all(&drive, &told).await;
+            holds_all(&drive, &reported).await;
             all.push(answers(&runtime, &drive).await);
             drop(drive);
             audit_at_rest(&runtime, copy.path()).await;
@@ -176,11 +176,11 @@ fn extent(first: u16, granules: u32) -> Extent {
 }
 
 /// A world whose machine has two drives with data; the first must rebuild its index.
-fn two_drives(seed: u64) -> (SimWorld, Told) {
+fn two_drives(seed: u64) -> (SimWorld, Reported) {
     let world = SimWorld::new(seed, SimOptions::default());
     let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1)));
     let filling = runtime.clone();
-    let told = world.run(
+    let reported = world.run(
         &runtime,
         async move {
             for name in ["/first", "/second"] {
@@ -188,23 +188,23 @@ fn two_drives(seed: u64) -> (SimWorld, Told) {
             }
             filling.sync_directory(Path::new("/")).await.expect("a durable directory");
             let first = open(&filling, Path::new("/first")).await;
-            let told = fill(&filling, &first).await;
+            let reported = fill(&filling, &first).await;
             order_rebuild(&first).await;
             let second = open(&filling, Path::new("/second")).await;
             let at = ballot(filling.wall_ms(), 1);
             assert_eq!(put(&second, "other", at, 1, b"bytes").await, Answer::Ack);
             second.close().await;
-            told
+            reported
         },
         Duration::from_secs(600),
     );
     world.crash_node(1);
-    (world, told)
+    (world, reported)
 }
 
 #[test]
 fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done() {
-    let (world, told) = two_drives(1);
+    let (world, reported) = two_drives(1);
     let long = Duration::from_secs(24 * 3600);
     // A slow disk: the rebuild is still under way when the drive is given out; then it hangs.
     let slow = |delay| world.change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, delay));
@@ -264,7 +264,7 @@ fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done()
         first.serving().await.expect("the drive serves");
         assert!(first.boot() >= boot && first.status().rebuild.is_none());
         assert!(matches!(first.status().state, DriveState::Suspect(concern) if concern.to_string().contains("rebuilt")));
-        holds_all(&first, &told).await;
+        holds_all(&first, &reported).await;
         first.close().await;
         drop(first);
         audit_at_rest(&opening, Path::new("/first")).await;
@@ -278,7 +278,7 @@ fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done()
 #[test]
 fn a_rebuild_that_is_ended_leaves_the_drive_as_it_was() {
     for seed in 0..20 {
-        let (world, told) = two_drives(seed);
+        let (world, reported) = two_drives(seed);
         let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1)));
         let opening = runtime.clone();
         let look = async move {
@@ -292,7 +292,7 @@ fn a_rebuild_that_is_ended_leaves_the_drive_as_it_was() {
             drop(first);
             audit_at_rest(&opening, Path::new("/first")).await;
             let again = open(&opening, Path::new("/first")).await;
-            holds_all(&again, &told).await;
+            holds_all(&again, &reported).await;
         };
         eprintln!("seed {seed}");
         world.run(&runtime, look, Duration::from_secs(3600));

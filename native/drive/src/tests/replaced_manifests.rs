@@ -1,4 +1,4 @@
-//! A drive tells of manifests whose place newer versions took, and who still reads their parts.
+//! A drive reports manifests that newer versions replaced, and reads of their parts.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -17,7 +17,7 @@ async fn put_manifest(drive: &Drive, name: &str, ballot: Ballot, id: u64) {
 }
 
 /// Those that the drive tells of: name, write id, and whether it was known to be committed.
-fn told(drive: &Drive) -> Vec<(String, u64, bool)> {
+fn reported(drive: &Drive) -> Vec<(String, u64, bool)> {
     let (found, lost) = drive.take_replaced_manifests();
     assert!(!lost);
     let row = |manifest: crate::ReplacedManifest| {
@@ -28,7 +28,7 @@ fn told(drive: &Drive) -> Vec<(String, u64, bool)> {
 }
 
 #[test]
-fn a_manifest_is_told_of_when_a_committed_version_takes_its_place() {
+fn a_manifest_is_reported_when_a_committed_version_replaces_it() {
     let (folder, runtime) = (Folder::new("replaced"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;
@@ -38,14 +38,14 @@ fn a_manifest_is_told_of_when_a_committed_version_takes_its_place() {
         // The same version again, at a higher ballot.
         put_manifest(&drive, "a", ballot(now, 2), 1).await;
         committed(&drive, "a", ballot(now, 2)).await;
-        assert_eq!(told(&drive), []);
+        assert_eq!(reported(&drive), []);
         put(&drive, "a", ballot(now, 3), 2, b"plain").await;
-        assert_eq!(told(&drive), [], "not committed yet");
+        assert_eq!(reported(&drive), [], "not committed yet");
         committed(&drive, "a", ballot(now, 3)).await;
-        assert_eq!(told(&drive), [("a".to_owned(), 1, true)]);
+        assert_eq!(reported(&drive), [("a".to_owned(), 1, true)]);
         put(&drive, "a", ballot(now, 4), 3, b"plain").await;
         committed(&drive, "a", ballot(now, 4)).await;
-        assert_eq!(told(&drive), [], "a plain object has no parts");
+        assert_eq!(reported(&drive), [], "a plain object has no parts");
         // One that was never known to be committed, at two ballots, and a tombstone.
         put_manifest(&drive, "b", ballot(now, 5), 4).await;
         put_manifest(&drive, "b", ballot(now, 6), 4).await;
@@ -58,12 +58,12 @@ fn a_manifest_is_told_of_when_a_committed_version_takes_its_place() {
             })
             .await;
         committed(&drive, "b", ballot(now, 7)).await;
-        assert_eq!(told(&drive), [("b".to_owned(), 4, false)]);
+        assert_eq!(reported(&drive), [("b".to_owned(), 4, false)]);
     });
 }
 
 #[test]
-fn a_drive_remembers_when_parts_of_an_upload_were_read() {
+fn a_drive_records_when_parts_of_an_upload_were_read() {
     let (folder, runtime) = (Folder::new("part-reads"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

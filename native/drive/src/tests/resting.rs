@@ -1,4 +1,4 @@
-//! The cleaner comes to rest: where nobody writes it stops as soon as it gains nothing any more.
+//! The cleaner of an idle drive stops as soon as it gains nothing.
 
 use super::cleaning::describe;
 use super::harness::*;

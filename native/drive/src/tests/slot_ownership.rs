@@ -1,4 +1,4 @@
-//! What a drive remembers of who took over the slots of its set, and when it answers.
+//! A drive's record of the slot owners of its set, and when it answers.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -76,7 +76,7 @@ fn a_slot_has_one_slot_owner_of_a_generation() {
 }
 
 #[test]
-fn changes_at_one_instant_are_all_remembered() {
+fn concurrent_changes_are_all_recorded() {
     let (folder, runtime) = (Folder::new("at-once"), runtime());
     runtime.run(async {
         let round = ballot(runtime.wall_ms(), 1);
@@ -93,7 +93,7 @@ fn changes_at_one_instant_are_all_remembered() {
 }
 
 #[test]
-fn a_drive_that_is_held_only_tells_what_it_knows() {
+fn a_drive_that_is_held_only_reports_slot_owners() {
     let (folder, runtime) = (Folder::new("held"), runtime());
     runtime.run(async {
         let now = runtime.wall_ms();

@@ -1,4 +1,4 @@
-//! Devices that hang while a drive is being opened: whoever opens it early, to work with others, is never held up for long.
+//! Devices that hang while a drive is being opened: an early open never blocks for long.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -81,7 +81,7 @@ fn a_drive_that_hangs_once_it_is_known_joins_when_it_answers() {
 }
 
 #[test]
-fn a_drive_that_nobody_waits_for_is_opened_however_long_its_device_hangs() {
+fn a_late_drive_is_opened_however_long_its_device_hangs() {
     let world = world_with_drive();
     let (runtime, opened) = (start(&world), Rc::new(RefCell::new(None)));
     let (opening, outcome) = (runtime.clone(), opened.clone());

@@ -1,4 +1,4 @@
-//! Staged bytes beside everything else: what they take, when they go, and what they never stand for.
+//! Staged bytes: the space that they use, when they are freed, and what they never replace.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -26,7 +26,7 @@ async fn publish(drive: &Drive, ballot: crate::protocol::ballot::Ballot, id: u64
 }
 
 #[test]
-fn what_is_staged_again_does_not_stand_for_what_is_held() {
+fn restaged_bytes_do_not_replace_a_held_shard() {
     let (folder, runtime) = (Folder::new("held"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;
@@ -76,7 +76,7 @@ fn what_went_under_another_version_can_be_published_again() {
 }
 
 #[test]
-fn what_is_staged_stands_for_a_held_shard_only_if_it_is_whole() {
+fn staged_bytes_count_as_a_held_shard_only_if_they_are_complete() {
     let (folder, runtime) = (Folder::new("whole"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

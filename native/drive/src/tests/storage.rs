@@ -1,4 +1,4 @@
-//! What people are told of the places of drives.
+//! Warnings about the storage under drives.
 
 use super::harness::*;
 use crate::device::neighbors::{Neighbor, shared_storage};
@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 #[test]
-fn locks_that_keep_nobody_out_are_told() {
+fn ineffective_locks_are_reported() {
     for (ignores_locks, expected) in [(false, 0), (true, 1)] {
         let world = SimWorld::new(7, SimOptions::default());
         let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::LOCALHOST));
@@ -48,16 +48,16 @@ fn on(number: u64, disks: &[&str]) -> StorageInfo {
 }
 
 #[test]
-fn drives_that_share_a_disk_or_a_filesystem_are_told_by_name_and_folders_for_trials_are_not() {
-    let facts = [
+fn drives_that_share_a_disk_or_a_filesystem_are_reported_and_plain_directories_are_not() {
+    let info = [
         on(1, &["sda"]),
         on(2, &["sda", "sdb"]),
         on(3, &["sdb"]),
         on(3, &["sdb"]),
         on(4, &["sdc"]),
     ];
-    let told = |checks: [MountCheck; 5]| {
-        let all: Vec<_> = (["/a", "/b", "/c", "/d", "/e"].iter().zip(&facts).zip(checks))
+    let reported = |checks: [MountCheck; 5]| {
+        let all: Vec<_> = (["/a", "/b", "/c", "/d", "/e"].iter().zip(&info).zip(checks))
             .map(|((path, storage), mount_check)| Neighbor {
                 path,
                 storage,
@@ -66,16 +66,16 @@ fn drives_that_share_a_disk_or_a_filesystem_are_told_by_name_and_folders_for_tri
             .collect();
         all.iter().map(|drive| shared_storage(drive, &all)).collect::<Vec<_>>()
     };
-    let beside = "/c and /d share one filesystem (sdb): they fill up and fail together";
+    let on_filesystem = "/c and /d share one filesystem (sdb): they fill up and fail together";
     assert_eq!(
-        told([MountCheck::Strict; 5]),
+        reported([MountCheck::Strict; 5]),
         [
             vec!["/a and /b share one disk (sda): they fail together"],
             vec!["/a and /b and /c and /d share one disk (sda, sdb): they fail together"],
-            vec![beside, "/b and /c and /d share one disk (sdb): they fail together"],
-            vec![beside, "/b and /c and /d share one disk (sdb): they fail together"],
+            vec![on_filesystem, "/b and /c and /d share one disk (sdb): they fail together"],
+            vec![on_filesystem, "/b and /c and /d share one disk (sdb): they fail together"],
             vec![],
         ]
     );
-    assert_eq!(told([MountCheck::Directory; 5]), [const { Vec::<String>::new() }; 5]);
+    assert_eq!(reported([MountCheck::Directory; 5]), [const { Vec::<String>::new() }; 5]);
 }

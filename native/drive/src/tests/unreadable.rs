@@ -1,5 +1,5 @@
-//! Sectors that cannot be read, and a device that answers nothing for a while: what the log says elsewhere is kept, no promise is
-//! forgotten, and what is lost is called unknown wherever anything tells that it was there.
+//! Unreadable sectors, and a device that stalls: the rest of the log is kept, no promise is forgotten, and lost data is reported as unknown
+//! wherever there is evidence that it existed.
 
 use super::harness::*;
 use crate::device::options::{DriveOptions, Tuning};
@@ -85,7 +85,7 @@ fn batches(world: &SimWorld) -> Vec<u64> {
 }
 
 /// The same, where some pages cannot be read.
-fn batches_beside_spoilt_ones(world: &SimWorld, runtime: &Runtime) -> Vec<u64> {
+fn batches_next_to_damaged_ones(world: &SimWorld, runtime: &Runtime) -> Vec<u64> {
     let file = runtime
         .open(Path::new(CONTAINER), &OpenOptions::default())
         .now_or_never()
@@ -143,7 +143,7 @@ fn an_unreadable_sector_inside_the_log_is_damage() {
 
 /// In the segment in use nothing but later batches tells that the log went on.
 #[test]
-fn what_lies_behind_long_damage_in_the_newest_segment_is_kept() {
+fn records_after_long_damage_in_the_newest_segment_are_kept() {
     for is_readable in [false, true] {
         let world = world();
         let life = || {
@@ -263,7 +263,7 @@ fn after_an_orderly_end_the_last_batch_is_not_missed_and_once_a_root_knows_it_it
         "no higher than what was promised"
     );
     // This start wrote one batch, and a root that names it.
-    let last = *batches_beside_spoilt_ones(&world, &runtime).last().expect("batches");
+    let last = *batches_next_to_damaged_ones(&world, &runtime).last().expect("batches");
     world.crash_node(NODE);
     spoil(&world, last);
     let (runtime, drive) = life(&world);

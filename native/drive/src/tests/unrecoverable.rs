@@ -23,14 +23,14 @@ async fn rows(drive: &Drive, limit: u32) -> (Vec<ScanRow>, Covers) {
     }
 }
 
-fn told(rows: &[ScanRow]) -> Vec<(&[u8], usize, Option<Ballot>)> {
+fn reported(rows: &[ScanRow]) -> Vec<(&[u8], usize, Option<Ballot>)> {
     rows.iter()
         .map(|row| (&row.name[..], row.state.records.len(), row.state.backfilling))
         .collect()
 }
 
 #[test]
-fn keys_beyond_repair_are_told_as_unknown_and_survive_restarts() {
+fn unrecoverable_keys_are_reported_as_unknown_and_survive_restarts() {
     let (folder, runtime) = (Folder::new("unrecoverable"), runtime());
     runtime.run(async {
         let now = runtime.wall_ms();
@@ -53,10 +53,10 @@ fn keys_beyond_repair_are_told_as_unknown_and_survive_restarts() {
             (b"f", 1, backfilling),
         ];
         let check = async |drive: &Drive| {
-            assert_eq!(told(&rows(drive, 9).await.0), expected);
+            assert_eq!(reported(&rows(drive, 9).await.0), expected);
             let (first, covers) = rows(drive, 4).await;
             assert_eq!(
-                (told(&first), covers),
+                (reported(&first), covers),
                 (expected[..4].to_vec(), Covers::UpTo(Bytes::from_static(b"e")))
             );
             assert_eq!(heads(drive, "e").await.backfilling, backfilling);
@@ -93,7 +93,7 @@ fn more_than_there_is_room_for_are_refused_and_nothing_is_lost() {
 }
 
 #[test]
-fn where_the_index_has_lost_them_the_log_tells_them() {
+fn keys_that_the_index_lost_are_recovered_from_the_log() {
     let (folder, runtime) = (Folder::new("unrecoverable-damaged"), runtime());
     runtime.run(async {
         let drive = open(&runtime, folder.path()).await;

@@ -1,4 +1,4 @@
-//! What buckets use on a drive whose last checkpoint does not say it: counted in the background, while others write.
+//! Bucket usage on a drive whose last checkpoint lacks it: counted in the background, during writes.
 
 use super::harness::*;
 use crate::drive::Drive;
@@ -23,7 +23,7 @@ async fn write(drive: &Drive, now: u64, number: u64, id: u64) {
     committed(drive, &name, at).await;
 }
 
-async fn told(drive: &Drive) -> Option<BucketUsage> {
+async fn reported(drive: &Drive) -> Option<BucketUsage> {
     let answer = drive.handle(Request::Usage { from: 0, limit: 1 }).await;
     let Answer::Usage {
         buckets,
@@ -37,7 +37,7 @@ async fn told(drive: &Drive) -> Option<BucketUsage> {
 }
 
 #[test]
-fn what_an_older_program_left_uncounted_is_counted_beside_writes() {
+fn usage_that_an_older_release_left_uncounted_is_counted_during_writes() {
     let world = SimWorld::new(5, SimOptions::default());
     let runtime = start_node(&world);
     let test = {
@@ -50,10 +50,10 @@ fn what_an_older_program_left_uncounted_is_counted_beside_writes() {
             }
             let parts = drive.parts();
             parts.checkpoints.checkpoint().await.expect("a checkpoint");
-            let before = told(&drive).await.expect("counts");
+            let before = reported(&drive).await.expect("counts");
             // As after a start from a checkpoint without counts.
             parts.index.borrow_mut().set_usage(None);
-            assert_eq!(told(&drive).await, None);
+            assert_eq!(reported(&drive).await, None);
             let counting = parts.cleaner.clone().count_usage();
             let writing = async {
                 for number in (0..KEYS).step_by(9) {
@@ -61,14 +61,14 @@ fn what_an_older_program_left_uncounted_is_counted_beside_writes() {
                 }
             };
             futures_util::future::join(counting, writing).await;
-            let after = told(&drive).await.expect("counts");
+            let after = reported(&drive).await.expect("counts");
             assert_ne!(after, before);
             drive.close().await;
             drop(drive);
             // Compares the counts with all rows, among others.
             audit_at_rest(&runtime, Path::new(DATA)).await;
             let drive = open(&runtime, Path::new(DATA)).await;
-            assert_eq!(told(&drive).await, Some(after), "kept by the checkpoint");
+            assert_eq!(reported(&drive).await, Some(after), "kept by the checkpoint");
         }
     };
     world.run(&runtime, test, Duration::from_secs(3600));

@@ -77,10 +77,10 @@ pub(crate) struct BlobWriter {
 impl BlobWriter {
     /// An empty blob that checkpoints need.
     pub fn new(volume: &Rc<Volume>) -> BlobWriter {
-        BlobWriter::keeping(volume, WITHHELD_FROM_INDEX)
+        BlobWriter::withholding(volume, WITHHELD_FROM_INDEX)
     }
     /// An empty blob that can do without: it takes no segment when only `withheld_segments` are free.
-    pub fn keeping(volume: &Rc<Volume>, withheld_segments: u32) -> BlobWriter {
+    pub fn withholding(volume: &Rc<Volume>, withheld_segments: u32) -> BlobWriter {
         BlobWriter {
             volume: volume.clone(),
             withheld_segments,

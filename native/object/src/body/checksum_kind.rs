@@ -36,7 +36,7 @@ mod tests {
     use crate::Metadata;
 
     #[test]
-    fn objects_and_uploads_tell_their_checksum() {
+    fn objects_and_uploads_report_their_checksum() {
         let kind = |pairs: &[(&str, &str)]| {
             let pairs = pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
             ChecksumKind::of(&Metadata { pairs: pairs.collect() }.encode()).map(|kind| (kind.algorithm, kind.composite))

@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn of_bodies_that_need_more_than_there_is_one_goes_at_a_time_beside_small_ones() {
+    fn oversized_bodies_are_admitted_one_at_a_time_along_with_small_ones() {
         let budget = BodyBudget::new(MIB);
         let _small = budget.try_admit(SMALL_BYTES).expect("there is room");
         let one = budget.try_admit(10 * MIB);

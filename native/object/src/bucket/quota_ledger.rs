@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn far_from_the_quota_nobody_waits_for_a_look_after_the_first() {
+    fn far_from_the_quota_only_the_first_write_waits_for_a_sample() {
         let ledger = QuotaLedger::default();
         assert_eq!(ledger.evaluate(1, &request(1_000_000, 10, 0)), QuotaDecision::Look);
         look(&ledger, 0, 0);
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_under_way_count_until_a_look_that_began_after_their_end() {
+    fn writes_in_flight_count_until_a_sample_that_began_after_their_end() {
         let ledger = Arc::new(QuotaLedger::default());
         look(&ledger, 0, 0);
         let after_look = |more| QuotaRequest {

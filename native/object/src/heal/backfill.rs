@@ -64,11 +64,7 @@ impl Healer {
                 None => self.next_space(Some(space)).await?.map(|space| (space, Bytes::new())),
             };
             if let (None, None, Some(((bucket, space), name))) = (&stuck, endangered, &spot) {
-                let key = Key {
-                    bucket: *bucket,
-                    space: *space,
-                    name: name.clone(),
-                };
+                let key = Key::new(*bucket, *space, name.clone());
                 self.drive.note_healed(key).await?;
             }
             let passed = key_range.keys.len() as u64;

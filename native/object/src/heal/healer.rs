@@ -205,11 +205,7 @@ impl Healer {
     }
     /// An operation on the entire set.
     pub fn set_operation(&self) -> Result<Rc<Operation>, HealError> {
-        self.operation(Key {
-            bucket: 0,
-            space: Space::Object,
-            name: Bytes::new(),
-        })
+        self.operation(Key::new(0, Space::Object, Bytes::new()))
     }
     /// Slots of the set.
     pub fn slots(&self) -> usize {

@@ -27,14 +27,7 @@ impl Healer {
         }
         let operation = self.operation(key.clone())?;
         let slot = self.slot.slot;
-        let mut version = Version::new(
-            &operation,
-            Located {
-                head: head.clone(),
-                holders,
-                shards: Vec::new(),
-            },
-        );
+        let mut version = Version::new(&operation, Located::new(head.clone(), holders));
         version.unhurried = true;
         if version.geometry.shard_length(0) <= INLINE_BYTES as u64 {
             let blocks = self.pace.step(version.blocks(0, bit(slot))).await?;

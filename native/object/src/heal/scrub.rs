@@ -17,11 +17,7 @@ impl Healer {
             let (mut first, mut damaged, mut bytes) = (0, 0, 0);
             loop {
                 let request = Request::Blocks {
-                    key: Key {
-                        bucket,
-                        space,
-                        name: row.name.clone(),
-                    },
+                    key: Key::new(bucket, space, row.name.clone()),
                     write_id: head.write_id,
                     first,
                     count: BLOCKS_A_READ,

@@ -35,11 +35,7 @@ struct Page {
 
 impl KeyRange {
     pub fn key(&self, name: &Bytes) -> Key {
-        Key {
-            bucket: self.bucket,
-            space: self.space,
-            name: name.clone(),
-        }
+        Key::new(self.bucket, self.space, name.clone())
     }
     /// First name of the next range. `None`: there is none.
     pub fn next(&self) -> Option<Bytes> {

@@ -214,11 +214,7 @@ pub(crate) fn ruled_bucket(buckets: &Rc<Buckets>, name: &str, view: BucketView) 
 pub(crate) fn operation_in(buckets: &Rc<Buckets>, set: u32, view: BucketView) -> Result<Rc<Operation>, StoreError> {
     let layout = buckets.coordinator.slots.layout();
     let position = layout.sets.iter().position(|known| known.id == set).unwrap_or(usize::MAX);
-    let key = Key {
-        bucket: view.id,
-        space: Space::Object,
-        name: bytes::Bytes::new(),
-    };
+    let key = Key::new(view.id, Space::Object, bytes::Bytes::new());
     let operation = Operation::in_set(&buckets.coordinator, key, Some(view.terms()), layout, position)?;
     operation.note_healing();
     Ok(operation)

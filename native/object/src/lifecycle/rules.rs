@@ -15,7 +15,7 @@
 //! lone-markers true
 //! noncurrent-days 7         expiration of older versions
 //! newer-noncurrent 3        of which so many stay
-//! upload-days 2             end of uploads that nobody completed
+//! upload-days 2             abort of incomplete uploads
 //! ```
 //! In values, `%` and control characters are written as `%25` and the like, in a tag's key spaces too.
 

@@ -65,11 +65,7 @@ pub async fn settle(
     let key = &operation.key;
     let resolved: Vec<(Bytes, Result<Option<Head>, StoreError>)> = stream::iter(unresolved)
         .map(|name| async move {
-            let sibling = operation.sibling(Key {
-                bucket: key.bucket,
-                space: key.space,
-                name: name.clone(),
-            });
+            let sibling = operation.sibling(Key::new(key.bucket, key.space, name.clone()));
             let result = match sibling {
                 Ok(operation) => resolve(&operation).await.map(|located| located.map(|located| located.head)),
                 Err(error) => Err(error),

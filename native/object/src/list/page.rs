@@ -131,11 +131,7 @@ pub(crate) async fn walk(
     };
     let mut cursors = Vec::with_capacity(layout.sets.len());
     for position in 0..layout.sets.len() {
-        let key = Key {
-            bucket: bucket.id,
-            space: of.space,
-            name: listing.prefix.clone(),
-        };
+        let key = Key::new(bucket.id, of.space, listing.prefix.clone());
         let operation = Operation::in_set(coordinator, key, Some(bucket.terms()), layout.clone(), position)?;
         let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone());
         let cursor = if of.shows_markers { cursor.with_markers() } else { cursor };
@@ -244,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_goes_on_behind_its_last_key_or_prefix() {
+    fn a_page_continues_after_its_last_key_or_prefix() {
         let start = |after: &'static str| {
             let (prefix, after) = (Bytes::new(), Bytes::from_static(after.as_bytes()));
             start_of(&Listing {

@@ -1,7 +1,7 @@
 //! Object Lock: retention and legal holds, and the permitted changes of them. They are stored in the version's metadata:
 //!
 //! ```text
-//! x-amz-object-lock-legal-hold           ON: protected as long as it says so
+//! x-amz-object-lock-legal-hold           ON: protected until the hold is removed
 //! x-amz-object-lock-mode                 COMPLIANCE: until the date, for everybody; GOVERNANCE: unless the request bypasses that
 //! x-amz-object-lock-retain-until-date    2026-12-31T23:59:59.000Z, in this form whatever the client sent
 //! ```
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn holds_and_compliance_protect_from_everybody_and_governance_from_most() {
+    fn only_governance_retention_can_be_bypassed() {
         let until = (RETAIN_UNTIL, "1970-01-01T00:00:10Z");
         let locked =
             |pairs: &[(&str, &str)], now_ms: u64| [false, true].map(|bypasses| is_locked(&metadata(pairs).encode(), now_ms, bypasses));

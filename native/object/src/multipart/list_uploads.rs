@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_goes_on_behind_an_upload_a_key_or_a_prefix() {
+    fn a_page_continues_after_an_upload_a_key_or_a_prefix() {
         let start = |after: Bytes| {
             let prefix = Bytes::new();
             start_of(&Listing {

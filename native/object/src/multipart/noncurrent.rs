@@ -34,11 +34,7 @@ impl UploadId<'_> {
             return Ok(None);
         }
         let prefix = noncurrent_prefix(self.object);
-        let noncurrent = object.sibling(Key {
-            bucket: self.bucket,
-            space: Space::Version,
-            name: prefix.clone(),
-        })?;
+        let noncurrent = object.sibling(Key::new(self.bucket, Space::Version, prefix.clone()))?;
         let mut cursor = SetCursor::new(noncurrent.clone(), prefix.clone(), prefix);
         loop {
             cursor.fill(ROWS).await?;

@@ -73,9 +73,5 @@ pub(crate) fn part_key(bucket: u64, object: &[u8], upload: [u8; 16], number: u16
     let mut name = upload_name(object, upload);
     name.put_u16(number);
     name.put_slice(&write_id.0);
-    Key {
-        bucket,
-        space: Space::Part,
-        name: name.freeze(),
-    }
+    Key::new(bucket, Space::Part, name.freeze())
 }

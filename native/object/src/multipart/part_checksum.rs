@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_shows_its_own_checksum_beside_what_the_object_carries() {
+    fn a_part_shows_its_own_checksum_with_the_metadata_of_the_object() {
         let metadata = |value: &str| {
             let pairs = [("content-type", "text/plain"), ("x-amz-checksum-crc32", value), (TYPE, "COMPOSITE")];
             Metadata {

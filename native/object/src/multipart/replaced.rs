@@ -114,11 +114,7 @@ async fn uploads_of(coordinator: &Rc<Coordinator>, object: &Key) -> Result<Vec<(
     let mut prefix = BytesMut::from(&object.name[..]);
     prefix.put_u8(0);
     let prefix = prefix.freeze();
-    let records = Key {
-        bucket: object.bucket,
-        space: Space::Upload,
-        name: prefix.clone(),
-    };
+    let records = Key::new(object.bucket, Space::Upload, prefix.clone());
     let operation = Operation::new(coordinator, object.clone(), None)?.sibling(records)?;
     let mut cursor = SetCursor::new(operation, prefix.clone(), prefix);
     let mut uploads = Vec::new();

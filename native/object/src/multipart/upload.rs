@@ -62,11 +62,7 @@ pub(crate) struct UploadId<'request> {
 
 impl UploadId<'_> {
     pub(crate) fn operation(&self, space: Space, name: Bytes) -> Result<Rc<Operation>, StoreError> {
-        let key = Key {
-            bucket: self.bucket,
-            space,
-            name,
-        };
+        let key = Key::new(self.bucket, space, name);
         Operation::new(self.coordinator, key, self.terms)
     }
     pub(crate) fn record(&self) -> Result<Rc<Operation>, StoreError> {

@@ -1,7 +1,7 @@
 //! Runs the two phases of the protocol, prepare and accept, for one operation on one key.
 //!
 //! ```text
-//! prepare ----> W promises ----> judge them ----> propose (accept) ----> W acceptances: committed
+//! prepare ----> W promises ----> evaluate   ----> propose (accept) ----> W acceptances: committed
 //!    ^                                                 |
 //!    +---------------- refused: higher ballot ---------+
 //! ```

@@ -40,11 +40,9 @@ async fn find_again(version: &Version) -> Result<Version, ReadError> {
     };
     // There may be another `null` by now. Time and ETag stay when a version is kept or its metadata changes.
     let identity = |head: &Head| (last_modified_ms(head), head.etag, head.coding, head.payload_size);
-    let object = version.operation.sibling(Key {
-        bucket: key.bucket,
-        space: Space::Object,
-        name: key.name.slice(..key.placement_name().len()),
-    });
+    let object = version
+        .operation
+        .sibling(Key::new(key.bucket, Space::Object, key.name.slice(..key.placement_name().len())));
     let object = object.map_err(ReadError::Failed)?;
     match find(&object, Some(place.id), Need::Data { first: 0, count: 1 }).await {
         Ok((operation, located)) if identity(&located.head) == identity(head) => Ok(Version::new(&operation, located)),

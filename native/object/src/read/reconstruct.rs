@@ -25,14 +25,7 @@ pub(crate) async fn reconstruct_shards(operation: &Rc<Operation>, head: &Head, h
     if lacking == 0 {
         return Ok(shards);
     }
-    let version = Version::new(
-        operation,
-        Located {
-            head: head.clone(),
-            holders,
-            shards: Vec::new(),
-        },
-    );
+    let version = Version::new(operation, Located::new(head.clone(), holders));
     let inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
     if inline {
         for (slot, bytes) in version.blocks(0, lacking).await? {

@@ -174,20 +174,12 @@ pub(crate) fn is_decodable(operation: &Operation, answers: &[(u8, KeyState)]) ->
 
 fn committed(operation: &Operation, found: Found) -> Located {
     operation.send_committed(found.head.ballot, found.accepted);
-    Located {
-        head: found.head,
-        holders: found.holders,
-        shards: Vec::new(),
-    }
+    Located::new(found.head, found.holders)
 }
 
 fn finish(proposer: Proposer, found: Found) -> Located {
     let accepted: SlotMask = proposer.mark_committed(found.head.ballot);
-    Located {
-        head: found.head,
-        holders: found.holders | accepted,
-        shards: Vec::new(),
-    }
+    Located::new(found.head, found.holders | accepted)
 }
 
 fn too_few(what: &str, write: usize, slots: usize) -> String {

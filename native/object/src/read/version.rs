@@ -24,6 +24,14 @@ pub(crate) struct Located {
     pub shards: Vec<(u8, ShardBytes)>,
 }
 
+impl Located {
+    /// A version of which no blocks have been read yet.
+    pub fn new(head: Head, holders: SlotMask) -> Located {
+        let shards = Vec::new();
+        Located { head, holders, shards }
+    }
+}
+
 /// Reads blocks of one version.
 pub(crate) struct Version {
     pub operation: Rc<Operation>,

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ballots_rise_and_a_far_floor_does_not_drag_the_clock() {
+    fn ballots_rise_and_a_far_min_ballot_does_not_drag_the_clock() {
         let ballots = Ballots::new(Arc::default());
         let first = ballots.next(1_000, Ballot::ZERO, 1, 7);
         let second = ballots.next(1_000, first, 1, 7);

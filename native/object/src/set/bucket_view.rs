@@ -105,9 +105,5 @@ pub(crate) const RESERVED_VIEW: BucketView = BucketView {
 
 /// A key of the reserved bucket.
 pub(crate) fn reserved_key(name: String) -> Key {
-    Key {
-        bucket: RESERVED_BUCKET,
-        space: Space::Object,
-        name: name.into(),
-    }
+    Key::new(RESERVED_BUCKET, Space::Object, name.into())
 }

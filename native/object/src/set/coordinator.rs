@@ -126,7 +126,7 @@ impl Coordinator {
         self.cluster_version.current(&*self.slots)
     }
     pub fn after(&self, duration: Duration) -> Instant {
-        Instant(self.runtime.now().0.saturating_add(duration.as_nanos() as u64))
+        self.runtime.now().after(duration)
     }
     /// The time of day as far as it can be trusted, in milliseconds since 1970.
     pub fn wall_ms(&self) -> u64 {

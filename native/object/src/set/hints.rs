@@ -2,7 +2,6 @@
 //!
 //! Only the coordinator of a write knows which slots did not answer. It notifies them when they are reachable again.
 
-use bytes::Bytes;
 use openlake_drive::Key;
 use openlake_peer::SlotId;
 use std::cell::RefCell;
@@ -33,10 +32,7 @@ impl Hints {
         if waiting.keys.len() >= KEYS_LIMIT {
             waiting.lost = true;
         } else {
-            waiting.keys.insert(Key {
-                name: Bytes::copy_from_slice(&key.name),
-                ..*key
-            });
+            waiting.keys.insert(key.to_own());
         }
     }
     /// Hints held in all.
@@ -86,7 +82,7 @@ mod tests {
         let hints = Hints::default();
         let slot = SlotId { set: 1, slot: 2 };
         for number in 0..=KEYS_LIMIT {
-            let name = Bytes::from(number.to_string());
+            let name = bytes::Bytes::from(number.to_string());
             let key = Key {
                 bucket: 3,
                 space: Space::Object,

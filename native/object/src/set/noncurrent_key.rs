@@ -14,11 +14,7 @@ pub(crate) fn noncurrent_key(object: &Key, version: VersionId) -> Key {
     name.put_slice(object.placement_name());
     name.put_u8(0);
     name.put_slice(&order);
-    Key {
-        bucket: object.bucket,
-        space: Space::Version,
-        name: name.freeze(),
-    }
+    Key::new(object.bucket, Space::Version, name.freeze())
 }
 
 /// Maps the write id of a current version to that of its noncurrent record and back, so that a version is not preserved twice.

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn two_that_take_over_at_once_share_a_witness_and_whoever_asks_meets_one() {
+    fn ownership_quorums_intersect_each_other_and_every_read_of_ownership() {
         for k in 1..=16u8 {
             for m in 0..=16u8 {
                 let quorum = Quorum::new(k, m);

@@ -31,9 +31,6 @@ impl SlotHealth {
             backfilling: RefCell::default(),
         }
     }
-    fn after(&self, duration: Duration) -> Instant {
-        Instant(self.runtime.now().0.saturating_add(duration.as_nanos() as u64))
-    }
     /// The slot answered.
     pub fn mark_up(&self, slot: SlotId) {
         if self.any_down() {
@@ -42,15 +39,17 @@ impl SlotHealth {
     }
     /// The slot gave no answer.
     pub fn mark_down(&self, slot: SlotId) {
-        self.down.borrow_mut().insert(slot, self.after(DOWN_FOR));
+        self.down.borrow_mut().insert(slot, self.runtime.now().after(DOWN_FOR));
     }
     /// The slot's drive is being backfilled: its answers leave more open than others'.
     pub fn mark_backfilling(&self, slot: SlotId) {
-        self.backfilling.borrow_mut().insert(slot, self.after(BACKFILLING_FOR));
+        self.backfilling
+            .borrow_mut()
+            .insert(slot, self.runtime.now().after(BACKFILLING_FOR));
     }
     /// The slot's drive had no room for a record.
     pub fn mark_full(&self, slot: SlotId) {
-        self.full.borrow_mut().insert(slot, self.after(FULL_FOR));
+        self.full.borrow_mut().insert(slot, self.runtime.now().after(FULL_FOR));
     }
     /// Whether the slot recently failed to answer.
     pub fn is_down(&self, slot: SlotId) -> bool {

@@ -193,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_clipped_or_refused_as_http_says() {
+    fn ranges_are_clipped_or_refused_as_http_specifies() {
         assert_eq!(clip(None, 10), Ok((0, 10)));
         assert_eq!(clip(None, 0), Ok((0, 0)));
         assert_eq!(clip(Some(Range::FromTo(2, 4)), 10), Ok((2, 3)));

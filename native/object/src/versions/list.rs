@@ -220,11 +220,7 @@ impl Pages<'_> {
     }
 
     fn operation(&self, key: &Bytes) -> Result<Rc<Operation>, StoreError> {
-        let key = Key {
-            bucket: self.bucket.id,
-            space: Space::Object,
-            name: key.clone(),
-        };
+        let key = Key::new(self.bucket.id, Space::Object, key.clone());
         Operation::new(self.coordinator, key, Some(self.bucket.terms()))
     }
 }

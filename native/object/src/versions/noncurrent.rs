@@ -28,11 +28,7 @@ pub(crate) struct NoncurrentOfObject<'walk> {
 impl NoncurrentVersions {
     /// For the set that `operation` is on. `rows`: how many to ask for at once.
     pub fn new(operation: &Rc<Operation>, rows: usize) -> Result<NoncurrentVersions, StoreError> {
-        let noncurrent = operation.sibling(Key {
-            bucket: operation.key.bucket,
-            space: Space::Version,
-            name: Bytes::new(),
-        })?;
+        let noncurrent = operation.sibling(Key::new(operation.key.bucket, Space::Version, Bytes::new()))?;
         let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new()).with_markers();
         Ok(NoncurrentVersions { cursor, rows })
     }

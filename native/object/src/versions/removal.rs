@@ -1,7 +1,7 @@
 //! Permanently deletes one version of an object (protocol.md, "Object versioning").
 //!
 //! ```text
-//! a kept version     prepare it; have its object's key promise a higher ballot, and see that it is not the newest; propose a tombstone
+//! noncurrent version prepare it; have its object's key promise a higher ballot, and see that it is not the newest; propose a tombstone
 //! the newest one     prepare the object's key; see that the next older version is still there; propose that one in its place
 //! ```
 //! So of two concurrent removals, the second one to reach the object's key retries.

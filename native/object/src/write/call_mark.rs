@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mark_tells_clients_and_calls_apart_and_leaves_the_rest_random() {
+    fn a_mark_distinguishes_clients_and_calls_and_leaves_the_rest_random() {
         let mark = CallMark::new("alice", "call 1");
         assert_eq!(mark, CallMark::new("alice", "call 1"));
         for other in [("alice", "call 2"), ("bob", "call 1"), ("alicec", "all 1")] {

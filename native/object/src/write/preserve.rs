@@ -81,11 +81,7 @@ async fn preserve_found(source: &Rc<Operation>, versioning: Versioning, head: &H
         .admit(&coordinator.runtime, 2 * bytes, coordinator.deadline)
         .await;
     let _hold = hold.ok_or(ReadError::Failed(StoreError::Busy))?;
-    let located = Located {
-        head: head.clone(),
-        holders,
-        shards: Vec::new(),
-    };
+    let located = Located::new(head.clone(), holders);
     copy_version(source, located, &noncurrent, write_id, metadata, &Condition::None)
         .await
         .map(drop)

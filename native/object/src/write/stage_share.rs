@@ -47,11 +47,7 @@ pub(crate) async fn stage_share(operation: &Rc<Operation>, write_id: WriteId, so
     let write = operation.quorum.write();
     let from = operation.sibling(source.key.clone()).map_err(ReadError::Failed)?;
     let mut shares = share(operation, write_id, source).await;
-    let located = Located {
-        head: source.head.clone(),
-        holders: shares.staged,
-        shards: Vec::new(),
-    };
+    let located = Located::new(source.head.clone(), shares.staged);
     let version = Version::new(&from, located);
     let mut supplied = Ok(0);
     if count(shares.staged) < write && count(shares.staged | shares.lacking) >= write {

@@ -3,7 +3,7 @@
 //! ```text
 //! propose without a prepare --> W accept: committed, after one round trip
 //!    |
-//!    refused: prepare a higher ballot, look at what the key holds, and as `decide` says
+//!    refused: prepare a higher ballot, look at what the key holds, and follow `decide`
 //!    |
 //!    +--> propose again    +--> re-propose what is there    +--> it succeeded already    +--> outcome unknown
 //! ```

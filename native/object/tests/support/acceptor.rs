@@ -322,7 +322,7 @@ impl Acceptor {
             name: from.max(prefix.clone()),
         };
         let mut rows = Vec::new();
-        let (mut told, mut passed) = (Bytes::new(), 0);
+        let (mut reported, mut passed) = (Bytes::new(), 0);
         for (key, versions) in self.keys.range(start..) {
             if key.bucket != bucket || key.space != space || !key.name.starts_with(prefix) {
                 break;
@@ -341,7 +341,7 @@ impl Acceptor {
                 }
                 continue;
             }
-            if !told.is_empty() && key.name.starts_with(&told) {
+            if !reported.is_empty() && key.name.starts_with(&reported) {
                 continue;
             }
             if rows.len() == limit {
@@ -354,7 +354,7 @@ impl Acceptor {
             }
             let common = delimiter.and_then(|delimiter| common_prefix_bytes(&key.name, prefix, delimiter));
             if let Some(bytes) = common.filter(|_| newest.kind == Kind::Data) {
-                told = key.name.slice(..bytes);
+                reported = key.name.slice(..bytes);
             }
             rows.push(ScanRow {
                 name: key.name.clone(),

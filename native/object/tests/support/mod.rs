@@ -1,4 +1,4 @@
-//! A cluster in one thread for tests of the coordinator: drives are acceptors in memory, links lose and delay as a seed says.
+//! A cluster in one thread for tests of the coordinator: drives are acceptors in memory, links lose and delay messages according to a seed.
 
 #![allow(dead_code, reason = "every test file uses its own share")]
 

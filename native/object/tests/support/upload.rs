@@ -1,4 +1,4 @@
-//! An upload under way.
+//! An upload in progress.
 
 use super::body::TestBody;
 use super::world::World;

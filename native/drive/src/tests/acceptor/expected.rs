@@ -237,7 +237,7 @@ impl Acceptor {
         }
     }
     /// The first thing that a key tells in a new life: what may have changed is learnt.
-    pub fn recover(&mut self, name: &str, told: &KeyState) {
+    pub fn recover(&mut self, name: &str, reported: &KeyState) {
         let (peace, highest, drive_min_ballot) = (self.ends_in_peace, self.highest, self.drive_min_ballot);
         let key = self.key(name);
         let bound = Ballot {
@@ -246,34 +246,34 @@ impl Acceptor {
             boot: u32::MAX,
         };
         assert!(
-            told.min_ballot >= key.min_ballot.max(drive_min_ballot),
+            reported.min_ballot >= key.min_ballot.max(drive_min_ballot),
             "{name}: the floor fell from {} to {}",
             key.min_ballot,
-            told.min_ballot
+            reported.min_ballot
         );
         assert!(
-            told.min_ballot <= bound,
+            reported.min_ballot <= bound,
             "{name}: the floor rose to {}, above {bound}",
-            told.min_ballot
+            reported.min_ballot
         );
-        if told.committed != key.committed {
+        if reported.committed != key.committed {
             assert!(
                 !peace,
                 "{name}: {:?} was committed before an end in peace, now {:?}",
-                key.committed, told.committed
+                key.committed, reported.committed
             );
             assert!(
-                key.marks.contains(&told.committed),
+                key.marks.contains(&reported.committed),
                 "{name}: nobody said that {:?} is committed",
-                told.committed
+                reported.committed
             );
             key.records.append(&mut key.dropped);
-            key.committed = told.committed;
-            key.records.retain(|ballot, _| Some(*ballot) >= told.committed);
+            key.committed = reported.committed;
+            key.records.retain(|ballot, _| Some(*ballot) >= reported.committed);
         }
         let expected: Vec<Head> = key.records.values().rev().map(head_of).collect();
-        assert_eq!(told.records, expected, "{name}");
-        key.min_ballot = told.min_ballot;
+        assert_eq!(reported.records, expected, "{name}");
+        key.min_ballot = reported.min_ballot;
         key.dropped.clear();
         key.marks.clear();
     }

@@ -27,32 +27,32 @@ impl Caller {
             from: from.into(),
             limit: limit as u32,
         };
-        let mut told: Vec<String> = Vec::new();
+        let mut reported: Vec<String> = Vec::new();
         let mut common: Option<&str> = None;
         for (name, key) in self.acceptor.keys.iter().filter(|(_, key)| !key.records.is_empty()) {
-            let is_told = common.is_some_and(|common| name.starts_with(common));
-            if name.as_str() < from || !name.starts_with(prefix) || is_deleted(key) || is_told {
+            let is_reported = common.is_some_and(|common| name.starts_with(common));
+            if name.as_str() < from || !name.starts_with(prefix) || is_deleted(key) || is_reported {
                 continue;
             }
             let is_object = key.records.last_key_value().is_some_and(|(_, sent)| sent.record.kind == Kind::Data);
             let at = name[prefix.len()..].find(delimiter).filter(|_| !delimiter.is_empty() && is_object);
             common = at.map(|at| &name[..prefix.len() + at + delimiter.len()]).or(common);
-            told.push(name.clone());
+            reported.push(name.clone());
         }
-        let all = told.len();
-        told.truncate(limit);
+        let all = reported.len();
+        reported.truncate(limit);
         let Answer::Page { rows, covers, .. } = self.drive.handle(request).await else {
             panic!("no page")
         };
         let rows = rows.to_rows();
         let names: Vec<String> = rows.iter().map(|row| String::from_utf8_lossy(&row.name).into_owned()).collect();
-        assert_eq!(names, told, "a list from {from:?} of {prefix:?} by {delimiter:?}");
+        assert_eq!(names, reported, "a list from {from:?} of {prefix:?} by {delimiter:?}");
         for row in &rows {
             let expected = self.acceptor.state(&String::from_utf8_lossy(&row.name));
             assert_eq!((&row.state.records, row.state.committed), (&expected.records, expected.committed));
         }
         match covers {
-            Covers::End => assert_eq!(all, told.len(), "a list that says it is complete"),
+            Covers::End => assert_eq!(all, reported.len(), "a list that says it is complete"),
             Covers::UpTo(name) => assert_eq!(Some(&name), rows.last().map(|row| &row.name)),
         }
         met("list");
@@ -91,12 +91,12 @@ impl Caller {
             panic!("no page")
         };
         let rows = rows.to_rows();
-        let told: Vec<String> = rows
+        let reported: Vec<String> = rows
             .iter()
             .map(|row: &ScanRow| String::from_utf8_lossy(&row.name).into_owned())
             .collect();
-        assert_eq!(told, all[..told.len().min(all.len())], "a scan from {from:?} of {prefix:?}");
-        assert!(!backfilling && told.len() <= limit as usize);
+        assert_eq!(reported, all[..reported.len().min(all.len())], "a scan from {from:?} of {prefix:?}");
+        assert!(!backfilling && reported.len() <= limit as usize);
         for row in &rows {
             let (expected, name) = (self.acceptor.state(&String::from_utf8_lossy(&row.name)), &row.name);
             assert_eq!(
@@ -106,7 +106,7 @@ impl Caller {
             );
         }
         match covers {
-            Covers::End => assert_eq!(told.len(), all.len(), "a scan that says it is complete"),
+            Covers::End => assert_eq!(reported.len(), all.len(), "a scan that says it is complete"),
             Covers::UpTo(name) => assert_eq!(Some(&name), rows.last().map(|row| &row.name)),
         }
         met("page");

@@ -1,4 +1,4 @@
-//! Requests drawn by chance, and their answers held against the acceptor.
+//! Random requests, whose answers are compared with the model acceptor.
 
 use super::super::crash::Dice;
 use super::super::harness::{key, pattern, record, write_id};
@@ -41,8 +41,8 @@ impl Caller {
         self.acceptor.retired.clear();
         let min_ballot = self.drive.min_ballot();
         for name in NAMES {
-            let told = self.state(name).await;
-            self.acceptor.recover(name, &told);
+            let reported = self.state(name).await;
+            self.acceptor.recover(name, &reported);
         }
         assert!(
             min_ballot >= self.acceptor.drive_min_ballot,
@@ -332,8 +332,8 @@ impl Caller {
         assert_eq!(buckets, Vec::from_iter(expected));
     }
     pub(super) async fn look(&mut self, name: &str) {
-        let told = self.state(name).await;
-        assert_eq!(told, self.acceptor.state(name), "{name}");
+        let reported = self.state(name).await;
+        assert_eq!(reported, self.acceptor.state(name), "{name}");
         met("state");
         let found = self.drive.unresolved(Duration::ZERO, 100);
         for (key, ballot) in found {

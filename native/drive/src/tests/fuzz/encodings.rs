@@ -1,4 +1,4 @@
-//! Valid bytes of every format, everything in them drawn by chance.
+//! Random valid bytes of every format.
 
 use super::random::Random;
 use crate::format::{

@@ -167,7 +167,7 @@ fn being_overwritten_at_once_needs_a_witness_and_no_condition_on_either_side() {
 }
 
 #[test]
-fn no_effect_is_claimed_only_where_nobody_can_complete_an_own_ballot() {
+fn no_effect_is_claimed_only_if_no_own_ballot_can_be_committed() {
     let claims = |attempts: &[Attempt], finding: Option<&Finding>| effect(&writer(attempts, None), finding) == Effect::Never;
     assert!(claims(&[], None), "nothing was published");
     assert!(claims(&[attempt(5, 0, 0b111)], None), "refused by more than can be missed");

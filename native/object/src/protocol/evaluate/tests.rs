@@ -129,7 +129,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn what_is_told_at_first_sight_is_what_a_scan_finds(world in worlds(), backfilling in 0_usize..6) {
+    fn the_fast_path_agrees_with_a_full_scan(world in worlds(), backfilling in 0_usize..6) {
         for mut answers in subsets(&world) {
             if let Some((_, state)) = answers.get_mut(backfilling) {
                 state.backfilling = Some(ballot(backfilling));
@@ -170,7 +170,7 @@ proptest! {
     }
 
     #[test]
-    fn with_half_the_parity_away_what_must_be_decoded_can_be(world in worlds()) {
+    fn with_half_the_parity_down_every_required_version_is_decodable(world in worlds()) {
         let enough = world.quorum.slots() - world.quorum.parity() / 2;
         for answers in subsets(&world).filter(|answers| answers.len() >= enough.max(world.quorum.write())) {
             if let Finding::InDoubt(found) | Finding::Committed(found) = look(world.quorum, &answers) {
