@@ -17,7 +17,7 @@ export const REVISION = `${GROUP}/revision`;
 export const RESTART_FIELDS = `${GROUP}/restart-fields`;
 
 /**
- * On a storage pod: identifies the configuration in its Secret, so that the kubelet refreshes the volume (plan/children/config-news.ts).
+ * On a storage pod: identifies the configuration in its Secret, so that the kubelet refreshes the volume (plan/children/config-refresh.ts).
  */
 export const CONFIG_NEWS = `${GROUP}/config-news`;
 

@@ -13,6 +13,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isConflict, isForbidden, isNotFound } from '../kube/errors.ts';
 import { applyObject, createObject, deleteObject, getObject, mergeObject } from '../kube/patch.ts';
 import { type Resource, resourceOf, resources } from '../kube/resources.ts';
+import { encodeData } from '../kube/secret-data.ts';
 import type { Action, PlannedEvent } from '../plan/actions.ts';
 import type { ObservedCluster } from '../plan/snapshot.ts';
 
@@ -136,8 +137,7 @@ function withHash(object: KubernetesObject): KubernetesObject {
 function encodeSecret(object: KubernetesObject): KubernetesObject {
   const { stringData, ...rest } = object as KubernetesObject & { stringData?: Readonly<Record<string, string>> };
   if (stringData === undefined) return object;
-  const data = Object.fromEntries(Object.entries(stringData).map(([key, value]) => [key, Buffer.from(value).toString('base64')]));
-  return { ...rest, data } as KubernetesObject;
+  return { ...rest, data: encodeData(stringData) } as KubernetesObject;
 }
 
 function childResource(kind: string): Resource {

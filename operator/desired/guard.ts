@@ -43,7 +43,7 @@ function guardOf(input: DesiredInput, group: SharingGroup, groupName: string | u
       spec: {
         replicas: members.length,
         selector: { matchLabels: labels },
-        // No surge, as every node has its guard already. One at a time, as a pending pod may be evicted whatever its budget says.
+        // No surge, because every node already has a guard. One at a time, because a pending pod can be evicted regardless of its budget.
         strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } },
         template: { metadata: { labels }, spec: guardPod(input, members) },
       },

@@ -55,7 +55,7 @@ export function readPeerTlsSettings(
   return isReadable(certificate) && isReadable(authority) ? { mode, name, certificate, key, authority } : undefined;
 }
 
-function isReadable(text: string): boolean {
+export function isReadable(text: string): boolean {
   try {
     return certificatesOf(text).length > 0;
   } catch {

@@ -5,11 +5,10 @@
  */
 
 import type { S3TlsConfig } from '../../node/config/schema.ts';
-import { certificatesOf } from '../../node/tls/peer-certificates.ts';
 import type { ServerCertificate } from '../../node/tls/server-certificate.ts';
 import { hashOf } from './hash.ts';
 import { CONFIG_MOUNT } from './names.ts';
-import { PEER_TLS_FILES } from './peer-tls.ts';
+import { isReadable, PEER_TLS_FILES } from './peer-tls.ts';
 
 export type S3TlsSettings = ServerCertificate & {
   readonly mode: S3TlsConfig['mode'];
@@ -54,14 +53,6 @@ export function readS3TlsSettings(table: Partial<S3TlsConfig>, files: Readonly<R
     ...(previous === undefined || !isReadable(previous) ? {} : { previous }),
     ...(authority === undefined || !isReadable(authority) ? {} : { authority }),
   };
-}
-
-function isReadable(text: string): boolean {
-  try {
-    return certificatesOf(text).length > 0;
-  } catch {
-    return false;
-  }
 }
 
 function fileNames({ certificate, key }: ServerCertificate): Record<keyof ServerCertificate, string> {

@@ -41,7 +41,7 @@ export const namespaceRules: readonly PolicyRule[] = [
     ['update'],
   ),
   rule('', ['secrets', 'services', 'serviceaccounts'], own),
-  // Only annotations are patched (plan/children/config-news.ts).
+  // Only annotations are patched (plan/children/config-refresh.ts).
   rule('', ['pods'], [...watch, 'patch', 'delete']),
   rule('', ['events'], ['list', 'create']),
   rule('apps', ['daemonsets', 'deployments'], own),

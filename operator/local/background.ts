@@ -29,11 +29,11 @@ export async function runInBackground(
   const [command = '', ...args] = options.command;
   const log = openSync(paths.supervisorLog, 'w+', 0o600);
   try {
-    // Fails here on a full disk, where the log could not say why the supervisor ended.
+    // Fails here on a full disk, where the log could not record why the supervisor exited.
     writeSync(log, Buffer.alloc(ROOM_BYTES), 0, ROOM_BYTES, 0);
     ftruncateSync(log);
     const child = spawn(command, args, { detached: true, stdio: ['pipe', log, log, 'ipc'] });
-    // If the child ended before it read its input, the log says why.
+    // If the child exited before it read its input, the log has the reason.
     child.stdin?.on('error', () => undefined);
     child.stdin?.end(options.input);
     const outcome = new Promise<number | 'ready'>((resolve) => {

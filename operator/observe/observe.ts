@@ -15,6 +15,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resourcePath, resources } from '../kube/resources.ts';
+import { decodeData } from '../kube/secret-data.ts';
 import {
   hasPods,
   type ObservedAnswer,
@@ -142,27 +143,23 @@ function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): Obse
     .map(({ metadata, data }) => ({
       name: metadata?.name ?? '',
       labels: metadata?.labels ?? {},
-      data: decode(data),
+      data: decodeData(data),
     }));
 }
 
 /**
- * The configuration of the nodes, as files by name; undefined if this resource has none. Read from the API server, as steps go on from it.
+ * The configuration of the nodes, as files by name; undefined if this resource has none. Not cached, because TLS changes resume from it.
  */
 async function observeConfigFiles(client: KubeClient, cluster: ObservedCluster): Promise<Readonly<Record<string, string>> | undefined> {
   const place = { namespace: cluster.namespace, name: configSecretName({ metadata: cluster }) };
   try {
     const secret = (await getObject(client, resources.secrets, place)) as V1Secret;
     const isOurs = secret.metadata?.ownerReferences?.some((owner) => owner.uid === cluster.uid) === true;
-    return isOurs ? decode(secret.data) : undefined;
+    return isOurs ? decodeData(secret.data) : undefined;
   } catch (error) {
     if (isNotFound(error)) return undefined;
     throw error;
   }
-}
-
-function decode(data: V1Secret['data']): Record<string, string> {
-  return Object.fromEntries(Object.entries(data ?? {}).map(([key, value]) => [key, Buffer.from(value, 'base64').toString('utf8')]));
 }
 
 function observeChildren(caches: NamespaceCaches, uid: string): ObservedChild[] {

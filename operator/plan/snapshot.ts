@@ -67,7 +67,7 @@ export type ObservedPod = {
   readonly unschedulableSinceMs?: number | undefined;
   /** What its container logged when it ended last; empty if it never did. */
   readonly terminationMessage: string;
-  /** The annotation that plan/children/config-news.ts wrote last; empty if there is none. */
+  /** The annotation that plan/children/config-refresh.ts wrote last; empty if there is none. */
   readonly configNews: string;
   /** Linux capabilities that its container adds. */
   readonly capabilities?: readonly string[];

@@ -6,7 +6,7 @@ import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
 import { type Finding, type Findings, no, writeConditions, yes } from './conditions.ts';
 import { summarizeProgress } from './health/healing.ts';
-import { describeMember, type MemberFacts } from './health/members.ts';
+import { describeMember, type ObservedMember } from './health/members.ts';
 import type { SetHealth } from './health/sets.ts';
 import type { ObservedCluster } from './snapshot.ts';
 
@@ -18,7 +18,7 @@ export type StatusInput = {
   readonly clusterId: string | undefined;
   readonly bootstrapped: boolean;
   readonly layout: LayoutStatus | undefined;
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly ObservedMember[];
   readonly sets: readonly SetHealth[];
   readonly candidates: NonNullable<ClusterStatus['candidates']>;
   readonly rollout: RolloutStatus | undefined;

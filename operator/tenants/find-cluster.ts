@@ -10,6 +10,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isNotFound } from '../kube/errors.ts';
 import { getObject } from '../kube/patch.ts';
 import { resources } from '../kube/resources.ts';
+import { decodeData } from '../kube/secret-data.ts';
 import { readAppliedSecrets } from '../observe/applied-config.ts';
 import type { Caches } from '../observe/caches.ts';
 import { adminTlsOf } from '../observe/pinned-connection.ts';
@@ -98,7 +99,7 @@ type Applied = ReturnType<typeof readAppliedSecrets>;
 
 function readApplied({ metadata }: OpenLakeCluster, secret: V1Secret | undefined): Applied {
   const isItsOwn = secret?.metadata?.ownerReferences?.some(({ uid }) => uid === metadata.uid) === true;
-  return isItsOwn ? readAppliedSecrets(decode(secret)) : undefined;
+  return isItsOwn ? readAppliedSecrets(decodeData(secret?.data)) : undefined;
 }
 
 /** A client for the S3 port; undefined while the nodes have no keys. */
@@ -133,9 +134,4 @@ export async function isAllowed({ spec, metadata }: OpenLakeCluster, namespace: 
     if (isNotFound(error)) return false;
     throw error;
   }
-}
-
-function decode(secret: V1Secret | undefined): Record<string, string> {
-  const entries = Object.entries(secret?.data ?? {});
-  return Object.fromEntries(entries.map(([key, value]) => [key, Buffer.from(value, 'base64').toString('utf8')]));
 }

@@ -22,8 +22,8 @@ const LEAST_FIRST_BYTES = 76 * MEBIBYTE;
 export type DiskShare = { readonly driveBytes: number; readonly note: string };
 
 /**
- * The share of each new drive in a data directory; undefined where all lie on other disks. Throws LocalError where there is too little
- * room.
+ * The share of each new drive in a data directory; undefined if all are on other disks. Throws LocalError if there is too little
+ * space.
  */
 export function shareDisk(root: string, folders: readonly string[]): DiskShare | undefined {
   const drives = folders.filter((folder) => isOnDiskOf(root, folder)).length;

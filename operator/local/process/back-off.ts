@@ -11,7 +11,7 @@ export function countFailure(failures: number, ranMs: number): number {
   return ranMs >= STEADY_MS ? 1 : failures + 1;
 }
 
-/** How long to wait after so many failures in a row: 1, 2, 4, ... 30 s. */
+/** How long to wait after this many consecutive failures: 1, 2, 4, ... 30 s. */
 export function restartDelayMs(failures: number): number {
   return Math.min(MAXIMUM_DELAY_MS, FIRST_DELAY_MS * 2 ** Math.max(0, failures - 1));
 }

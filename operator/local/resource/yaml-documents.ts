@@ -10,7 +10,7 @@ import { type Document, isAlias, isMap, isPair, isScalar, isSeq, Lexer, LineCoun
 const MAXIMUM_DEPTH = 64;
 /** Twice as many as the largest resource with its status has. */
 const MAXIMUM_TOKENS = 200_000;
-/** Each alias may stand for a part as deep as the whole text. */
+/** Each alias may expand to a node as deep as the entire document. */
 const MAXIMUM_ALIASES = 64;
 /** The token before a scalar. A scalar may begin with `*`, as an alias does. */
 const SCALAR_FOLLOWS = '\u001f';

@@ -5,7 +5,7 @@ import type { RolloutStatus } from '../../api/status.ts';
 import type { Children } from '../../desired/desired.ts';
 import type { Action } from '../actions.ts';
 import { isLost } from '../health/machine.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import type { ObservedChild } from '../snapshot.ts';
 
 /** Deletion order. Workload controllers go first, or they would replace the terminating pods. */
@@ -33,9 +33,9 @@ export function childActions(children: Children, observed: readonly ObservedChil
 export function heldTemplates(
   children: Children,
   observed: readonly ObservedChild[],
-  { members, rollout }: { readonly members: readonly MemberFacts[]; readonly rollout: RolloutStatus | undefined },
+  { members, rollout }: { readonly members: readonly ObservedMember[]; readonly rollout: RolloutStatus | undefined },
 ): ReadonlySet<KubernetesObject> {
-  const lacksPod = members.some((facts) => facts.pod === undefined && facts.member.reason === 'NoPod' && !isLost(facts));
+  const lacksPod = members.some(({ pod, member, node }) => pod === undefined && member.reason === 'NoPod' && !isLost({ node }));
   if (rollout?.blockedReason === undefined || lacksPod) return new Set();
   const isOlder = ({ metadata, spec }: V1DaemonSet): boolean => {
     const revision = observed.find(({ kind, name }) => kind === 'DaemonSet' && name === metadata?.name)?.revision;

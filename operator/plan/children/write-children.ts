@@ -5,7 +5,7 @@ import { sumOfHashes } from '../health/newest-config.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { identitySecret } from '../secrets/identity.ts';
 import { childActions, heldTemplates } from './children.ts';
-import { notifyKubelets } from './config-news.ts';
+import { notifyKubelets } from './config-refresh.ts';
 
 export function writeChildren(draft: Draft, { identity, members, layout, children }: PlacedCluster): void {
   const { snapshot, actions, status } = draft;

@@ -7,13 +7,16 @@
 import type { Coding } from '../../../node/layout/quorum.ts';
 import type { LayoutStatus } from '../../api/status.ts';
 import { isLost, whyLeaving } from './machine.ts';
-import type { MemberFacts } from './members.ts';
+import type { ObservedMember } from './members.ts';
 import type { SetHealth } from './sets.ts';
 
 /** Why all slots of a member count as unavailable; undefined if the member is available. */
-export function whyUnavailable(facts: MemberFacts, from: { readonly nowMs: number; readonly minReadySeconds: number }): string | undefined {
-  const { node, pod } = facts;
-  if (isLost(facts)) return node === undefined ? 'does not exist' : 'is not Ready';
+export function whyUnavailable(
+  observed: ObservedMember,
+  from: { readonly nowMs: number; readonly minReadySeconds: number },
+): string | undefined {
+  const { node, pod } = observed;
+  if (isLost(observed)) return node === undefined ? 'does not exist' : 'is not Ready';
   const leaving = whyLeaving(node);
   if (leaving !== undefined) return leaving;
   if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'has no ready storage pod';
@@ -39,7 +42,7 @@ export type Remainder = {
 
 /** Each set of the member, without the member. */
 export function setsWithout(
-  target: MemberFacts,
+  target: ObservedMember,
   from: {
     readonly layout: LayoutStatus;
     readonly sets: readonly SetHealth[];

@@ -8,7 +8,7 @@ import { progressOf } from './healing.ts';
 import { whyLeaving } from './machine.ts';
 import { describeRdma } from './rdma.ts';
 
-export type MemberFacts = {
+export type ObservedMember = {
   readonly member: MemberStatus;
   readonly pod: ObservedPod | undefined;
   readonly node: ObservedNode | undefined;
@@ -25,7 +25,7 @@ export type MemberFacts = {
 
 type MemberState = { readonly state: NonNullable<MemberStatus['state']>; readonly reason: Reason; readonly message: string };
 
-export function gatherMembers(members: readonly MemberStatus[], snapshot: Snapshot): MemberFacts[] {
+export function gatherMembers(members: readonly MemberStatus[], snapshot: Snapshot): ObservedMember[] {
   return members.map((member) => {
     // While a pod ends, its successor may be on the node already. The successor counts.
     const pods = snapshot.pods.filter((pod) => pod.nodeName === member.nodeName && pod.pool === member.pool);
@@ -62,10 +62,10 @@ function isServing({ state }: DriveView): boolean {
 }
 
 /** The member as the status shows it. */
-export function describeMember(facts: MemberFacts): MemberStatus {
-  const { id, pool, nodeName, address, zone } = facts.member;
-  const { state, reason, message } = memberState(facts);
-  const { pod, answer } = facts;
+export function describeMember(observed: ObservedMember): MemberStatus {
+  const { id, pool, nodeName, address, zone } = observed.member;
+  const { state, reason, message } = memberState(observed);
+  const { pod, answer } = observed;
   const progress = progressOf(answer?.heal);
   return {
     id,
@@ -95,7 +95,7 @@ function describeSilence({ ready, terminationMessage }: ObservedPod, answer: Obs
   return ready || terminationMessage === '' ? silence : `last terminated with: ${terminationMessage}; after the restart: ${silence}`;
 }
 
-function memberState({ member, pod, node, answer, refusal, drives, serving, healing }: MemberFacts): MemberState {
+function memberState({ member, pod, node, answer, refusal, drives, serving, healing }: ObservedMember): MemberState {
   // This comes first: what else is known of such a node is outdated, or follows from it.
   if (node?.ready === false) {
     const stillServing = answer?.info?.ready === true ? '; its storage pod is serving, but no Service routes to it' : '';

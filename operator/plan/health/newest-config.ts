@@ -4,7 +4,7 @@ import type { ConfigView } from '../../../node/admin/schemas.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import type { LaterPart } from '../../desired/config.ts';
 import { type Finding, no } from '../conditions.ts';
-import type { MemberFacts } from './members.ts';
+import type { ObservedMember } from './members.ts';
 
 /** What nodes report when they use the newest configuration. */
 export type NewestConfig = { readonly configHashes: ReadonlyMap<string, string>; readonly laterConfig: LaterPart };
@@ -19,7 +19,7 @@ export function usesNewest({ nodeName }: Pick<MemberStatus, 'nodeName'>, config:
 }
 
 /** Nodes that refuse the newest configuration, do not use it yet, or do not know all of its keys. */
-export function checkConfig(members: readonly MemberFacts[], newest: NewestConfig): Finding | undefined {
+export function checkConfig(members: readonly ObservedMember[], newest: NewestConfig): Finding | undefined {
   const refusals: string[] = [];
   const waiting: string[] = [];
   const older: string[] = [];

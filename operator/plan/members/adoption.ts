@@ -5,7 +5,7 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { identitySecretName } from '../../desired/names.ts';
 import { type Finding, no } from '../conditions.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import type { ObservedNode } from '../snapshot.ts';
 import { whyNotEligible } from './choose-members.ts';
 
@@ -13,7 +13,7 @@ import { whyNotEligible } from './choose-members.ts';
 const OWNER = /belongs to cluster ([0-9a-f]{32})/;
 
 /** What to do about drives with the data of another cluster; undefined if no node reports one. */
-export function checkDriveOwners(members: readonly MemberFacts[], clusterId: string): Finding | undefined {
+export function checkDriveOwners(members: readonly ObservedMember[], clusterId: string): Finding | undefined {
   const found = members.flatMap(({ member, pod, answer }) => {
     const words = [pod?.trouble ?? '', pod?.terminationMessage ?? '', ...(answer?.info?.drives ?? []).map((drive) => drive.reason)];
     // The last termination message stays, also after the cluster was adopted.

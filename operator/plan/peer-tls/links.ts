@@ -1,9 +1,9 @@
 /** Whether the links between nodes are encrypted, as the nodes report it. */
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
 import { type Finding, no, yes } from '../conditions.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 
-export function checkLinks(members: readonly MemberFacts[], applied: PeerTlsSettings | undefined): Finding {
+export function checkLinks(members: readonly ObservedMember[], applied: PeerTlsSettings | undefined): Finding {
   if (applied === undefined) return no('TlsDisabled', 'links between nodes are authenticated, but not encrypted');
   const views = members.flatMap(({ answer }) => (answer?.view?.peers === undefined ? [] : [answer.view]));
   if (views.length === 0) return { status: 'Unknown', reason: 'LinksNotEncrypted', message: 'no node reports its links' };

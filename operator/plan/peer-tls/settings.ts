@@ -16,7 +16,7 @@ import type { ConditionType } from '../../api/reasons.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import type { PeerTlsSpec } from '../../api/tls.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import { sumOfHashes } from '../health/newest-config.ts';
 import type { CertificatesPlan } from './certificates.ts';
 
@@ -30,7 +30,7 @@ export type PeerTlsInput = {
   readonly appliedHashes: ReadonlyMap<string, string> | undefined;
   /** No configuration was applied, and no node runs. */
   readonly isNew: boolean;
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly ObservedMember[];
   /** As the last pass wrote it. */
   readonly status: ClusterStatus;
 };
@@ -132,7 +132,7 @@ function whyNotInUse({ members, appliedHashes, status }: PeerTlsInput): string |
 }
 
 /** Why not every node is known to reach every other one over TLS. */
-function whyNotEncrypted(members: readonly MemberFacts[]): string | undefined {
+function whyNotEncrypted(members: readonly ObservedMember[]): string | undefined {
   const ids = members.map(({ member }) => member.id);
   const silent = members.filter(({ answer }) => answer?.view?.peers === undefined);
   if (silent.length > 0) return `no link status from ${nameMembers(silent)}`;
@@ -171,7 +171,7 @@ function byFingerprint(text: string): ReadonlyMap<string, string> {
   return new Map(certificatesOf(text).map((certificate) => [certificate.fingerprint256, certificate.toString().trimEnd()]));
 }
 
-function nameMembers(members: readonly MemberFacts[]): string {
+function nameMembers(members: readonly ObservedMember[]): string {
   return members.map(({ member }) => `member ${member.id} (${member.nodeName})`).join(', ');
 }
 

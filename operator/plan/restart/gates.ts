@@ -19,7 +19,7 @@ import { keepOf } from '../../api/update.ts';
 import { neededSlots } from '../../desired/sharing.ts';
 import { type Remainder, setsWithout, whyUnavailable } from '../health/availability.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
 
 export type GateInput = {
@@ -32,7 +32,7 @@ export type GateInput = {
   readonly approved: boolean;
   readonly layout: LayoutStatus;
   readonly sets: readonly SetHealth[];
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly ObservedMember[];
   /** The member that was restarted last. */
   readonly previous: Previous | undefined;
 };
@@ -50,7 +50,7 @@ export type GateResult = { readonly allowed: true } | { readonly allowed: false;
 /** With what stays of the member's sets when it goes. */
 type SetsInput = GateInput & { readonly remainders: readonly Remainder[] };
 
-type Gate = (target: MemberFacts, input: SetsInput) => GateResult;
+type Gate = (target: ObservedMember, input: SetsInput) => GateResult;
 
 /** Above the Lease's period (2 s), below the time in which another could have taken it. */
 const MAXIMUM_LEASE_AGE_MS = 5_000;
@@ -59,13 +59,13 @@ const open: GateResult = { allowed: true };
 const shut = (reason: Reason, message: string): GateResult => ({ allowed: false, reason, message });
 
 /** The first gate that is shut, or open. */
-export function mayRestart(target: MemberFacts, input: GateInput): GateResult {
+export function mayRestart(target: ObservedMember, input: GateInput): GateResult {
   const gates: readonly Gate[] = target.pod?.running === false ? [mayAct] : [mayAct, agreement, previousBack, spareShards, quorum];
   const { nowMs, update } = input;
   const unavailable = new Map<number, string>();
-  for (const facts of input.members) {
-    const why = whyUnavailable(facts, { nowMs, minReadySeconds: update.minReadySeconds });
-    if (why !== undefined) unavailable.set(facts.member.id, why);
+  for (const observed of input.members) {
+    const why = whyUnavailable(observed, { nowMs, minReadySeconds: update.minReadySeconds });
+    if (why !== undefined) unavailable.set(observed.member.id, why);
   }
   const withSets = { ...input, remainders: setsWithout(target, { ...input, unavailable }) };
   for (const gate of gates) {
@@ -75,7 +75,7 @@ export function mayRestart(target: MemberFacts, input: GateInput): GateResult {
   return open;
 }
 
-function mayAct(_target: MemberFacts, input: GateInput): GateResult {
+function mayAct(_target: ObservedMember, input: GateInput): GateResult {
   if (input.paused) return shut('RolloutPaused', 'spec.paused is true');
   if (input.deleting) return shut('RolloutPaused', 'the resource is being deleted');
   if (input.leaseAgeMs > MAXIMUM_LEASE_AGE_MS)
@@ -83,27 +83,27 @@ function mayAct(_target: MemberFacts, input: GateInput): GateResult {
   return open;
 }
 
-function agreement(_target: MemberFacts, input: SetsInput): GateResult {
+function agreement(_target: ObservedMember, input: SetsInput): GateResult {
   const unknown = input.remainders.find(({ health }) => health === undefined || health.state === 'Unknown');
   if (unknown === undefined) return open;
   return shut('ViewsDisagree', 'no node was queried');
 }
 
-function previousBack(target: MemberFacts, input: GateInput): GateResult {
+function previousBack(target: ObservedMember, input: GateInput): GateResult {
   const { previous } = input;
-  const facts = input.members.find(({ member }) => member.id === previous?.id);
-  if (previous === undefined || facts === undefined || facts.member.id === target.member.id) return open;
-  const why = whyNotBack(facts, { ...input, previous });
-  return why === undefined ? open : shut('PreviousNotBack', `member ${previous.id} (${facts.member.nodeName}) ${why}`);
+  const observed = input.members.find(({ member }) => member.id === previous?.id);
+  if (previous === undefined || observed === undefined || observed.member.id === target.member.id) return open;
+  const why = whyNotBack(observed, { ...input, previous });
+  return why === undefined ? open : shut('PreviousNotBack', `member ${previous.id} (${observed.member.nodeName}) ${why}`);
 }
 
 /** Why a restarted member is not back yet; undefined once it serves as before, or if its machine is lost or being drained. */
 export function whyNotBack(
-  facts: MemberFacts,
+  observed: ObservedMember,
   from: { readonly nowMs: number; readonly update: ClusterSpec['update']; readonly previous: Previous },
 ): string | undefined {
-  const { pod, serving, drives } = facts;
-  if (isLost(facts) || whyLeaving(facts.node) !== undefined) return undefined;
+  const { pod, serving, drives } = observed;
+  if (isLost(observed) || whyLeaving(observed.node) !== undefined) return undefined;
   if (pod === undefined || pod.deletedAtMs !== undefined || !pod.ready) return 'is not ready';
   if (serving === undefined || serving < (from.previous.drives ?? drives)) return 'is not serving with all its drives yet';
   const neededMs = from.update.minReadySeconds * 1000 * (from.previous.isFirst ? 2 : 1);
@@ -112,7 +112,7 @@ export function whyNotBack(
 }
 
 /** An approved rollout passes where the layout itself can't spare a node, and only while nothing else is unavailable. */
-function quorum(target: MemberFacts, input: SetsInput): GateResult {
+function quorum(target: ObservedMember, input: SetsInput): GateResult {
   for (const { id, coding, size, own, left, missing } of input.remainders) {
     const needed = neededSlots(coding, keepOf(input.update));
     if (left >= needed) continue;
@@ -126,7 +126,7 @@ function quorum(target: MemberFacts, input: SetsInput): GateResult {
 }
 
 /** Until all slots of a set are known to lack nothing, any version may be one that only W slots hold. */
-function spareShards(target: MemberFacts, input: SetsInput): GateResult {
+function spareShards(target: ObservedMember, input: SetsInput): GateResult {
   for (const { id, health, coding, own, size, missing } of input.remainders) {
     const fewest = health?.minShards ?? 0;
     const takes = health === undefined ? own : (health.serving[target.member.id] ?? 0);

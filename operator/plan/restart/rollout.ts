@@ -14,7 +14,7 @@ import { hashOf } from '../../desired/hash.ts';
 import { changedFields, type LastTemplate } from '../../desired/revision.ts';
 import type { RdmaDevices } from '../health/devices.ts';
 import { isLost, whyLeaving } from '../health/machine.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
 import type { ObservedPod } from '../snapshot.ts';
 import { type GateInput, mayRestart, type Previous, whyNotBack } from './gates.ts';
@@ -29,7 +29,7 @@ export type RolloutInput = {
   readonly approval: string | undefined;
   readonly layout: LayoutStatus;
   readonly sets: readonly SetHealth[];
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly ObservedMember[];
   /** What pods should run with, by pool. */
   readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities'>>>;
   /** What the DaemonSets on the API server make pods with, by pool. */
@@ -55,12 +55,12 @@ export type RolloutPlan = {
 /** The next step of the rollout. */
 export function planRollout(input: RolloutInput): RolloutPlan {
   const { recorded, members } = input;
-  const stale = members.filter((facts) => !isLost(facts) && isStale(facts, input));
+  const stale = members.filter((observed) => !isLost(observed) && isStale(observed, input));
   if (stale.length === 0 && recorded === undefined) return { rollout: undefined, restart: undefined, stuck: undefined, active: false };
 
   const base = startOrContinue(stale, input);
   const previous = previousOf(base);
-  const current = members.find((facts) => facts.member.id === previous?.id);
+  const current = members.find((observed) => observed.member.id === previous?.id);
   const isRestarting =
     previous !== undefined &&
     current !== undefined &&
@@ -86,7 +86,7 @@ export function planRollout(input: RolloutInput): RolloutPlan {
 }
 
 /** Whether a pod is of an older template, cannot get a device or a capability, or read a configuration with keys that wait for a restart. */
-function isStale({ member, pod, answer }: MemberFacts, input: RolloutInput): boolean {
+function isStale({ member, pod, answer }: ObservedMember, input: RolloutInput): boolean {
   if (pod === undefined || pod.deletedAtMs !== undefined) return false;
   if (pod.revision !== input.templates[member.pool]?.revision) return true;
   if (input.devices?.waiting.includes(pod.name) === true || failsWithNeedlessCapability(pod, input)) return true;
@@ -108,12 +108,12 @@ function failsWithNeedlessCapability(pod: ObservedPod, { templates }: RolloutInp
 /**
  * Keys that wait for a restart. Limits and log settings may differ with each release of the operator, and can wait for the next restart.
  */
-function keysOf(answer: MemberFacts['answer']): string[] {
+function keysOf(answer: ObservedMember['answer']): string[] {
   return (answer?.config?.restartKeys ?? []).filter((key) => !/^(limits|log)\b/.test(key));
 }
 
 /** Names of the changed fields that cause the restart. A pod from operator 0.1.0 does not record its fields; its template may. */
-function causeOf(stale: readonly MemberFacts[], { templates, lastTemplates }: RolloutInput): string {
+function causeOf(stale: readonly ObservedMember[], { templates, lastTemplates }: RolloutInput): string {
   const names = stale.flatMap(({ member, pod, answer }) => {
     const last = lastTemplates.get(member.pool);
     const before = pod?.restartFields || (last?.revision === pod?.revision ? last?.fields : undefined);
@@ -128,7 +128,7 @@ function previousOf({ current, first, currentDrives }: RolloutStatus): Previous 
 }
 
 /** The rollout with the member that is restarted next. */
-function markCurrent(target: MemberFacts, from: { readonly base: RolloutStatus; readonly nowMs: number }): RolloutStatus {
+function markCurrent(target: ObservedMember, from: { readonly base: RolloutStatus; readonly nowMs: number }): RolloutStatus {
   const { currentDrives: _drives, ...base } = from.base;
   const { member, serving } = target;
   return {
@@ -141,7 +141,7 @@ function markCurrent(target: MemberFacts, from: { readonly base: RolloutStatus; 
 }
 
 /** The recorded rollout continues while the templates are unchanged. A new one still waits for the member that is restarting. */
-function startOrContinue(stale: readonly MemberFacts[], input: RolloutInput): RolloutStatus {
+function startOrContinue(stale: readonly ObservedMember[], input: RolloutInput): RolloutStatus {
   const { recorded } = input;
   const goal = hashOf(Object.fromEntries(Object.entries(input.templates).map(([pool, { revision }]) => [pool, revision]))).slice(0, 12);
   const isSame = recorded !== undefined && (stale.length === 0 || recorded.id === goal);
@@ -159,7 +159,7 @@ function startOrContinue(stale: readonly MemberFacts[], input: RolloutInput): Ro
   }
   const { blockedReason: _reason, blockedMessage: _message, first, ...others } = recorded;
   // If the canary's machine is lost, the next member takes its place.
-  const isFirstLost = input.members.some((facts) => facts.member.id === first && isLost(facts));
+  const isFirstLost = input.members.some((observed) => observed.member.id === first && isLost(observed));
   const rest = first === undefined || isFirstLost ? others : { ...others, first };
   return { ...rest, total: Math.max(rest.total, stale.length), done: Math.max(0, Math.max(rest.total, stale.length) - stale.length) };
 }
@@ -170,7 +170,7 @@ function finish(rollout: RolloutStatus): RolloutStatus {
 }
 
 /** Pods that are not running go first, at no cost to availability. Nodes that are being drained go last: a restart may hang there. */
-function rank({ pod, node }: MemberFacts): number {
+function rank({ pod, node }: ObservedMember): number {
   if (pod?.running === false) return 0;
   if (whyLeaving(node) !== undefined) return 3;
   return pod?.ready === false ? 1 : 2;
@@ -182,7 +182,7 @@ type RolloutContext = { readonly base: RolloutStatus; readonly previous: Previou
 
 /** The first member that may go now, as a gate may hold back one and not the others. If none may, the first one and what it waits for. */
 function findNext(
-  stale: readonly MemberFacts[],
+  stale: readonly ObservedMember[],
   context: RolloutContext,
 ): { readonly target?: WithPod; readonly blocked?: Blocked | undefined } {
   const order = stale.filter(hasPod).toSorted((left, right) => rank(left) - rank(right) || right.member.id - left.member.id);
@@ -195,13 +195,13 @@ function findNext(
   return first;
 }
 
-type WithPod = MemberFacts & { readonly pod: ObservedPod };
+type WithPod = ObservedMember & { readonly pod: ObservedPod };
 
-function hasPod(facts: MemberFacts): facts is WithPod {
-  return facts.pod !== undefined;
+function hasPod(observed: ObservedMember): observed is WithPod {
+  return observed.pod !== undefined;
 }
 
-function whyBlocked(target: MemberFacts, { base, previous, input }: RolloutContext): Blocked | undefined {
+function whyBlocked(target: ObservedMember, { base, previous, input }: RolloutContext): Blocked | undefined {
   const approved = input.approval === base.id;
   if (input.update.type === 'OnApproval' && !approved && target.pod?.running !== false) {
     return { reason: 'WaitingForApproval', message: `waiting for annotation openlake.dev/approve-rollout=${base.id}` };
@@ -212,11 +212,11 @@ function whyBlocked(target: MemberFacts, { base, previous, input }: RolloutConte
   return result.allowed ? undefined : result;
 }
 
-function whyOverdue(facts: MemberFacts, input: RolloutInput): string | undefined {
+function whyOverdue(observed: ObservedMember, input: RolloutInput): string | undefined {
   const since = Date.parse(input.recorded?.currentSince ?? '');
   const waitedMs = input.nowMs - since;
   if (!(waitedMs > input.update.progressDeadlineSeconds * 1000)) return undefined;
-  const { id, nodeName } = facts.member;
-  const trouble = facts.pod?.trouble ?? '';
+  const { id, nodeName } = observed.member;
+  const trouble = observed.pod?.trouble ?? '';
   return `member ${id} (${nodeName}) is not ready ${Math.round(input.update.progressDeadlineSeconds)} s after its restart${trouble === '' ? '' : `: ${trouble}`}`;
 }

@@ -8,7 +8,7 @@ import { type MasterKey, masterKeysOf, writeMasterKey } from '../../../node/conf
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { no, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import { planStoredKeys } from './master-keys.ts';
 
 /** The master keys for the nodes' configuration; undefined until an administrator restores a lost one. */
@@ -54,7 +54,7 @@ type Order = { readonly keys: readonly MasterKey[]; readonly waitsFor?: string }
 /** The keys in the order in which nodes get them now: the first one is for new objects. */
 export function orderKeys(
   keys: readonly MasterKey[],
-  from: { readonly applied: readonly MasterKey[]; readonly wanted: string | undefined; readonly members: readonly MemberFacts[] },
+  from: { readonly applied: readonly MasterKey[]; readonly wanted: string | undefined; readonly members: readonly ObservedMember[] },
 ): Order {
   const { applied, wanted } = from;
   const running = from.members.filter(({ pod }) => pod?.running === true);

@@ -47,7 +47,7 @@ export async function writeGrants(
 ): Promise<readonly string[]> {
   const UserName = user.name;
   const refused: string[] = [];
-  // What is taken away goes first.
+  // Revocations are applied first.
   for (const PolicyName of await listPolicies(storage, UserName)) {
     const isWanted = user.grants.some(({ name }) => name === PolicyName);
     if (PolicyName.startsWith(RESOURCE_POLICY_PREFIX) && !isWanted) await removePolicy(storage, { UserName, PolicyName });

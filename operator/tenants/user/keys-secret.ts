@@ -16,6 +16,7 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isNotFound } from '../../kube/errors.ts';
 import { applyObject, createObject, getObject, mergeObject } from '../../kube/patch.ts';
 import { resources } from '../../kube/resources.ts';
+import { decodeData, encodeData } from '../../kube/secret-data.ts';
 
 /** Hash of the access key ID and secret key, to detect edits of the Secret. */
 const KEYS_HASH = `${GROUP}/keys-hash`;
@@ -49,9 +50,7 @@ export async function readKeysSecret(client: KubeClient, place: SecretPlace): Pr
   }
   const { metadata } = secret;
   if (metadata?.ownerReferences?.some(({ uid }) => uid === place.owner.uid) !== true) return { kind: 'taken' };
-  const data = Object.fromEntries(
-    Object.entries(secret.data ?? {}).map(([key, value]) => [key, Buffer.from(value, 'base64').toString('utf8')]),
-  );
+  const data = decodeData(secret.data);
   const { AWS_ACCESS_KEY_ID: accessKeyId = '', AWS_SECRET_ACCESS_KEY: secretKey = '' } = data;
   const isIntact = metadata.annotations?.[KEYS_HASH] === hashOf([accessKeyId, secretKey]);
   const rotation = metadata.annotations?.[ROTATION] ?? '';
@@ -99,7 +98,7 @@ export async function writeKeysSecret(
       ownerReferences: [owner],
     },
     type: 'Opaque',
-    data: Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value).toString('base64')])),
+    data: encodeData(data),
   };
   await (seen.kind === 'absent' ? createObject(client, secret) : applyObject(client, secret));
   // What was there when the Secret was created is not taken back by leaving it out.

@@ -9,7 +9,7 @@ export type NamespaceUser = {
   readonly hasActiveKeys: boolean;
 };
 
-/** With `BucketName`, only those with permissions on that bucket. Undefined if the nodes are too old to tell. */
+/** With `BucketName`, only those with permissions on that bucket. Undefined if the nodes do not support this call. */
 export async function listNamespaceUsers(
   storage: StorageClient,
   filter: { readonly BucketName?: string } = {},

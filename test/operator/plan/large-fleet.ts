@@ -3,7 +3,7 @@ import type { LayoutStatus, MemberStatus, RolloutStatus } from '../../../operato
 import { desiredChildren } from '../../../operator/desired/desired.ts';
 import type { Guard } from '../../../operator/desired/guard.ts';
 import { desiredLayout } from '../../../operator/desired/layout.ts';
-import { gatherMembers, type MemberFacts } from '../../../operator/plan/health/members.ts';
+import { gatherMembers, type ObservedMember } from '../../../operator/plan/health/members.ts';
 import { mergeSetViews } from '../../../operator/plan/health/sets.ts';
 import { planRollout, type RolloutPlan } from '../../../operator/plan/restart/rollout.ts';
 import type { ObservedNode, ObservedPod } from '../../../operator/plan/snapshot.ts';
@@ -132,7 +132,7 @@ export class LargeFleet {
     const status = { observedGeneration: 1, members: [...this.#members], layout: this.layout };
     const answers = answersOf(status, { away: silent, healing: this.healing, nowMs: this.#nowMs });
     const snapshot = { ...freshSnapshot(), nowMs: this.#nowMs, nodes: this.#nodes, pods: this.#pods, answers };
-    const members: readonly MemberFacts[] = gatherMembers(this.#members, snapshot);
+    const members: readonly ObservedMember[] = gatherMembers(this.#members, snapshot);
     const views = [...answers.values()].flatMap(({ view }) => (view === undefined ? [] : [view]));
     return planRollout({
       nowMs: this.#nowMs,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DriveView } from '../../../../node/admin/schemas.ts';
-import { describeMember, type MemberFacts } from '../../../../operator/plan/health/members.ts';
+import { describeMember, type ObservedMember } from '../../../../operator/plan/health/members.ts';
 import { checkConfig } from '../../../../operator/plan/health/newest-config.ts';
 import type { ObservedNode, ObservedPod } from '../../../../operator/plan/snapshot.ts';
 import { sampleNodes, samplePod } from '../../sample-snapshot.ts';
@@ -55,7 +55,7 @@ const refused = { info: undefined, config: undefined, view: undefined, error: 'c
 
 /** A member that does not answer. */
 function silent(pod: ObservedPod | undefined, more: { readonly node?: ObservedNode; readonly refusal?: string } = {}): unknown[] {
-  const facts = {
+  const observed = {
     member,
     pod,
     node: more.node ?? ready,
@@ -65,7 +65,7 @@ function silent(pod: ObservedPod | undefined, more: { readonly node?: ObservedNo
     serving: undefined,
     healing: [],
   };
-  const { state, reason, message } = describeMember(facts);
+  const { state, reason, message } = describeMember(observed);
   return [state, reason, message];
 }
 
@@ -98,7 +98,7 @@ test('older nodes are reported for keys that the resource asks for, not for the 
   const newest = { configHashes: new Map([[member.nodeName, 'a']]), laterConfig: { keys: [], hash: 'b' } };
   const reasonFor = (...ignored: readonly string[]): string | undefined => {
     const config = { hash: 'a', refusal: '', later: { hash: 'b', ignored } };
-    return checkConfig([{ member, answer: { config } } as unknown as MemberFacts], newest)?.reason;
+    return checkConfig([{ member, answer: { config } } as unknown as ObservedMember], newest)?.reason;
   };
   assert.equal(reasonFor('log.access_log_namespace'), undefined);
   assert.equal(reasonFor('log.access_log_namespace', 'network.rdma_client_networks'), 'ConfigNotUnderstood');

@@ -14,7 +14,7 @@ import type { PeerTlsSpec } from '../../../../operator/api/tls.ts';
 import { hashOf } from '../../../../operator/desired/hash.ts';
 import type { PeerTlsSettings } from '../../../../operator/desired/peer-tls.ts';
 import { yes } from '../../../../operator/plan/conditions.ts';
-import type { MemberFacts } from '../../../../operator/plan/health/members.ts';
+import type { ObservedMember } from '../../../../operator/plan/health/members.ts';
 import { sumOfHashes } from '../../../../operator/plan/health/newest-config.ts';
 import { checkLinks } from '../../../../operator/plan/peer-tls/links.ts';
 import { type PeerTlsPlan, planPeerTls } from '../../../../operator/plan/peer-tls/settings.ts';
@@ -78,8 +78,8 @@ class World {
     if (crash) return plan;
     const hashes = this.#hashes(this.applied);
     const isInUse = members.every(({ answer }, index) => answer?.config === undefined || answer.config.hash === hashes[index]);
-    const facts = [isInUse, checkLinks(members, plan.settings).status === true];
-    this.#conditions = facts.map((condition, index) => {
+    const observed = [isInUse, checkLinks(members, plan.settings).status === true];
+    this.#conditions = observed.map((condition, index) => {
       const before = this.#conditions[index];
       return before?.condition === condition ? before : { condition, sinceMs: nowMs };
     });
@@ -127,7 +127,7 @@ class World {
     return Array.from({ length: NODES }, (_, node) => hashOf([node, settings]));
   }
 
-  #members(): MemberFacts[] {
+  #members(): ObservedMember[] {
     return this.used.map((settings, id) => {
       const nodeName = `node-${id}`;
       const member = { id, pool: 'p0', nodeName, address: `10.0.0.${id + 1}`, zone: '' };

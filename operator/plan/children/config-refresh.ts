@@ -8,7 +8,7 @@ import { CONFIG_NEWS } from '../../api/annotations.ts';
 import { hashOf } from '../../desired/hash.ts';
 import type { Action } from '../actions.ts';
 import { isLost } from '../health/machine.ts';
-import type { MemberFacts } from '../health/members.ts';
+import type { ObservedMember } from '../health/members.ts';
 import { type NewestConfig, usesNewest } from '../health/newest-config.ts';
 
 /** A kubelet may see the changed pod before the changed Secret. So the annotation changes a second time after this time. */
@@ -17,11 +17,14 @@ const AGAIN = 'again';
 const HASH_LENGTH = 16;
 
 /** One action for each running pod whose node does not use the newest configuration yet, and whose kubelet may not know of it. */
-export function notifyKubelets(members: readonly MemberFacts[], from: { readonly nowMs: number; readonly newest: NewestConfig }): Action[] {
-  return members.flatMap((facts): Action[] => {
-    const { member, pod, answer } = facts;
+export function notifyKubelets(
+  members: readonly ObservedMember[],
+  from: { readonly nowMs: number; readonly newest: NewestConfig },
+): Action[] {
+  return members.flatMap((observed): Action[] => {
+    const { member, pod, answer } = observed;
     const { configHashes, laterConfig } = from.newest;
-    if (pod === undefined || pod.deletedAtMs !== undefined || isLost(facts)) return [];
+    if (pod === undefined || pod.deletedAtMs !== undefined || isLost(observed)) return [];
     if (answer?.config === undefined || usesNewest(member, answer.config, from.newest)) return [];
     const name = hashOf([configHashes.get(member.nodeName), laterConfig.hash]).slice(0, HASH_LENGTH);
     const news = nextNews(pod.configNews, { name, nowMs: from.nowMs });
