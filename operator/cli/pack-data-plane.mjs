@@ -19,4 +19,4 @@ rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 copyFileSync(join(root, 'native', 'openlake.node'), file);
 // Debug information is four fifths of the file. If `strip` is missing, the package is just larger.
-spawnSync('strip', ['--strip-debug', file], { stdio: 'inherit' });
+spawnSync('strip', ['-S', file], { stdio: 'inherit' });

@@ -57,6 +57,7 @@ Also validates and prints the buckets and users in the file, and lists the docum
       cluster,
       names,
       addresses: state?.members.map((member) => member.address) ?? names.map((_, index) => `127.0.0.${index + 1}`),
+      portOffsets: state?.portOffsets,
       secrets: { ...hiddenSecrets(cluster), ...(state === undefined ? {} : { clusterId: state.clusterId }) },
       recorded: { bootstrapped: state?.bootstrapped ?? false, members: state?.members ?? [], layout: state?.layout },
     });

@@ -44,6 +44,14 @@ export type ClusterSecrets = {
   readonly s3Tls?: S3TlsSettings | undefined;
 };
 
+/** Added to the ports of nodes that share an address, by node name. Only `openlake up` needs them, on macOS. */
+export type PortOffsets = Readonly<Record<string, number>>;
+
+/** The ports of one node. */
+export function portsOf(network: ClusterSpec['network'], offset = 0): Pick<ClusterSpec['network'], 's3Port' | 'peerPort' | 'adminPort'> {
+  return { s3Port: network.s3Port + offset, peerPort: network.peerPort + offset, adminPort: network.adminPort + offset };
+}
+
 /** What the children of a cluster are made from. */
 export type DesiredInput = {
   readonly cluster: OpenLakeCluster;
@@ -61,6 +69,7 @@ export type DesiredInput = {
   readonly platform?: Platform | undefined;
   /** Of the pools that have pods already. */
   readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
+  readonly portOffsets?: PortOffsets | undefined;
 };
 
 export type RenderedConfigs = {
@@ -107,7 +116,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
   const { spec, metadata } = input.cluster;
   const pool = spec.pools.find((candidate) => candidate.name === member.pool);
   if (pool === undefined) throw new Error(`Cannot configure node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
-  const { s3Port, peerPort, adminPort } = spec.network;
+  const { s3Port, peerPort, adminPort } = portsOf(spec.network, input.portOffsets?.[member.nodeName]);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
     layout: { epoch: input.layout.epoch, hash: input.layout.hash },
@@ -124,7 +133,10 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     ...encryptionTable(input.secrets),
     credentials: input.secrets.credentials.map(({ accessKey, secretKey }) => ({ access_key: accessKey, secret_key: secretKey })),
     drives: driveConfigs(pool),
-    nodes: input.members.map(({ id, address }) => ({ id, address, s3_port: s3Port, peer_port: peerPort, admin_port: adminPort })),
+    nodes: input.members.map(({ id, address, nodeName }) => {
+      const ports = portsOf(spec.network, input.portOffsets?.[nodeName]);
+      return { id, address, s3_port: ports.s3Port, peer_port: ports.peerPort, admin_port: ports.adminPort };
+    }),
     sets: decodeSets(input.layout).map((set) => ({ ...set, slots: [...set.slots] })),
     io: {
       engine: lower(spec.io.engine),

@@ -1,18 +1,21 @@
 /**
- * Finds loopback addresses for the nodes: the first block of neighbouring addresses 127.0.0.x on which all ports are free.
+ * Reserves loopback addresses for the nodes: the first block of consecutive addresses 127.0.0.x on which all ports are free. macOS has
+ * only 127.0.0.1, so there each node gets an offset for its ports instead.
  *
- * The supervisor listens on a port of its own on every address, as long as it runs. So two clusters that start at the same moment never
- * get the same addresses. It takes orders on that port too.
+ * While it runs, the supervisor holds a control port at each node's address. So two clusters that start concurrently never get the same
+ * addresses.
  */
 import { createServer, type Server } from 'node:http';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 
+/** Where a node listens: its address, and what is added to each port of the resource. */
+export type Placement = { readonly address: string; readonly portOffset: number };
+
 export type Reservation = {
-  readonly addresses: readonly string[];
-  readonly controlPort: number;
-  /** One on each address. */
+  readonly placements: readonly Placement[];
+  /** One for each node. */
   readonly servers: readonly Server[];
 };
 
@@ -31,59 +34,53 @@ export function controlPort(network: Ports): number {
   return highest < 65535 ? highest + 1 : Math.min(network.s3Port, network.peerPort, network.adminPort) - 1;
 }
 
-/** Reserves `count` neighbouring addresses, those in `preferred` if they are free. Throws if there are none. */
+/** Reserves a block for `count` nodes, `preferred` if it is free. Throws if there is none. */
 export async function reserveAddresses(
   count: number,
-  options: { readonly network: Ports; readonly preferred: readonly string[] },
+  { network, preferred }: { readonly network: Ports; readonly preferred: readonly Placement[] },
 ): Promise<Reservation> {
-  const { s3Port, peerPort, adminPort } = options.network;
-  const ports = { control: controlPort(options.network), others: [s3Port, peerPort, adminPort] };
-  const reserved = (addresses: readonly string[], servers: readonly Server[]): Reservation => ({
-    addresses,
-    controlPort: ports.control,
-    servers,
-  });
-  if (options.preferred.length === count) {
-    const block = await tryBlock(options.preferred, ports);
-    if (block.kind === 'ok') return reserved(options.preferred, block.servers);
+  const ports = { control: controlPort(network), others: [network.s3Port, network.peerPort, network.adminPort] };
+  // Ports that are distinct modulo the step never collide between nodes.
+  let step = 10;
+  while (new Set([ports.control, ...ports.others].map((port) => port % step)).size < new Set(ports.others).size + 1) step += 1;
+  if (preferred.length === count && preferred.every(({ portOffset }) => portOffset % step === 0)) {
+    const block = await tryBlock(preferred, ports);
+    if ('servers' in block) return block;
   }
-  // Two clusters that start at the same moment may both find no block. After a pause of random length one of them is alone.
+  const hasRange = (await firstTaken(`127.0.0.${LAST}`, [0])) === undefined;
+  const placement = (x: number): Placement =>
+    hasRange ? { address: `127.0.0.${x}`, portOffset: 0 } : { address: '127.0.0.1', portOffset: (x - 1) * step };
+  // Two clusters that start concurrently may block each other. A pause of random length separates them.
   let reason = '';
   for (let round = 0; round < ROUNDS; round += 1) {
     for (let first = 1; first + count - 1 <= LAST; ) {
-      const addresses = Array.from({ length: count }, (_, index) => `127.0.0.${first + index}`);
-      const block = await tryBlock(addresses, ports);
-      if (block.kind === 'ok') return reserved(addresses, block.servers);
+      const placements = Array.from({ length: count }, (_, index) => placement(first + index));
+      const block = await tryBlock(placements, ports);
+      if ('servers' in block) return block;
       reason = block.reason;
       first += block.index + 1;
     }
     await sleep(Math.random() * PAUSE_MS);
   }
-  throw new Error(
-    `Cannot find ${count} neighbouring addresses 127.0.0.x with ports ${ports.others.join(', ')} and ${ports.control} free (last tried: ${reason})`,
-  );
+  const wanted = hasRange ? 'consecutive addresses 127.0.0.x' : `port offsets in steps of ${step} on 127.0.0.1`;
+  throw new Error(`Cannot find ${count} ${wanted} with ports ${ports.others.join(', ')} and ${ports.control} free (last tried: ${reason})`);
 }
 
-type Block =
-  | { readonly kind: 'ok'; readonly servers: readonly Server[] }
-  | { readonly kind: 'taken'; readonly index: number; readonly reason: string };
-
 async function tryBlock(
-  addresses: readonly string[],
+  placements: readonly Placement[],
   ports: { readonly control: number; readonly others: readonly number[] },
-): Promise<Block> {
+): Promise<Reservation | { readonly index: number; readonly reason: string }> {
   const servers: Server[] = [];
-  for (const [index, address] of addresses.entries()) {
+  for (const [index, { address, portOffset }] of placements.entries()) {
     const server = createServer();
-    const reason = (await listen(server, address, ports.control)) ?? (await firstTaken(address, ports.others));
-    if (reason === undefined) {
-      servers.push(server);
-      continue;
-    }
-    for (const held of [...servers, server]) held.close();
-    return { kind: 'taken', index, reason };
+    servers.push(server);
+    const others = ports.others.map((port) => port + portOffset);
+    const reason = (await listen(server, address, ports.control + portOffset)) ?? (await firstTaken(address, others));
+    if (reason === undefined) continue;
+    for (const held of servers) held.close();
+    return { index, reason };
   }
-  return { kind: 'ok', servers };
+  return { placements, servers };
 }
 
 async function firstTaken(address: string, ports: readonly number[]): Promise<string | undefined> {
@@ -98,6 +95,7 @@ async function firstTaken(address: string, ports: readonly number[]): Promise<st
 
 /** Why the server can't listen; undefined if it does. */
 function listen(server: net.Server, host: string, port: number): Promise<string | undefined> {
+  if (port > 65535) return Promise.resolve(`port ${port} is out of range`);
   return new Promise((resolve) => {
     server.once('error', (error) => resolve(error.message));
     server.listen({ host, port, exclusive: true }, () => resolve(undefined));

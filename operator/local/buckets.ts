@@ -20,16 +20,17 @@ export async function makeBuckets(
     readonly cluster: OpenLakeCluster;
     readonly secrets: ClusterSecrets;
     readonly nodes: readonly string[];
+    readonly port: number;
     readonly endpoint: string;
     readonly tls: AdminTls | undefined;
     readonly print: (line: string) => void;
   },
 ): Promise<void> {
-  const { cluster, secrets, nodes, endpoint, tls, print } = place;
-  const { region, network } = cluster.spec;
+  const { cluster, secrets, nodes, port, endpoint, tls, print } = place;
+  const { region } = cluster.spec;
   const [keys] = secrets.credentials;
   if (keys === undefined) return;
-  const storage = createStorageClient({ nodes, port: network.s3Port, signer: { ...keys, region }, tls, nowMs: Date.now });
+  const storage = createStorageClient({ nodes, port, signer: { ...keys, region }, tls, nowMs: Date.now });
   const kind = bucketKind({ findRival: () => undefined });
   for (const { metadata, spec } of buckets) {
     // Nodes deliver the access log into no bucket of another namespace than the cluster's.

@@ -3,6 +3,7 @@ import type { DriveView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { MemberStatus } from '../api/status.ts';
+import { portsOf } from '../desired/config.ts';
 import { type AdminAccess, fetchInfo, fetchSetHealth } from '../observe/admin-client.ts';
 import type { SetHealth } from '../plan/health/sets.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
@@ -75,11 +76,18 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   if (state === undefined || secrets === undefined) throw noCluster(paths);
   const supervisor = lockHolder(paths);
   const { network } = state.cluster.spec;
+  const { layout, members, portOffsets } = state;
   const tls = readAdminTls(paths);
   const scheme = tls?.isRequired === true ? 'https' : 'http';
-  const access: AdminAccess = { adminPort: network.adminPort, token: secrets.adminToken, timeoutMs: 2_000, nowMs: Date.now, tls };
+  const access: AdminAccess = {
+    adminPort: network.adminPort,
+    token: secrets.adminToken,
+    timeoutMs: 2_000,
+    nowMs: Date.now,
+    tls,
+    portOffsets,
+  };
   const running = supervisor !== undefined || state.pods.some((pod) => isAlive(pod.process));
-  const { layout, members } = state;
   const [nodes, sets] = await Promise.all([
     Promise.all(members.map((member) => nodeReport(member, { state, paths, access, isWatched: supervisor !== undefined }))),
     layout === undefined ? [] : fetchSetHealth({ members, layout }, access),
@@ -92,7 +100,7 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     clusterId: state.clusterId,
     bootstrapped: state.bootstrapped,
     supervisor: supervisor === undefined ? null : { pid: supervisor.pid },
-    endpoint: `${scheme}://${joinEndpoint(members[0]?.address ?? '', network.s3Port)}`,
+    endpoint: `${scheme}://${joinEndpoint(members[0]?.address ?? '', portsOf(network, portOffsets?.[members[0]?.nodeName ?? '']).s3Port)}`,
     layout: layout === undefined ? null : { epoch: layout.epoch, hash: layout.hash },
     nodes,
     sets,
@@ -126,7 +134,7 @@ async function nodeReport(
   const scheme = access.tls?.isRequired === true ? 'https' : 'http';
   const process = processReport(state.pods.find((pod) => pod.name === member.nodeName));
   const info = process.pid === null ? { error: 'the node does not run' } : await fetchInfo(member, access);
-  const { s3Port, peerPort, adminPort } = state.cluster.spec.network;
+  const { s3Port, peerPort, adminPort } = portsOf(state.cluster.spec.network, state.portOffsets?.[member.nodeName]);
   const endpoints = {
     s3: `${scheme}://${joinEndpoint(member.address, s3Port)}`,
     peer: joinEndpoint(member.address, peerPort),

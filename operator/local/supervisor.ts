@@ -96,7 +96,8 @@ class Supervisor {
         });
         this.#options.print(text);
         const nodes = this.#state.members.map(({ address }) => address);
-        await makeBuckets(this.#options.buckets, { ...this.#options, ...this.#prepared, nodes, tls: readAdminTls(this.#paths) });
+        const port = this.#prepared.cluster.spec.network.s3Port + (reservation.placements[0]?.portOffset ?? 0);
+        await makeBuckets(this.#options.buckets, { ...this.#options, ...this.#prepared, nodes, port, tls: readAdminTls(this.#paths) });
         this.#options.onReady();
       }
       await this.#untilStopped();
@@ -144,8 +145,12 @@ class Supervisor {
     const tls = readAdminTls(this.#paths);
     const access = { adminPort: cluster.spec.network.adminPort, token: secrets.adminToken, timeoutMs: 2_000, nowMs: Date.now, tls };
     while (!this.#options.stop.aborted) {
-      const { layout, members, bootstrapped } = this.#state;
-      if (layout !== undefined && !bootstrapped && isBootstrapped(bootstrapped, await fetchSetHealth({ members, layout }, access))) {
+      const { layout, members, bootstrapped, portOffsets } = this.#state;
+      if (
+        layout !== undefined &&
+        !bootstrapped &&
+        isBootstrapped(bootstrapped, await fetchSetHealth({ members, layout }, { ...access, portOffsets }))
+      ) {
         this.#update({ bootstrapped: true });
         this.#write(this.#prepared.markBootstrapped);
       } else if (this.#writeError !== '') this.#update({});

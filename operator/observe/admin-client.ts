@@ -5,12 +5,14 @@ import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
+import type { PortOffsets } from '../desired/config.ts';
 import { mergeSetViews, type SetHealth } from '../plan/health/sets.ts';
 import type { NodeView } from '../plan/snapshot.ts';
 import { type AdminTls, connectPinned } from './pinned-connection.ts';
 
 export type AdminAccess = {
   readonly adminPort: number;
+  readonly portOffsets?: PortOffsets | undefined;
   readonly token: string;
   readonly timeoutMs: number;
   /** How nodes are known that have a certificate; undefined where they have none. */
@@ -85,7 +87,8 @@ async function fetchView(member: MemberStatus, access: AdminAccess): Promise<Nod
 const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
 
 async function getJson(member: MemberStatus, path: string, access: AdminAccess): Promise<unknown> {
-  const { adminPort: port, timeoutMs, token } = access;
+  const { timeoutMs, token } = access;
+  const port = access.adminPort + (access.portOffsets?.[member.nodeName] ?? 0);
   const connection = access.tls === undefined ? undefined : await connectPinned({ address: member.address, port, timeoutMs }, access.tls);
   const url = `http://${joinEndpoint(member.address, port)}${path}`;
   const headers = { authorization: `Bearer ${token}` };

@@ -1,6 +1,7 @@
 /** The content of DIR/state.json: what a local cluster remembers between starts, and its processes. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
+import type { PortOffsets } from '../../desired/config.ts';
 import type { ProcessIdentity } from '../process/identity.ts';
 
 export type PodPhase = 'Starting' | 'Running' | 'BackOff' | 'Stopping' | 'Stopped';
@@ -33,6 +34,8 @@ export type LocalState = {
   readonly clusterId: string;
   readonly bootstrapped: boolean;
   readonly members: readonly MemberStatus[];
+  /** Absent if each node has its own address. */
+  readonly portOffsets?: PortOffsets | undefined;
   readonly layout: LayoutStatus | undefined;
   /** How much of the disk each drive may use. Absent if the drives have no limit. */
   readonly driveBytes?: number | undefined;

@@ -49,6 +49,8 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
     const own = configs.find((config) => config.node.id === id);
     return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '' };
   });
+  const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
+  const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));
   const secrets = foldersOf(path.dirname(paths.secret('any')));
   const cluster = validateCluster(describeCluster(newest, { members, configs, secrets }));
   if (cluster.kind === 'invalid') return undefined;
@@ -69,6 +71,7 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
     clusterId: newest.cluster.id,
     bootstrapped: true,
     members,
+    ...(offsets.some((offset) => offset !== 0) ? { portOffsets } : {}),
     layout,
     driveBytes: newest.drives[0]?.capacity_bytes,
     pods,

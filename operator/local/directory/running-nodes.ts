@@ -3,9 +3,8 @@
  *
  * The state file names them too. But it can be lost, or the supervisor was killed before it wrote that it had started a node.
  */
-import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { identifyProcess, isAlive, type ProcessIdentity } from '../process/identity.ts';
+import { commandLines, identifyProcess, isAlive, type ProcessIdentity } from '../process/identity.ts';
 import type { PodState } from './local-state.ts';
 import type { DataPaths } from './paths.ts';
 
@@ -18,30 +17,10 @@ export function leftoverNodes(paths: DataPaths, pods: readonly PodState[]): Runn
   return [...known, ...others];
 }
 
-/** Reads /proc, so it finds none on systems without it. */
 export function runningNodes(paths: DataPaths): RunningNode[] {
-  let ids: string[];
-  try {
-    ids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  } catch {
-    return [];
-  }
-  return ids.flatMap((id) => {
-    const file = configOfProcess(id);
-    const name = file === undefined ? '' : path.basename(file, '.toml');
-    const process =
-      file !== undefined && file === path.join(paths.node(name).config, `${name}.toml`) ? identifyProcess(Number(id)) : undefined;
+  return commandLines().flatMap(([pid, command]) => {
+    const [, file, name = ''] = / --config (.*\/([^/]+)\.toml)(?: |$)/.exec(command) ?? [];
+    const process = file === path.join(paths.node(name).config, `${name}.toml`) ? identifyProcess(pid) : undefined;
     return process === undefined ? [] : [{ name, process }];
   });
-}
-
-function configOfProcess(id: string): string | undefined {
-  try {
-    const words = readFileSync(`/proc/${id}/cmdline`, 'utf8').split('\0');
-    const option = words.indexOf('--config');
-    return option === -1 ? undefined : words[option + 1];
-  } catch {
-    // The process ended meanwhile, or belongs to another user.
-    return undefined;
-  }
 }

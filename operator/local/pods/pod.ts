@@ -6,11 +6,12 @@
  * configuration.
  */
 import path from 'node:path';
-import type { V1Container, V1DaemonSet, V1PodSpec } from '@kubernetes/client-node';
+import type { V1Container, V1DaemonSet, V1PodSpec, V1Probe } from '@kubernetes/client-node';
 import { describeProblem } from '../../../node/config/check.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import { programFile } from '../../../node/runtime/installation.ts';
+import type { PortOffsets } from '../../desired/config.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { type HttpProbe, httpProbe } from '../process/probe.ts';
 
@@ -36,6 +37,7 @@ export type PodHost = {
   readonly paths: DataPaths;
   /** The address of each node, by name. */
   readonly addresses: ReadonlyMap<string, string>;
+  readonly portOffsets?: PortOffsets | undefined;
   /** Takes the place of /app in the image: a checkout, or an installed package. */
   readonly applicationRoot: string;
   /** Takes the place of the command `node`. */
@@ -69,6 +71,7 @@ function localPod(
   if (startupProbe === undefined || livenessProbe === undefined || readinessProbe === undefined) {
     throw new Error(`Cannot run a pod on node ${nodeName}: container ${container.name} lacks a probe`);
   }
+  const probe = (given: V1Probe): HttpProbe => httpProbe(given, address, host.portOffsets?.[nodeName]);
   const mounts = podMounts(template, place);
   const env = podEnvironment(container, { nodeName, mounts });
   const inside = (text: string): string =>
@@ -81,9 +84,9 @@ function localPod(
     env,
     logFile: host.paths.node(nodeName).log,
     graceMs: (spec.terminationGracePeriodSeconds ?? 30) * 1000,
-    startupProbe: httpProbe(startupProbe, address),
-    livenessProbe: httpProbe(livenessProbe, address),
-    readinessProbe: httpProbe(readinessProbe, address),
+    startupProbe: probe(startupProbe),
+    livenessProbe: probe(livenessProbe),
+    readinessProbe: probe(readinessProbe),
     mounts,
     driveBytes: host.driveBytes,
   };

@@ -1,9 +1,12 @@
 /** Identifies processes by id and start time, as the system uses ids again. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export type ProcessIdentity = { readonly pid: number; readonly startedAt: string };
+
+/** macOS has no /proc, so `ps` is asked there. */
+const hasProc = existsSync('/proc/self/stat');
 
 /** The identity of the process with this id; undefined if there is none. */
 export function identifyProcess(pid: number): ProcessIdentity | undefined {
@@ -47,7 +50,7 @@ export async function waitForEnd(identities: readonly ProcessIdentity[], timeout
 
 /** The start time as the kernel writes it; undefined if the process has ended, also if it is a zombie. */
 function startOf(pid: number): string | undefined {
-  if (process.platform !== 'linux') return startFromPs(pid);
+  if (!hasProc) return startFromPs(pid);
   try {
     // Field 2 is the command in parentheses, which may contain anything. Fields 3 (state) and 22 (start) follow the last ')'.
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
@@ -60,10 +63,29 @@ function startOf(pid: number): string | undefined {
 }
 
 function startFromPs(pid: number): string | undefined {
-  try {
-    const text = execFileSync('ps', ['-o', 'stat=,lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim();
-    return text === '' || text.startsWith('Z') ? undefined : text.replace(/^\S+\s+/, '');
-  } catch {
-    return undefined;
+  return /^[^Z\s]\S*\s+(.+)$/.exec(ps('-o', 'stat=', '-o', 'lstart=', '-p', String(pid)).trim())?.[1];
+}
+
+/** The command line of every process, with spaces between its arguments. */
+export function commandLines(): (readonly [pid: number, command: string])[] {
+  if (!hasProc) {
+    const lines = ps('-A', '-ww', '-o', 'pid=', '-o', 'args=').matchAll(/^ *(\d+) (.*)$/gm);
+    return Array.from(lines, ([, pid, command = '']) => [Number(pid), command]);
   }
+  return readdirSync('/proc').flatMap((name) => {
+    try {
+      return /^\d+$/.test(name) ? [[Number(name), readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ')] as const] : [];
+    } catch {
+      // The process has exited, or belongs to another user.
+      return [];
+    }
+  });
+}
+
+/** Empty if no process matches. The locale is fixed: start times are compared between shells, and paths may be non-ASCII. */
+function ps(...args: readonly string[]): string {
+  const env = { PATH: process.env['PATH'], LC_TIME: 'C', LC_CTYPE: 'en_US.UTF-8', TZ: 'UTC' };
+  const { error, stdout } = spawnSync('ps', args, { encoding: 'utf8', env, maxBuffer: 64 * 2 ** 20 });
+  if (error !== undefined) throw new Error(`Cannot list processes: /proc is missing and ps failed: ${error.message}`);
+  return stdout;
 }

@@ -18,14 +18,14 @@ export type HttpProbe = {
 };
 
 /** The probe of a container that listens at `address`. Throws if it is not an HTTP probe with a port number. */
-export function httpProbe(probe: V1Probe, address: string): HttpProbe {
+export function httpProbe(probe: V1Probe, address: string, portOffset = 0): HttpProbe {
   const { httpGet } = probe;
   if (httpGet?.path === undefined || typeof httpGet.port !== 'number') {
     throw new Error(`Cannot run probe ${JSON.stringify(probe)}: expected httpGet with a path and a port number`);
   }
   return {
     address,
-    port: httpGet.port,
+    port: httpGet.port + portOffset,
     path: httpGet.path,
     headers: Object.fromEntries((httpGet.httpHeaders ?? []).map(({ name, value }) => [name, value])),
     periodMs: (probe.periodSeconds ?? 10) * 1000,

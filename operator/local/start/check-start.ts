@@ -84,9 +84,8 @@ export async function checkStart(paths: DataPaths, options: StartOptions): Promi
 /** Reserves addresses for the nodes, those of the last start if they are free. Throws LocalError if there are none. */
 export async function reserve(from: Pick<CheckedStart, 'cluster' | 'names' | 'previous'>): Promise<Reservation> {
   const { cluster, names, previous } = from;
-  const preferred = names.flatMap(
-    (name) => previous?.members.filter((member) => member.nodeName === name).map(({ address }) => address) ?? [],
-  );
+  const members = names.flatMap((name) => previous?.members.filter((member) => member.nodeName === name) ?? []);
+  const preferred = members.map(({ address, nodeName }) => ({ address, portOffset: previous?.portOffsets?.[nodeName] ?? 0 }));
   try {
     return await reserveAddresses(names.length, { network: cluster.spec.network, preferred });
   } catch (error) {

@@ -22,6 +22,7 @@ export function planLocally(input: {
   /** In the order of `names`. */
   readonly addresses: readonly string[];
   readonly recorded: Pick<LocalState, 'members' | 'layout' | 'bootstrapped'>;
+  readonly portOffsets?: LocalState['portOffsets'];
 }): LocalPlan {
   const { names, addresses, recorded, secrets } = input;
   // Addresses may have changed since the last start. Ids and slots stay.
@@ -32,6 +33,7 @@ export function planLocally(input: {
     cluster: input.cluster,
     candidates: localCandidates(names, addresses),
     secrets,
+    portOffsets: input.portOffsets,
     recorded: { ...recorded, members, clusterId: secrets.clusterId },
   });
   if (result.kind === 'blocked') throw new LocalError(`Cannot start: ${result.message}`);

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { joinEndpoint } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { Reservation } from '../addresses.ts';
+import { controlPort, type Reservation } from '../addresses.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import type { DataPaths } from '../directory/paths.ts';
 import { leftoverNodes } from '../directory/running-nodes.ts';
@@ -39,6 +39,10 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   for (const note of checked.notes) options.print(`note: ${note}`);
   await endLeftovers(paths, { previous, print: options.print });
   const reservation = await reserve(checked);
+  const { placements } = reservation;
+  const offsets = names.map((name, index) => [name, placements[index]?.portOffset ?? 0] as const);
+  const portOffsets = offsets.some(([, offset]) => offset !== 0) ? Object.fromEntries(offsets) : undefined;
+  const firstNode = (port: number): string => joinEndpoint(placements[0]?.address ?? '', port + (placements[0]?.portOffset ?? 0));
   const secrets = { ...ensureSecrets(paths, cluster.spec.encryption.masterKey), peerTls: checked.peerTls, s3Tls: checked.s3Tls };
 
   const apply = (bootstrapped: boolean): LocalPlan =>
@@ -46,19 +50,21 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
       cluster,
       secrets,
       names,
-      addresses: reservation.addresses,
+      addresses: placements.map(({ address }) => address),
+      portOffsets,
       recorded: { members: previous?.members ?? [], layout: previous?.layout, bootstrapped },
     });
   const bootstrapped = previous?.bootstrapped ?? false;
   const first = apply(bootstrapped);
   for (const warning of first.warnings) options.print(`warning: ${warning}`);
 
-  const host = { ...options, paths, driveBytes, addresses: new Map(first.members.map((member) => [member.nodeName, member.address])) };
+  const addresses = new Map(first.members.map((member) => [member.nodeName, member.address]));
+  const host = { ...options, paths, driveBytes, addresses, portOffsets };
   const pods = first.children.daemonSets.flatMap((daemonSet) => podsOf(daemonSet, host));
   for (const pod of pods) mountPod(pod, { config: first.children.config, firstStart: previous?.layout === undefined });
 
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
-  const endpoint = `${scheme}://${joinEndpoint(reservation.addresses[0] ?? '', cluster.spec.network.s3Port)}`;
+  const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
   writeEnv(paths, { secrets, endpoint, region: cluster.spec.region, authority: authorityFile(cluster, paths) });
   const state: LocalState = {
     format: 1,
@@ -66,10 +72,11 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
     lastReady: lastReady(checked),
     phase: 'Starting',
     supervisor,
-    control: joinEndpoint(reservation.addresses[0] ?? '', reservation.controlPort),
+    control: firstNode(controlPort(cluster.spec.network)),
     clusterId: secrets.clusterId,
     bootstrapped,
     members: first.members,
+    portOffsets,
     layout: first.layout,
     driveBytes,
     pods: [],

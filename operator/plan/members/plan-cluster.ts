@@ -5,7 +5,7 @@
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
-import { bytesOf, type ClusterSecrets } from '../../desired/config.ts';
+import { bytesOf, type ClusterSecrets, type PortOffsets } from '../../desired/config.ts';
 import { type Children, desiredChildren } from '../../desired/desired.ts';
 import { desiredLayout } from '../../desired/layout.ts';
 import type { Platform } from '../../desired/platform.ts';
@@ -25,6 +25,7 @@ export type PlanInput = {
   readonly platform?: Platform | undefined;
   /** Of the pools that have pods already. */
   readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
+  readonly portOffsets?: PortOffsets | undefined;
   /** What was decided before. A new cluster has an id, and no members and layout yet. */
   readonly recorded: {
     readonly clusterId: string;
@@ -79,6 +80,7 @@ export function planCluster(input: PlanInput): ClusterPlan {
     secrets: input.secrets,
     platform: input.platform,
     templates: input.templates,
+    portOffsets: input.portOffsets,
     ...(input.rdmaResources === undefined ? {} : { rdmaResources: input.rdmaResources }),
     ...(input.withoutDevice === undefined ? {} : { withoutDevice: input.withoutDevice }),
   });

@@ -1,8 +1,8 @@
-/** Addresses for a local cluster are free and neighbouring, and two clusters never get the same. */
+/** Addresses for a local cluster are free and consecutive, and two clusters never get the same. */
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, test } from 'node:test';
-import { type Reservation, reserveAddresses } from '../../../operator/local/addresses.ts';
+import { reserveAddresses } from '../../../operator/local/addresses.ts';
 
 /** Ports that no cluster uses by default, so that one may run beside the tests. */
 const network = { s3Port: 19_400, peerPort: 19_401, adminPort: 19_402 };
@@ -11,13 +11,13 @@ after(() => {
   for (const server of held) server.close();
 });
 
-async function reserve(count: number, preferred: readonly string[] = []): Promise<Reservation> {
-  const reservation = await reserveAddresses(count, { network, preferred });
+async function reserve(count: number, addresses: readonly string[] = []): Promise<{ readonly addresses: readonly string[] }> {
+  const reservation = await reserveAddresses(count, { network, preferred: addresses.map((address) => ({ address, portOffset: 0 })) });
   held.push(...reservation.servers);
-  return reservation;
+  return { addresses: reservation.placements.map(({ address }) => address) };
 }
 
-test('blocks reserved at the same moment are neighbouring and disjoint', async () => {
+test('blocks reserved at the same moment are consecutive and disjoint', async () => {
   const blocks = await Promise.all([reserve(4), reserve(4), reserve(3)]);
   const all = blocks.flatMap((block) => block.addresses);
   assert.equal(new Set(all).size, 11);
@@ -51,6 +51,6 @@ test('a block that does not exist is refused with the ports and the last reason'
   held.push(server);
   await assert.rejects(
     reserveAddresses(2, { network: { s3Port: 19_410, peerPort: 19_411, adminPort: 19_412 }, preferred: [] }),
-    /Cannot find 2 neighbouring addresses 127\.0\.0\.x with ports 19410, 19411, 19412 and 19413 free \(last tried: .*EADDRINUSE.*19410\)/,
+    /Cannot find 2 consecutive addresses 127\.0\.0\.x with ports 19410, 19411, 19412 and 19413 free \(last tried: .*EADDRINUSE.*19410\)/,
   );
 });
