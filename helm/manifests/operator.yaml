@@ -2103,7 +2103,7 @@ spec:
 
 ---
 # Source: openlake-operator/templates/rbac.yaml
-# Cluster-scoped permissions. All are read-only.
+# Cluster-wide permissions: read-only, except for patching buckets and users, to remove finalizers in a terminating namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

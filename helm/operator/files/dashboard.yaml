@@ -60,6 +60,10 @@ panels:
     queries:
       - expr: sum(rate(openlake_hedged_reads_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: hedged reads
+      - expr: sum(rate(openlake_failed_drive_reads_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: failed drive reads
+      - expr: sum(rate(openlake_damaged_blocks_read_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: damaged blocks
       - expr: sum(rate(openlake_reconstructed_blocks_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: reconstructed blocks
       - expr: sum(rate(openlake_read_repairs_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
