@@ -1,10 +1,10 @@
 /**
  * Builds the data plane: compiles native/addon and puts the library where node/engine/addon.ts loads it from, or at `--output FILE`.
- * With `--quick`, where none was compiled here before, one that is ready sooner and takes a sixth more processor time for a request.
+ * With `--quick`, if there is no release build yet, it makes a build that is ready sooner and uses a sixth more CPU time per request.
  *
  * Plain JavaScript, because it may run before the project's own Node is installed. Cargo decides what has to be compiled,
  * so a run with nothing to do takes well under a second. The file is replaced by renaming: a process that has the old one
- * loaded keeps it, and nobody ever sees half a file.
+ * loaded keeps it, and no process ever sees a partial file.
  */
 import { spawn } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync, renameSync } from 'node:fs';
@@ -14,12 +14,12 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { prepareCompiler } from './c-compiler.mjs';
 import { trustContent } from './content-freshness.mjs';
-import { followCargo, say, sayDuration, startProgress } from './progress.mjs';
+import { followCargo, say, formatDuration, startProgress } from './progress.mjs';
 import { prepareRust } from './rust-toolchain.mjs';
 
 const workspace = dirname(fileURLToPath(import.meta.url));
 
-/** Runs cargo under a line that tells how far it is; resolves with the library that it made. */
+/** Runs cargo with a progress line; resolves with the path of the library. */
 async function compile({ env, target, profile }) {
   const words = ['build', '--profile', profile, '--locked', '--package', 'openlake-addon', '--target-dir', target];
   const build = spawn('cargo', [...words, '--message-format', 'json-render-diagnostics'], {
@@ -42,23 +42,23 @@ async function compile({ env, target, profile }) {
     build.on('error', reject);
     build.on('close', (code, signal) => resolve(code ?? signal));
   }).finally(progress.end);
-  if (status !== 0) throw new Error(`The data plane could not be compiled: cargo ended with ${status}; what it printed above says why.`);
+  if (status !== 0) throw new Error(`The data plane could not be compiled: cargo exited with ${status}; see the errors above.`);
   const artifacts = messages.split('\n').filter((line) => line.includes('"compiler-artifact"') && line.includes('openlake_addon'));
   const library = artifacts.flatMap((line) => JSON.parse(line).filenames).find((name) => /\.(so|dylib)$/.test(name));
-  if (library === undefined) throw new Error(`cargo built openlake-addon in ${target}, but names no library.`);
+  if (library === undefined) throw new Error(`cargo built openlake-addon in ${target}, but reported no library.`);
   return library;
 }
 
-/** Compiles the sources beside this file, with a Rust and a C compiler of its own where the machine has none, and puts the result at `output`. */
+/** Compiles this workspace into `output`, first installing Rust and a C compiler if the machine has none. */
 async function buildDataPlane({ output, quick }) {
   const target = process.env.CARGO_TARGET_DIR ?? join(workspace, 'target');
   const folder = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'openlake');
   const env = await prepareCompiler({ env: await prepareRust({ folder, say }), folder, say });
-  // A target folder elsewhere may have served other sources than these. Whoever prepared it for more than this build says so.
+  // An external target folder may hold builds of other sources. A caller that has prepared it sets OPENLAKE_TARGET_PREPARED.
   const shared = process.env.CARGO_TARGET_DIR !== undefined && process.env.OPENLAKE_TARGET_PREPARED === undefined;
   const noteSources = shared ? trustContent(target) : () => undefined;
   const begun = performance.now();
-  // Who has compiled the full one gets the next one from it in less time than a quick one from nothing.
+  // An incremental release build is faster than a quick build from scratch.
   const profile = quick && !existsSync(join(target, 'release')) ? 'quick' : 'release';
   const library = await compile({ env, target, profile });
   noteSources();
@@ -66,8 +66,8 @@ async function buildDataPlane({ output, quick }) {
   const fresh = `${output}.${process.pid}`;
   copyFileSync(library, fresh);
   renameSync(fresh, output);
-  say(`the data plane is ready after ${sayDuration((performance.now() - begun) / 1000)}.`);
-  if (profile === 'quick') say('it was compiled quickly; `npm run build` makes one that needs less processor time.');
+  say(`the data plane is ready after ${formatDuration((performance.now() - begun) / 1000)}.`);
+  if (profile === 'quick') say('this is a quick build; `npm run build` makes an optimized one that uses less CPU.');
 }
 
 const { values } = parseArgs({

@@ -1,10 +1,9 @@
 /**
- * Makes cargo judge by content whether a crate must be compiled again, for target folders that several checkouts share.
+ * Makes cargo decide by content whether a crate must be recompiled, for target folders that several checkouts share.
  *
- * Cargo compares the times of files. In a folder that is shared between clones, or kept while sources are copied in anew, times say
- * nothing: a fresh clone has new files with old content, and an older checkout has old files with other content. So the hash of every
- * crate's files is kept beside what was compiled. A crate whose hash differs loses its fingerprint, and cargo compiles it; then all
- * that is there gets the time of now, and cargo takes it as it is.
+ * Cargo compares file timestamps, which are meaningless in a shared or cached target folder: a fresh clone has new files with old content,
+ * and an older checkout has old files with other content. So the hash of every crate's files is stored with the build output. A crate
+ * whose hash differs loses its fingerprint, and cargo recompiles it; everything else gets the current time, and cargo reuses it.
  *
  *     TARGET/sources.json    {"erasure": "<sha256>", ...}, there only while it is known to be true
  */

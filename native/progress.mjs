@@ -1,18 +1,18 @@
 /**
- * Shows how far a long step of the build is: one line that moves on a terminal, a plain line now and then where the output goes into a file.
+ * Progress output for long build steps: one updating line on a terminal, an occasional plain line otherwise.
  */
 
 /** How often a terminal's line is drawn, and how often a file gets one. */
 const DRAW_EVERY_MS = 500;
 const PRINT_EVERY_MS = 15_000;
 
-/** A line of the build's own. */
+/** Prints a message of the build script. */
 export function say(text) {
   process.stderr.write(`openlake: ${text}\n`);
 }
 
-/** 72 s as people say it. */
-export function sayDuration(seconds) {
+/** 72 becomes `1 min 12 s`. */
+export function formatDuration(seconds) {
   return seconds < 60 ? `${Math.floor(seconds)} s` : `${Math.floor(seconds / 60)} min ${Math.floor(seconds % 60)} s`;
 }
 
@@ -27,7 +27,7 @@ export function startProgress(text) {
   const moves = stderr.isTTY && process.env.TERM !== 'dumb';
   let shown = text;
   let printed = '';
-  const line = () => `openlake: ${shown} (${sayDuration((performance.now() - begun) / 1000)})`;
+  const line = () => `openlake: ${shown} (${formatDuration((performance.now() - begun) / 1000)})`;
   const draw = () => stderr.write(`\r\u001B[K${line().slice(0, (stderr.columns || 80) - 1)}`);
   const printIfNew = () => {
     if (printed !== shown) stderr.write(`${line()}\n`);
@@ -50,7 +50,7 @@ export function startProgress(text) {
   };
 }
 
-/** Does `work` under a line that says so. */
+/** Runs `work` with a progress line. */
 export async function withProgress(text, work) {
   const progress = startProgress(text);
   try {
@@ -79,7 +79,7 @@ export function followCargo(progress, label) {
         const [, done, all, names = ''] = counts;
         progress.update(`${label}: ${done} of ${all}${names === '' ? '' : `, now ${names}`}`);
       } else if (status !== null && plain.indexOf(status[2]) === 13) {
-        // A state of cargo, its first word set right in twelve columns. These make people wait:
+        // A status line of cargo, whose first word is right-aligned in twelve columns. These states can take long:
         if (['Blocking', 'Downloading', 'Updating'].includes(status[1]))
           progress.update(`${label}: ${status[1].toLowerCase()} ${status[2]}`);
       } else if (plain !== '' || line.endsWith('\n')) {

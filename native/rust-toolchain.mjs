@@ -1,7 +1,7 @@
 /**
  * Finds the Rust that compiles the data plane, and installs it where the machine has none or too old a one.
  *
- * What the machine has comes first. Else rustup installs the version that Cargo.toml asks for into a folder of its own: PATH, settings and
+ * The system's Rust is preferred. Otherwise rustup installs the version that Cargo.toml requires into a separate folder: PATH, settings and
  * any other Rust of the machine stay as they are, and deleting the folder undoes it. RUSTUP_UPDATE_ROOT and RUSTUP_DIST_SERVER name
  * another server than the Rust project's, as they do for rustup itself.
  */
@@ -36,29 +36,29 @@ function cargoVersion(env) {
 
 /** The name that the Rust project gives this platform; undefined where its toolchain could not link a Node module. */
 function platformName() {
-  const processor = { x64: 'x86_64', arm64: 'aarch64' }[process.arch];
+  const architecture = { x64: 'x86_64', arm64: 'aarch64' }[process.arch];
   const system = { linux: 'unknown-linux-gnu', darwin: 'apple-darwin' }[process.platform];
   const hasOtherLibc = process.platform === 'linux' && process.report.getReport().header.glibcVersionRuntime === undefined;
-  return processor === undefined || system === undefined || hasOtherLibc ? undefined : `${processor}-${system}`;
+  return architecture === undefined || system === undefined || hasOtherLibc ? undefined : `${architecture}-${system}`;
 }
 
 async function download(url) {
-  // Node 26 can go by the machine's proxy (HTTPS_PROXY); older ones go directly.
+  // Node 26 can use the machine's proxy (HTTPS_PROXY); older versions connect directly.
   http.setGlobalProxyFromEnv?.();
   const answer = await fetch(url).catch((error) => {
     throw new Error(`${url} cannot be reached: ${error.cause?.message ?? error.message}`);
   });
-  if (!answer.ok) throw new Error(`${url} answers ${answer.status}`);
+  if (!answer.ok) throw new Error(`${url} returned HTTP ${answer.status}`);
   return Buffer.from(await answer.arrayBuffer());
 }
 
-/** Fetches rustup's installer into `folder` and checks it against the SHA-256 that is published beside it. */
+/** Fetches rustup's installer into `folder` and checks it against the SHA-256 that is published with it. */
 async function fetchInstaller(folder, platform) {
   const root = process.env.RUSTUP_UPDATE_ROOT ?? 'https://static.rust-lang.org/rustup';
   const url = `${root}/dist/${platform}/rustup-init`;
   const [program, published] = await Promise.all([download(url), download(`${url}.sha256`)]);
   const hash = createHash('sha256').update(program).digest('hex');
-  if (published.toString().trim().split(/\s/)[0] !== hash) throw new Error(`${url} does not have the SHA-256 that ${url}.sha256 tells`);
+  if (published.toString().trim().split(/\s/)[0] !== hash) throw new Error(`${url} does not have the SHA-256 published in ${url}.sha256`);
   const file = join(folder, 'rustup-init');
   writeFileSync(file, program, { mode: 0o755 });
   return file;
@@ -75,9 +75,9 @@ async function install({ folder, version, platform }) {
     RUSTUP_INIT_SKIP_PATH_CHECK: 'yes',
     RUSTUP_TOOLCHAIN: undefined,
   };
-  const wishes = ['-y', '--no-modify-path', '--profile', 'minimal', '--default-host', platform, '--default-toolchain', version];
+  const args = ['-y', '--no-modify-path', '--profile', 'minimal', '--default-host', platform, '--default-toolchain', version];
   try {
-    await run(installer, wishes, { env, maxBuffer: 1 << 26 });
+    await run(installer, args, { env, maxBuffer: 1 << 26 });
   } catch (error) {
     throw new Error(`rustup could not install Rust ${version}:\n${error.stderr || error.message}`, { cause: error });
   } finally {
@@ -95,17 +95,17 @@ export async function prepareRust({ folder, say }) {
   const found = cargoVersion(process.env);
   if (found !== undefined && isAtLeast(found, wanted)) return process.env;
   const platform = platformName();
-  const lack = found === undefined ? 'there is no Rust here' : `the Rust here is ${found}`;
+  const lack = found === undefined ? 'Rust is not installed' : `the installed version is ${found}`;
   if (platform === undefined) {
-    throw new Error(`The data plane is compiled by Rust ${wanted} or newer, and ${lack}: install it with this system's packages.`);
+    throw new Error(`The data plane needs Rust ${wanted} or newer, but ${lack}: install it with this system's packages.`);
   }
   const own = join(folder, 'rust');
   const bin = join(own, 'rustup', 'toolchains', `${wanted}-${platform}`, 'bin');
   const env = { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH ?? ''}`, RUSTUP_TOOLCHAIN: undefined };
-  // Whoever has a folder of cargo keeps its settings: it may name a mirror or a proxy.
+  // An existing CARGO_HOME is kept, as it may configure a mirror or a proxy.
   if (process.env.CARGO_HOME === undefined && !existsSync(join(homedir(), '.cargo'))) env.CARGO_HOME = join(own, 'cargo');
   if (!existsSync(join(bin, 'cargo'))) {
-    say(`The data plane is compiled by Rust ${wanted} or newer, and ${lack}. Installing it in ${own}; nothing else here is changed.`);
+    say(`The data plane needs Rust ${wanted} or newer, but ${lack}. Installing it in ${own}; nothing else is changed.`);
     await withProgress(`installing Rust ${wanted}`, () => install({ folder: own, version: wanted, platform })).catch((error) => {
       throw new Error(`${error.message}\nInstall Rust ${wanted} or newer yourself (https://rustup.rs), then run this again.`, {
         cause: error,

@@ -1,8 +1,8 @@
-/** Inside a Rust crate: its folders stand on one another as ARCHITECTURE.md says, and no files form a circle. */
+/** Inside a Rust crate: its folders are layered as ARCHITECTURE.md lists them, and the files of no crate form a cycle. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { methodsElsewhere, modulesOf, type Reference, referencesOf } from './rust-modules.ts';
-import { importTable, readSource } from './sources.ts';
+import { importTable, readSource, sourceFiles } from './sources.ts';
 
 /** Crates whose folders have an order in ARCHITECTURE.md. */
 const crates = [...new Set(Array.from(readSource('ARCHITECTURE.md').matchAll(/^ {4}native\/(\w+): /gm), ([, crate]) => crate as string))];
@@ -15,21 +15,21 @@ function roomOf(file: string): string {
 const show = ({ from, to, name }: Reference): string => `${from} takes ${name} from ${to}`;
 
 /** A way through references that ends where it began, or nothing. */
-function findCircle(references: readonly Reference[]): readonly string[] | undefined {
+function findCycle(references: readonly Reference[]): readonly string[] | undefined {
   const done = new Set<string>();
   const visit = (file: string, trail: readonly string[]): readonly string[] | undefined => {
     if (trail.includes(file)) return [...trail.slice(trail.indexOf(file)), file];
     if (done.has(file)) return undefined;
     for (const { from, to } of references) {
-      const circle = from === file ? visit(to, [...trail, file]) : undefined;
-      if (circle !== undefined) return circle;
+      const cycle = from === file ? visit(to, [...trail, file]) : undefined;
+      if (cycle !== undefined) return cycle;
     }
     done.add(file);
     return undefined;
   };
   for (const { from } of references) {
-    const circle = visit(from, []);
-    if (circle !== undefined) return circle;
+    const cycle = visit(from, []);
+    if (cycle !== undefined) return cycle;
   }
   return undefined;
 }
@@ -51,10 +51,6 @@ for (const crate of crates) {
     assert.deepEqual(wrong.map(show), []);
   });
 
-  test(`native/${crate}: no files form a circle`, () => {
-    assert.equal(findCircle(referencesOf(crate))?.join(' -> '), undefined);
-  });
-
   test(`native/${crate}: a type's own methods stand in the folder that defines it`, () => {
     assert.deepEqual(
       methodsElsewhere(crate)
@@ -65,9 +61,16 @@ for (const crate of crates) {
   });
 }
 
+for (const manifest of sourceFiles(/^native\/\w+\/Cargo\.toml$/)) {
+  const crate = manifest.split('/')[1] ?? '';
+  test(`native/${crate}: no files form a cycle`, () => {
+    assert.equal(findCycle(referencesOf(crate))?.join(' -> '), undefined);
+  });
+}
+
 const line = (from: string, to: string): Reference => ({ from, to, name: 'X' });
 
-test('the search for circles finds one', () => {
-  assert.deepEqual(findCircle([line('a', 'b'), line('b', 'c'), line('c', 'b')]), ['b', 'c', 'b']);
-  assert.equal(findCircle([line('a', 'b'), line('a', 'c'), line('b', 'c')]), undefined);
+test('the search for cycles finds one', () => {
+  assert.deepEqual(findCycle([line('a', 'b'), line('b', 'c'), line('c', 'b')]), ['b', 'c', 'b']);
+  assert.equal(findCycle([line('a', 'b'), line('a', 'c'), line('b', 'c')]), undefined);
 });

@@ -66,7 +66,7 @@ async function prepareRust({ home, env }: Machine, root: string): Promise<{ read
 test('a machine without Rust gets the version that Cargo.toml names, once, in a folder of its own', async (context) => {
   const [here, server] = [machine(context), await distribution(context)];
   const first = await prepareRust(here, server.root);
-  assert.match(first.said, /there is no Rust here\. Installing it in .*tools\/rust/);
+  assert.match(first.said, /Rust is not installed\. Installing it in .*tools\/rust/);
   assert.match(first.path, /tools\/rust\/rustup\/toolchains\/1\.\d+-.*\/bin$/);
   assert.deepEqual(await prepareRust(here, server.root), { path: first.path, said: '' });
   assert.equal(server.fetched.length, 2);
@@ -76,7 +76,7 @@ test('a machine without Rust gets the version that Cargo.toml names, once, in a 
 test('a Rust that is too old stays, and is not used; a newer one is', async (context) => {
   const server = await distribution(context);
   const old = await prepareRust(machine(context, { cargo: 'echo "cargo 1.80.1 (376290515 2024-07-16)"' }), server.root);
-  assert.match(old.said, /the Rust here is 1\.80\.1/);
+  assert.match(old.said, /the installed version is 1\.80\.1/);
   const newer = machine(context, { cargo: 'echo "cargo 2.0.0-nightly"' });
   assert.deepEqual(await prepareRust(newer, server.root), { path: newer.env['PATH'], said: '' });
 });

@@ -1,11 +1,11 @@
-//! Who vouches for servers with TLS.
+//! The trusted CAs for TLS endpoints.
 
 use openlake_tls::{Wall, certificates};
 use rustls::{ClientConfig, RootCertStore};
 use std::fmt;
 use std::sync::Arc;
 
-/// The authorities whose servers are trusted. A cheap handle.
+/// A CA bundle. Cheap to clone.
 #[derive(Clone)]
 pub struct Authorities {
     config: Arc<ClientConfig>,
@@ -22,9 +22,9 @@ impl Authorities {
     /// Reads certificates in PEM.
     pub fn new(pem: &str) -> Result<Authorities, String> {
         let mut roots = RootCertStore::empty();
-        let (known, _) = roots.add_parsable_certificates(certificates("authority", pem)?);
+        let (known, _) = roots.add_parsable_certificates(certificates("CA", pem)?);
         if known == 0 {
-            return Err("none of the authority's certificates can be used".to_owned());
+            return Err("the CA bundle contains no usable certificate".to_owned());
         }
         let wall = Arc::new(Wall::default());
         let provider = Arc::new(rustls::crypto::ring::default_provider());

@@ -18,7 +18,7 @@ const RECEIVE_BYTES: usize = 256 * 1024;
 /// A reply.
 pub struct Reply {
     pub status: u16,
-    /// What the server sent, or wrote into the window.
+    /// What the server sent, or wrote into the memory region.
     pub body: Bytes,
 }
 
@@ -42,12 +42,12 @@ pub struct Call<'call> {
     pub object_bytes: usize,
 }
 
-/// What a reply's head says.
+/// The parsed head of a response.
 struct ReplyHead {
     length: usize,
     status: u16,
     body_bytes: usize,
-    /// The body went through the window.
+    /// The body was transferred by RDMA.
     moved: bool,
     close: bool,
 }
@@ -61,7 +61,7 @@ fn parse_head(bytes: &[u8], method: &str) -> io::Result<Option<ReplyHead>> {
     let mut response = httparse::Response::new(&mut headers);
     let length = match response
         .parse(bytes)
-        .map_err(|error| invalid(format!("the reply's head is malformed: {error}")))?
+        .map_err(|error| invalid(format!("malformed response header: {error}")))?
     {
         httparse::Status::Partial => return Ok(None),
         httparse::Status::Complete(length) => length,
@@ -77,7 +77,7 @@ fn parse_head(bytes: &[u8], method: &str) -> io::Result<Option<ReplyHead>> {
         Some(text) => text
             .parse()
             .map_err(|_| invalid(format!("content-length is '{text}', expected a number")))?,
-        None => return Err(invalid(format!("a reply with status {status} has no content-length"))),
+        None => return Err(invalid(format!("a response with status {status} has no content-length"))),
     };
     let close = value("connection").is_some_and(|text| text.eq_ignore_ascii_case("close"));
     let moved = value("x-amz-rdma-reply").is_some_and(|reply| reply != "501");
@@ -115,7 +115,7 @@ impl Client {
             Err(_) => {
                 return Err(io::Error::new(
                     io::ErrorKind::TimedOut,
-                    format!("no reply within {REQUEST_TIMEOUT:?}"),
+                    format!("no response within {REQUEST_TIMEOUT:?}"),
                 ));
             }
         };
@@ -124,7 +124,7 @@ impl Client {
         }
         if let Some(region) = region {
             if !moved && reply.status < 300 {
-                return Err(invalid("the server does not use the window: see x-amz-rdma-detail".to_owned()));
+                return Err(invalid("the server declined the RDMA transfer: see x-amz-rdma-detail".to_owned()));
             }
             if call.method == "GET" && moved {
                 reply.body = region.bytes(call.object_bytes);
@@ -159,9 +159,9 @@ impl Client {
             "" => String::new(),
             token => format!("x-amz-rdma-token: {token}\r\n"),
         };
-        let question = if call.query.is_empty() { "" } else { "?" };
+        let separator = if call.query.is_empty() { "" } else { "?" };
         let text = format!(
-            "{} {}{question}{} HTTP/1.1\r\nhost: {host}\r\nx-amz-date: {}\r\nx-amz-content-sha256: {}\r\nauthorization: {}\r\n{token}content-length: {}\r\n\r\n",
+            "{} {}{separator}{} HTTP/1.1\r\nhost: {host}\r\nx-amz-date: {}\r\nx-amz-content-sha256: {}\r\nauthorization: {}\r\n{token}content-length: {}\r\n\r\n",
             call.method,
             call.path,
             call.query,
@@ -201,7 +201,7 @@ async fn exchange(connection: &Connection, head: Bytes, call: &Call<'_>) -> io::
         if count == 0 {
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
-                format!("the server closed after {} bytes of a reply", received.len()),
+                format!("the server closed the connection after {} bytes of a response", received.len()),
             ));
         }
         received.extend_from_slice(filled.as_slice());

@@ -24,7 +24,7 @@ impl Connection {
     pub async fn open(runtime: &Runtime, endpoint: &Endpoint) -> io::Result<Connection> {
         let socket = runtime.connect(endpoint.address).await?;
         let session = match &endpoint.authorities {
-            Some(authorities) => Some(shake_hands(runtime, &socket, &endpoint.host, authorities).await?),
+            Some(authorities) => Some(handshake(runtime, &socket, &endpoint.host, authorities).await?),
             None => None,
         };
         Ok(Connection { socket, session })
@@ -44,12 +44,12 @@ impl Connection {
     }
 }
 
-async fn shake_hands(runtime: &Runtime, socket: &Socket, host: &str, authorities: &Authorities) -> io::Result<Session> {
+async fn handshake(runtime: &Runtime, socket: &Socket, host: &str, authorities: &Authorities) -> io::Result<Session> {
     let name = ServerName::try_from(name_in(host).to_owned()).map_err(io::Error::other)?;
     let connection = ClientConnection::new(authorities.config_at(runtime.wall_ms()), name).map_err(io::Error::other)?;
     let session = Session::shake_hands(socket, TlsConnection::Client(connection), Bytes::new(), ROOM).await;
     session.map_err(|error| match error {
-        NoSession::NotSpoken(_) => io::Error::new(io::ErrorKind::InvalidData, "the server does not speak TLS"),
+        NoSession::NotSpoken(_) => io::Error::new(io::ErrorKind::InvalidData, "the server does not use TLS"),
         NoSession::Failed(error) => error,
     })
 }

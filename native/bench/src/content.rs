@@ -40,22 +40,22 @@ pub fn body(seed: u64, key: u64, version: u64, size_bytes: u64) -> Vec<u8> {
     bytes
 }
 
-/// Checks a whole body and returns its version, or says what is wrong. Bodies under 16 bytes contain no version, so each of `versions` is
+/// Verifies a complete body and returns its version, or the mismatch. Bodies under 16 bytes contain no version, so each of `versions` is
 /// tried.
 pub fn verify(seed: u64, key: u64, bytes: &[u8], size_bytes: u64, versions: std::ops::RangeInclusive<u64>) -> Result<u64, String> {
     if bytes.len() as u64 != size_bytes {
-        return Err(format!("key {key}: {} bytes came back, expected {size_bytes}", bytes.len()));
+        return Err(format!("key {key}: received {} bytes, expected {size_bytes}", bytes.len()));
     }
     if size_bytes < 16 {
         return versions
             .clone()
             .rev()
             .find(|version| body(seed, key, *version, size_bytes) == bytes)
-            .ok_or_else(|| format!("key {key}: its {size_bytes} bytes are those of no version in {versions:?}"));
+            .ok_or_else(|| format!("key {key}: its {size_bytes} bytes match no version in {versions:?}"));
     }
     let version = bytes.first_chunk::<8>().map_or(0, |word| u64::from_le_bytes(*word));
     if !versions.contains(&version) {
-        return Err(format!("key {key}: version {version} came back, expected one of {versions:?}"));
+        return Err(format!("key {key}: received version {version}, expected one of {versions:?}"));
     }
     let expected = body(seed, key, version, size_bytes);
     match expected.iter().zip(bytes).position(|(left, right)| left != right) {
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_version_is_told() {
+    fn a_stale_version_is_detected() {
         let bytes = body(1, 2, 3, 4096);
         assert!(verify(1, 2, &bytes, 4096, 4..=5).unwrap_err().contains("version 3"));
     }

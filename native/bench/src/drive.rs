@@ -1,4 +1,4 @@
-//! Measures one drive without any network. The results are shown beside those of the bare disk in the same run.
+//! Measures one drive without any network. The results are compared with a baseline of the raw disk from the same run.
 
 mod content;
 mod floor;
@@ -10,7 +10,7 @@ use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck};
 use openlake_io::{EngineKind, Runtime};
 use std::time::Duration;
 
-/// The results of all phases, and facts about the drive.
+/// The results of all phases, and information about the drive.
 #[derive(Clone, Debug)]
 pub struct DriveReport {
     pub phases: Vec<DrivePhase>,
@@ -27,7 +27,7 @@ pub struct DriveReport {
 
 /// Runs all phases on the calling thread. Fails if no drive can be created at the path, or the disk has an error.
 pub fn run_drive(options: &DriveBenchOptions, engine: EngineKind) -> Result<DriveReport, String> {
-    let runtime = Runtime::new(engine).map_err(|error| format!("there is no I/O engine: {error}"))?;
+    let runtime = Runtime::new(engine).map_err(|error| format!("cannot start the I/O engine: {error}"))?;
     let report = runtime.run(measure(&runtime, options));
     runtime.shutdown();
     report

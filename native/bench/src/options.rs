@@ -81,7 +81,7 @@ pub struct BenchOptions {
     pub bucket: String,
     /// Keys are `prefix` and a number.
     pub prefix: String,
-    /// If not 0: so many keys are in each folder, and lists show folders.
+    /// If not 0: the number of keys per folder; listings then use a delimiter.
     pub keys_per_folder: u64,
     pub mix: OperationMix,
     /// Body size of every object, in bytes.

@@ -1,4 +1,4 @@
-//! A whole run: create the bucket, write the objects, measure, check, clean up.
+//! A complete run: create the bucket, write the objects, measure, verify, clean up.
 
 use crate::options::{BenchOptions, Rdma};
 use crate::report::Report;
@@ -28,7 +28,7 @@ pub struct Progress {
 /// Fails if the bucket can't be created or no thread starts. Failed operations are part of the report.
 pub fn run(options: BenchOptions, engine: EngineKind, mut progress: impl FnMut(Progress)) -> Result<Report, String> {
     if options.endpoints.is_empty() {
-        return Err("there is no endpoint to talk to: expected at least one".to_owned());
+        return Err("no endpoint: expected at least one".to_owned());
     }
     let options = Arc::new(options);
     let shared = Arc::new(Shared::default());
@@ -40,7 +40,7 @@ pub fn run(options: BenchOptions, engine: EngineKind, mut progress: impl FnMut(P
         let (options, shared, barrier, sender) = (options.clone(), shared.clone(), barrier.clone(), sender.clone());
         openlake_io::spawn_thread(&format!("bench-{thread}"), move || {
             let result = Runtime::new(engine)
-                .map_err(|error| format!("thread {thread} has no I/O engine: {error}"))
+                .map_err(|error| format!("thread {thread} cannot start its I/O engine: {error}"))
                 .and_then(|runtime| run_thread(&runtime, &options, &shared, &barrier, thread, threads));
             // The receiver exists as long as the run.
             let _ = sender.send(result);
@@ -63,7 +63,7 @@ pub fn run(options: BenchOptions, engine: EngineKind, mut progress: impl FnMut(P
 }
 
 fn create_bucket(options: &Arc<BenchOptions>, engine: EngineKind) -> Result<(), String> {
-    let runtime = Runtime::new(engine).map_err(|error| format!("there is no I/O engine: {error}"))?;
+    let runtime = Runtime::new(engine).map_err(|error| format!("cannot start the I/O engine: {error}"))?;
     let mut worker = Worker::new(&runtime, options, &Arc::new(Shared::default()), 0, None);
     runtime.run(worker.create_bucket())
 }
@@ -77,7 +77,7 @@ fn run_thread(
     thread: u64,
     threads: u64,
 ) -> Result<Report, String> {
-    // All threads must get to the barrier, so a failure is told behind it.
+    // All threads must reach the barrier, so a failure is reported after it.
     let offers = offers(runtime, options);
     let usable = offers.as_ref().ok().cloned().flatten();
     let numbers = (thread..u64::from(options.concurrency)).step_by(threads as usize);
@@ -120,7 +120,7 @@ fn run_thread(
     Ok(report)
 }
 
-/// What offers memory of this thread to the servers, if objects go by RDMA.
+/// Exposes memory of this thread to the servers, if objects are transferred by RDMA.
 fn offers(runtime: &Runtime, options: &BenchOptions) -> Result<Option<Rc<Offers>>, String> {
     let way = match options.rdma {
         None => return Ok(None),
@@ -130,5 +130,5 @@ fn offers(runtime: &Runtime, options: &BenchOptions) -> Result<Option<Rc<Offers>
     let offers = Library::load(Vec::new()).and_then(|library| Offers::new(runtime, &Arc::new(library), way, Access::ReadAndWrite));
     offers
         .map(|offers| Some(Rc::new(offers)))
-        .map_err(|error| format!("no RDMA: {error}"))
+        .map_err(|error| format!("RDMA is unavailable: {error}"))
 }

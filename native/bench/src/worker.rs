@@ -43,7 +43,7 @@ pub struct Worker {
     current: usize,
     number: u64,
     keys: Vec<KeyRecord>,
-    chance: u64,
+    random_state: u64,
     pub report: Report,
 }
 
@@ -76,7 +76,7 @@ struct Outcome {
 }
 
 impl Worker {
-    /// Worker `number` of `options.concurrency`. `offers`: of its thread, if objects go by RDMA.
+    /// Worker `number` of `options.concurrency`. `offers`: of its thread, if objects are transferred by RDMA.
     pub fn new(runtime: &Runtime, options: &Arc<BenchOptions>, shared: &Arc<Shared>, number: u64, offers: Option<Rc<Offers>>) -> Worker {
         let signer = || Signer::new(&options.access_key, &options.secret_key, &options.region);
         let clients = options
@@ -101,13 +101,13 @@ impl Worker {
                 };
                 owned as usize
             ],
-            chance: content::mix(options.seed ^ content::mix(number)),
+            random_state: content::mix(options.seed ^ content::mix(number)),
             report: Report::default(),
         }
     }
     fn random(&mut self, below: u64) -> u64 {
-        self.chance = content::mix(self.chance);
-        self.chance % below.max(1)
+        self.random_state = content::mix(self.random_state);
+        self.random_state % below.max(1)
     }
     fn key_number(&self, index: usize) -> u64 {
         index as u64 * u64::from(self.options.concurrency.max(1)) + self.number
@@ -184,7 +184,7 @@ impl Worker {
         let mut attempt = 0;
         let moved = body.len() as u64;
         loop {
-            // Only these move a whole object.
+            // Only these transfer an object.
             let is_object = name != "list" && name != "create-bucket" && (method == "GET" || method == "PUT");
             let call = Call {
                 method,
@@ -195,7 +195,7 @@ impl Worker {
             };
             let reply = match self.clients.get_mut(self.current) {
                 Some(client) => client.call(call).await,
-                None => Err(io::Error::new(io::ErrorKind::NotConnected, "there is no endpoint")),
+                None => Err(io::Error::new(io::ErrorKind::NotConnected, "no endpoint")),
             };
             let good = reply.as_ref().is_ok_and(|reply| reply.status < 500);
             if good || attempt >= self.options.retries {
@@ -274,7 +274,7 @@ impl Worker {
         match reply.status {
             200 if operation == Operation::Get && self.options.verify => self.verify(index, &reply.body),
             200 if self.options.verify && !(1..=self.keys[index].sent).any(|version| self.keys[index].allows(version)) => {
-                self.violation(format!("{method} {path}: there, expected {}", self.keys[index].expectation()));
+                self.violation(format!("{method} {path}: present, expected {}", self.keys[index].expectation()));
             }
             200 => {}
             404 if self.keys[index].allows(0) => {}
@@ -290,7 +290,7 @@ impl Worker {
         match content::verify(seed, number, body, size, 1..=key.sent) {
             Ok(version) if size < 16 || key.allows(version) => {}
             Ok(version) => {
-                let text = format!("GET key {number}: version {version} came back, expected {}", key.expectation());
+                let text = format!("GET key {number}: received version {version}, expected {}", key.expectation());
                 self.violation(text);
             }
             Err(text) => self.violation(format!("GET {text}")),
@@ -321,7 +321,7 @@ impl Worker {
                 && reply.status == 200
                 && !String::from_utf8_lossy(&reply.body).contains(&start)
             {
-                self.violation(format!("list {path}?{query}: does not show {start}"));
+                self.violation(format!("list {path}?{query}: does not contain {start}"));
             }
         }
     }

@@ -4,9 +4,9 @@
 //! version 1 | file size u64 | time of last change i64 (ns) | etag 16 bytes | etag parts u16 |
 //! groups of parts u16, each: size u64, how many in a row u16 | metadata as `Metadata::encode`
 //! ```
-//! Numbers are little-endian. The attribute counts as long as size and time are those of the file. Whoever edits a file makes it one that
-//! nobody put by S3. Those have an ETag made of size and times, which looks like that of an upload in one part, so that no client takes it
-//! for the MD5 of the bytes.
+//! Numbers are little-endian. The attribute is valid as long as its size and time match the file's. After an edit, a file counts as not
+//! written through S3. Such files get an ETag derived from size and times, in the form of a one-part multipart upload, so that no client
+//! mistakes it for the MD5 of the content.
 
 use bytes::Bytes;
 use openlake_checksum::{Algorithm, Hasher};
@@ -112,7 +112,7 @@ pub(crate) fn label_of(entry: &Entry, status: &EntryStatus) -> Option<Label> {
     Label::decode(entry.attribute(OBJECT).ok()??, status)
 }
 
-/// What clients are told of it.
+/// The object metadata that clients see.
 pub(crate) fn describe(status: &EntryStatus, label: Option<Label>) -> ObjectInfo {
     let version = fingerprint(status);
     let label = label.unwrap_or_else(|| Label {
@@ -131,7 +131,7 @@ pub(crate) fn describe(status: &EntryStatus, label: Option<Label>) -> ObjectInfo
     }
 }
 
-/// Tells one state of a file from all others.
+/// Distinguishes one state of a file from all others.
 fn fingerprint(status: &EntryStatus) -> [u8; 16] {
     let mut hasher = Hasher::new(Algorithm::Xxhash128);
     hasher.update(&status.size_bytes.to_le_bytes());
@@ -149,11 +149,11 @@ pub(crate) fn put_label(entry: &Entry, label: &Label) -> Result<AttributeSet, St
             let groups = Vec::new();
             put_label(entry, &Label { groups, ..label.clone() })
         }
-        // ext4 says the same of a full disk.
+        // ext4 reports a full disk with the same error.
         AttributeSet::TooLong if label.encode(&status).len() < SHORT_BYTES => Err(StoreError::Full),
         AttributeSet::TooLong => Err(refusal(
             "MetadataTooLarge",
-            "The file system of the folder has no room for headers and tags of this length: ext4 takes up to 4 KB.",
+            "The file system of the folder has no room for metadata and tags of this size; the limit on ext4 is 4 KB.",
         )),
         set => Ok(set),
     }
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn the_etag_of_a_file_that_nobody_put_changes_with_it_and_is_no_md5() {
+    fn the_etag_of_a_file_not_written_through_s3_changes_with_it_and_is_no_md5() {
         let (one, other) = (describe(&status(8), None), describe(&status(9), None));
         assert!(one.etag != other.etag && one.etag_parts == 1);
     }

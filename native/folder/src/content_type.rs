@@ -1,6 +1,6 @@
-//! The type of files that nobody put by S3, by the end of their names: browsers show them then. Others have S3's default.
+//! The Content-Type of files that were not written through S3, by extension, so that browsers display them. Others get S3's default.
 
-/// What people look at beside a training run.
+/// File types that users view during a training run.
 const TYPES: [(&str, &str); 24] = [
     ("avif", "image/avif"),
     ("css", "text/css"),
@@ -40,7 +40,7 @@ mod tests {
     use super::content_type_of;
 
     #[test]
-    fn the_end_of_a_name_tells_the_type() {
+    fn the_extension_determines_the_type() {
         assert_eq!(content_type_of(b"loss.PNG"), Some("image/png"));
         assert_eq!(content_type_of("é.tar.gz".as_bytes()), Some("application/gzip"));
         assert_eq!([&b"png"[..], b"a.safetensors", b"a.", b"\xff.png"].map(content_type_of), [None; 4]);

@@ -1,4 +1,4 @@
-//! What clients are told when the file system refuses something.
+//! Maps file system errors to S3 errors.
 
 use openlake_object::{BodyError, StoreError};
 use std::io::{Error, ErrorKind};
@@ -24,11 +24,11 @@ pub(crate) fn is_absent(error: &Error) -> bool {
 /// The error of a write, or of a read of something that is there.
 pub(crate) fn fault(error: Error) -> StoreError {
     match error.kind() {
-        ErrorKind::PermissionDenied => refusal("AccessDenied", "The rights of the file or its folder do not allow this."),
+        ErrorKind::PermissionDenied => refusal("AccessDenied", "The permissions of the file or its folder do not allow this."),
         ErrorKind::ReadOnlyFilesystem => refusal("AccessDenied", "The file system of the folder is read-only."),
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => StoreError::Full,
-        ErrorKind::InvalidFilename => refusal("KeyTooLongError", "The file system of the folder takes no name of this length."),
-        ErrorKind::InvalidInput => StoreError::Invalid(format!("The file system of the folder cannot hold this name: {error}.")),
-        _ => StoreError::Unavailable(format!("The file system of the folder answers: {error}")),
+        ErrorKind::InvalidFilename => refusal("KeyTooLongError", "The name is too long for the folder's file system."),
+        ErrorKind::InvalidInput => StoreError::Invalid(format!("The name is invalid on the folder's file system: {error}.")),
+        _ => StoreError::Unavailable(format!("File system error in the served folder: {error}")),
     }
 }

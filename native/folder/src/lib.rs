@@ -1,16 +1,16 @@
 //! A directory of the machine as a bucket: every file in it is an object, and every object a plain file (docs/operating/serve.md).
 //!
 //! ```text
-//! objects       what the S3 port calls
-//!   read          bytes of a file on their way to a client
-//!   control       what the control plane calls
-//!     uploads/      multipart uploads, until they are objects
-//!     write/        new files, deletions, folders that come and go with them
+//! folder/       what the S3 port (objects) and the control plane (control) call
+//!   read          streams a file to a client
+//!   uploads/      multipart uploads, until they are objects
+//!     write/        new files, deletions, and the folders that are created and removed with them
 //!     list/         pages of keys, by reading folders in order
-//!       folder        opens the folder and what is in it
-//!         verified_labels  whether the attributes still fit the content
-//!         attributes    what an object has besides its bytes; the ETags of files that nobody put by S3
-//!           name          the only place that turns a key into names of files
+//!       shared        the state that all requests share; finds the file of a key
+//!         verified_labels  whether the attributes still match the content
+//!         cache/, staging  sorted names of large folders; the folder of files that are being written
+//!         attributes    metadata of an object; the ETags of files that were not written through S3
+//!           name          the only place that maps a key to file names
 //! ```
 //!
 //! Each request asks the file system; what is cached counts only while the times of its file or folder allow it. All
@@ -19,17 +19,19 @@
 #![forbid(unsafe_code)]
 
 mod attributes;
+mod cache;
 mod content_type;
-mod control;
 mod fault;
 mod folder;
 mod list;
 mod name;
-mod objects;
 mod read;
+mod shared;
+mod staging;
 mod uploads;
 mod verified_labels;
 mod write;
 
-pub use folder::{Folder, FolderOptions};
+pub use folder::Folder;
 pub use read::FileReader;
+pub use shared::FolderOptions;

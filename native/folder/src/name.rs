@@ -9,7 +9,7 @@ const NAME_BYTES: usize = 255;
 /// S3's own limit.
 pub(crate) const KEY_BYTES: usize = 1024;
 
-/// Where the file of a key lies: folders from the top down, and its name in the last one.
+/// The path of a key's file: folders from the top down, and its name in the last one.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Place<'key> {
     pub folders: Vec<&'key [u8]>,
@@ -49,23 +49,20 @@ pub(crate) fn is_shown(name: &[u8]) -> bool {
 fn checked(name: &[u8]) -> Result<&[u8], StoreError> {
     let refuse = |reason: &str| {
         let text = format!(
-            "The key has the part '{}', but a folder is served here: {reason}.",
+            "The key segment '{}' cannot be stored in a served folder: {reason}.",
             String::from_utf8_lossy(name)
         );
         Err(StoreError::Invalid(text))
     };
     match name {
         b"" => Err(StoreError::Invalid(
-            "The key begins with a slash or has two in a row, but a folder is served here: every part needs a name.".to_owned(),
+            "The key has a leading or double slash; in a served folder every segment needs a name.".to_owned(),
         )),
-        b"." | b".." => refuse("no file can have this name"),
-        _ if name.contains(&0) => refuse("names of files have no zero bytes"),
+        b"." | b".." => refuse("it is not a valid file name"),
+        _ if name.contains(&0) => refuse("file names cannot contain NUL bytes"),
         _ if name.starts_with(RESERVED) => refuse("names that begin with .openlake are reserved"),
         _ if name.len() > NAME_BYTES => {
-            let text = format!(
-                "A part of the key has {} bytes; names of files have at most {NAME_BYTES}.",
-                name.len()
-            );
+            let text = format!("A key segment has {} bytes; the limit for file names is {NAME_BYTES}.", name.len());
             Err(StoreError::Body(BodyError::new("KeyTooLongError", text)))
         }
         _ => Ok(name),

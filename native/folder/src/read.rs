@@ -1,10 +1,10 @@
 //! The bytes of a file on their way to a client.
 //!
-//! People and programs may write the file meanwhile. A reply holds what the file was at one time, or it ends early and the client asks again.
-//! Only a file that grows, as logs do, is sent as long as it was at the beginning: at the end, what was sent must still stand in it.
+//! Other processes may write the file concurrently. A response contains one state of the file, or it ends early and the client retries.
+//! Only a file that grows, as logs do, is sent up to its initial length: at the end, the file must still contain what was sent.
 
 use crate::fault::fault;
-use crate::folder::Folder;
+use crate::shared::Shared;
 use bytes::Bytes;
 use openlake_checksum::crc64;
 use openlake_http::ObjectReader;
@@ -17,7 +17,7 @@ pub(crate) const PIECE_BYTES: u64 = 1 << 20;
 
 /// A reply's place in its file.
 pub struct FileReader {
-    folder: Folder,
+    shared: Arc<Shared>,
     file: Arc<Entry>,
     /// How the file was when its head was sent.
     opened: EntryStatus,
@@ -36,9 +36,14 @@ struct Piece {
 }
 
 impl FileReader {
-    pub(crate) fn new(folder: Folder, (file, opened): (Entry, EntryStatus), (at, length): (u64, u64), first: Option<Bytes>) -> FileReader {
+    pub(crate) fn new(
+        shared: Arc<Shared>,
+        (file, opened): (Entry, EntryStatus),
+        (at, length): (u64, u64),
+        first: Option<Bytes>,
+    ) -> FileReader {
         FileReader {
-            folder,
+            shared,
             file: Arc::new(file),
             opened,
             at,
@@ -60,7 +65,7 @@ impl ObjectReader for FileReader {
         }
         let (file, opened, at, end) = (self.file.clone(), self.opened, self.at, self.end);
         let mut read = std::mem::take(&mut self.read);
-        let piece = self.folder.run(move |_| {
+        let piece = self.shared.run(move |_| {
             let bytes = read_piece(&file, &opened, (at, end), &mut read)?;
             Ok((bytes, read))
         });
@@ -83,18 +88,18 @@ fn read_piece(file: &Entry, opened: &EntryStatus, (at, end): (u64, u64), read: &
     read.push(Piece::new(at, &bytes));
     let now = file.status().map_err(fault)?;
     let is_last = at + wanted == end;
-    let is_whole = if now.size_bytes > opened.size_bytes {
-        !is_last || still_stands(file, read).map_err(fault)?
+    let is_intact = if now.size_bytes > opened.size_bytes {
+        !is_last || is_unchanged(file, read).map_err(fault)?
     } else {
         now.modified_ns == opened.modified_ns
     };
-    if (bytes.len() as u64) < wanted || !is_whole {
+    if (bytes.len() as u64) < wanted || !is_intact {
         return Err(StoreError::Unavailable("The file was changed while it was read".to_owned()));
     }
     Ok(bytes)
 }
 
-fn still_stands(file: &Entry, read: &[Piece]) -> std::io::Result<bool> {
+fn is_unchanged(file: &Entry, read: &[Piece]) -> std::io::Result<bool> {
     for piece in read {
         if crc64(&file.read(piece.at, piece.length)?) != piece.checksum {
             return Ok(false);

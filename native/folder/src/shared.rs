@@ -1,20 +1,20 @@
-//! The served folder. It is opened anew for each request, so one that was removed and made again is served again.
+//! The state that all requests share. The folder is reopened for each request, so one that was removed and recreated is served again.
 
 use crate::attributes::{Label, describe};
+use crate::cache::in_progress::ListsInProgress;
+use crate::cache::name_cache::NameCache;
 use crate::content_type::content_type_of;
 use crate::fault::{fault, is_absent, refusal};
-use crate::list::cache::NameCache;
-use crate::list::in_progress::ListsInProgress;
 use crate::name::Place;
+use crate::staging::remove_leftovers;
 use crate::verified_labels::VerifiedLabels;
-use crate::write::staged::remove_leftovers;
 use openlake_drive::Ballot;
 use openlake_io::{Entry, EntryStatus, Workers};
 use openlake_object::{Access, BucketView, ObjectInfo, StoreError, VersionId, Versioning};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Requests that wait for the disk at once. Flushes of many files cost a disk little more than that of one.
@@ -48,19 +48,12 @@ pub struct FolderOptions {
     pub is_read_only: bool,
 }
 
-/// A served folder. Clones are handles to the same one, for any thread.
-#[derive(Clone)]
-pub struct Folder {
-    pub(crate) shared: Arc<Shared>,
-    pub(crate) workers: Workers,
-}
-
 pub(crate) struct Shared {
     pub options: FolderOptions,
-    /// The file system in which the folder lay at the start.
+    /// The file system in which the folder was at startup.
     device: u64,
     pub began_ms: u64,
-    /// Writes of a key take turns, by its hash, so that conditions hold.
+    /// Serialize the writes of a key, by its hash, so that conditions hold.
     locks: Locks,
     /// The same for what happens to an upload.
     upload_locks: Locks,
@@ -70,6 +63,7 @@ pub(crate) struct Shared {
     pub labels: VerifiedLabels,
     /// Locked as long as it is served.
     served: Entry,
+    workers: Workers,
 }
 
 impl Drop for Shared {
@@ -78,13 +72,13 @@ impl Drop for Shared {
     }
 }
 
-impl Folder {
-    /// Fails if there is no such folder, or it can't be read.
-    pub fn open(options: FolderOptions) -> io::Result<Folder> {
+impl Shared {
+    pub(crate) fn open(options: FolderOptions) -> io::Result<Shared> {
         let served = Entry::folder_at(&options.path)?;
         let status = served.status()?;
         let shared = Shared {
             served,
+            workers: Workers::new(THREADS),
             names: NameCache::default(),
             lists: ListsInProgress::default(),
             labels: VerifiedLabels::default(),
@@ -97,21 +91,14 @@ impl Folder {
         };
         shared.tidy();
         shared.served.lock_with_others();
-        Ok(Folder {
-            shared: Arc::new(shared),
-            workers: Workers::new(THREADS),
-        })
-    }
-    /// How often lists have read all names of a large folder.
-    pub fn large_folder_reads(&self) -> u64 {
-        self.shared.names.reads.load(Ordering::Relaxed)
+        Ok(shared)
     }
     /// Runs a call that waits for the disk.
     pub(crate) async fn run<T: Send + 'static>(
-        &self,
+        self: &Arc<Shared>,
         call: impl FnOnce(&Shared) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let shared = self.shared.clone();
+        let shared = self.clone();
         let ended = self.workers.run(move || call(&shared)).await;
         ended.unwrap_or_else(|error| Err(StoreError::Unknown(error.to_string())))
     }
@@ -129,17 +116,17 @@ impl Shared {
     /// The folder itself. It must be there: a list of nothing would make clients delete their copies.
     pub(crate) fn root(&self) -> Result<Entry, StoreError> {
         let path = self.options.path.display();
-        let away = |reason: String| StoreError::Unavailable(format!("The served folder {path} is away: {reason}"));
-        let root = Entry::folder_at(&self.options.path).map_err(|error| away(error.to_string()))?;
+        let unavailable = |reason: String| StoreError::Unavailable(format!("The served folder {path} is unavailable: {reason}"));
+        let root = Entry::folder_at(&self.options.path).map_err(|error| unavailable(error.to_string()))?;
         match root.status() {
             Ok(status) if status.device == self.device => Ok(root),
-            Ok(_) => Err(away(
-                "another file system was mounted or unmounted there since the start".to_owned(),
+            Ok(_) => Err(unavailable(
+                "another file system was mounted or unmounted there after the server started".to_owned(),
             )),
-            Err(error) => Err(away(error.to_string())),
+            Err(error) => Err(unavailable(error.to_string())),
         }
     }
-    /// The folder in which the file of a key lies.
+    /// The folder that contains the file of a key.
     pub(crate) fn parent(&self, place: &Place<'_>) -> Result<Entry, StoreError> {
         let open = |folder: Entry, name: &&[u8]| folder.folder(name).map_err(absent_or_fault);
         place.folders.iter().try_fold(self.root()?, open)
@@ -179,14 +166,14 @@ impl Shared {
     pub(crate) fn lock(&self, key: &[u8]) -> MutexGuard<'_, ()> {
         lock(&self.locks, key)
     }
-    /// Keeps everybody else waiting who wants to end an upload or to add a part. May be held while a key is locked, not the other way round.
+    /// Blocks other requests that end the upload or add a part. May be held while a key is locked, not the other way round.
     pub(crate) fn lock_upload(&self, upload: [u8; 16]) -> MutexGuard<'_, ()> {
         lock(&self.upload_locks, &upload)
     }
     /// Removes what is left of writes that never ended, unless another process serves the folder too.
     fn tidy(&self) {
         if !self.options.is_read_only && self.served.lock_alone() {
-            // What can't be removed is in nobody's way.
+            // Files that cannot be removed are harmless.
             let _ = remove_leftovers(&self.served);
         }
     }

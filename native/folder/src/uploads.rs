@@ -1,5 +1,5 @@
-//! Multipart uploads. Each is a folder beside the files on their way: one file says what it will be, and each part is a file whose name says
-//! what is known of it. So uploads survive a restart, on any file system.
+//! Multipart uploads. Each is a subfolder of the staging folder: one file describes the object, and each part is a file whose name holds
+//! its metadata. So uploads survive a restart, on any file system.
 //!
 //! ```text
 //! .openlake-serve/upload-ID/about                                  key length u16 | key | metadata of the object

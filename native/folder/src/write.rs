@@ -1,4 +1,4 @@
-//! Files are written under a name that nobody sees, and then renamed: a reader gets the old file or the new one, also after a power cut.
+//! Files are written under a hidden name and then renamed: a reader gets the old file or the new one, also after a power failure.
 
 pub(crate) mod commit;
 pub(crate) mod delete;

@@ -1,7 +1,7 @@
 //! What the command line asks for.
 
 use openlake_drive::mutation::Mutation;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::theme::Theme;
 
 const USAGE: &str = "\

@@ -1,14 +1,13 @@
 //! What must hold once nothing is broken any more, and what must have held all the time.
 
+use crate::client::listing::Listing;
 use crate::client::{Client, Upload};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
 use crate::history::History;
 use crate::linearizability::{Value, Violation, When, check};
-use crate::listing::Listing;
 use crate::node::Serving;
 use crate::random::Random;
 use crate::redundancy;
-use crate::simulation::PATIENCE;
 use crate::values::Values;
 use openlake_drive::{Answer, Key, Request, Space, Want};
 use openlake_io::Instant;
@@ -58,7 +57,7 @@ pub fn read_keys(cluster: &mut Cluster, values: &Rc<Values>, keys: &[usize], whe
             continue;
         };
         let (runtime, keys) = (client.runtime.clone(), keys.to_vec());
-        let found = cluster.run_on(&runtime, PATIENCE * 4, async move { read_all(&client, &keys).await });
+        let found = cluster.run_on(&runtime, RECOVERY_TIMEOUT * 4, async move { read_all(&client, &keys).await });
         let problem = match (&found, &first) {
             (None, _) => Some("reading does not end".to_owned()),
             (Some(Err(problem)), _) => Some(problem.clone()),
@@ -98,9 +97,9 @@ async fn read_all(client: &Client, keys: &[usize]) -> Result<Vec<Option<Value>>,
     Ok(found)
 }
 
-/// Tries until something is known, for [`PATIENCE`].
+/// Tries until something is known, for [`RECOVERY_TIMEOUT`].
 async fn retry<T, Attempt: Future<Output = Option<T>>>(client: &Client, mut attempt: impl FnMut() -> Attempt) -> Option<T> {
-    let until = client.runtime.now().0 + PATIENCE.as_nanos() as u64;
+    let until = client.runtime.now().0 + RECOVERY_TIMEOUT.as_nanos() as u64;
     loop {
         if let Some(result) = attempt().await {
             return Some(result);
@@ -130,7 +129,7 @@ pub fn write_everything(cluster: &mut Cluster, values: &Rc<Values>, random: &mut
             piece_bytes: 65_536,
             breaks_at: None,
         };
-        let written = cluster.run_on(&runtime, PATIENCE * 2, async move {
+        let written = cluster.run_on(&runtime, RECOVERY_TIMEOUT * 2, async move {
             retry(&client, || async { client.put(key, When::Always, upload).await.then_some(()) }).await
         });
         if written.flatten().is_none() {
@@ -173,7 +172,9 @@ fn not_redundant(cluster: &mut Cluster, values: &Rc<Values>) -> Option<String> {
     for key in 0..values.keys.len() {
         let (client, serving) = (Client::at(cluster, values, 0)?, cluster.serving(0)?);
         let runtime = client.runtime.clone();
-        let missing = cluster.run_on(&runtime, PATIENCE, async move { redundancy::missing(&client, &serving, key).await });
+        let missing = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move {
+            redundancy::missing(&client, &serving, key).await
+        });
         match missing {
             Some(None) => {}
             Some(Some(problem)) => return Some(format!("key {key}: {problem}")),
@@ -191,7 +192,7 @@ pub fn whole_keys(cluster: &mut Cluster, values: &Rc<Values>) -> Vec<usize> {
         let Some(client) = Client::at(cluster, values, 0) else { continue };
         let Some(serving) = cluster.serving(0) else { continue };
         let runtime = client.runtime.clone();
-        let is_whole = cluster.run_on(&runtime, PATIENCE, async move { is_whole(&client, &serving, key).await });
+        let is_whole = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move { is_whole(&client, &serving, key).await });
         if is_whole == Some(true) {
             whole.push(key);
         }

@@ -1,5 +1,14 @@
 //! One client: it calls a coordinator, writes call and reply into the history, and judges every byte it gets.
 
+mod bucket;
+mod completing;
+pub mod listing;
+mod multipart;
+mod settings;
+mod tags;
+
+pub use crate::value::Upload;
+
 use crate::cluster::Cluster;
 use crate::history::History;
 use crate::linearizability::{Action, Outcome, Value, When};
@@ -26,15 +35,6 @@ pub struct Client {
     pub values: Rc<Values>,
     /// Its own memory, into which nodes write what it reads; none: bodies come as they are.
     pub memory: Option<Rc<SimRegions>>,
-}
-
-/// How a body is sent.
-#[derive(Clone, Copy, Debug)]
-pub struct Upload {
-    pub size: u64,
-    pub piece_bytes: u64,
-    /// The client fails there.
-    pub breaks_at: Option<u64>,
 }
 
 impl Client {

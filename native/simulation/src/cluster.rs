@@ -1,12 +1,13 @@
 //! A cluster in one thread: a simulated world with a node per machine, started, broken and mended from outside.
 
 mod drives;
+mod lost_index;
 
 use crate::certificates::shared_certificate;
 use crate::history::History;
 use crate::node::{self, NodeOptions, Serving, drive_path};
 use crate::places::{address, endpoint, layout};
-use crate::plan::Shape;
+use crate::shape::Shape;
 use openlake_drive::Drive;
 use openlake_fabric::{SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime, SimOptions, SimWorld};
@@ -17,6 +18,9 @@ use std::future::Future;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// Longest that anything may take once nothing is broken any more: several deadlines of a coordinator.
+pub(crate) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a coordinator tries; also bounds how long a node needs to see that others are gone.
 const DEADLINE: Duration = Duration::from_secs(3);

@@ -18,5 +18,6 @@ pub mod requests;
 pub mod shift;
 pub mod simulation;
 pub mod theme;
+mod themed;
 pub mod worker;
 pub mod writes;

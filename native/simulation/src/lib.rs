@@ -5,7 +5,6 @@
 
 #![forbid(unsafe_code)]
 
-pub mod bucket;
 mod certificates;
 pub mod checkers;
 pub mod client;
@@ -17,18 +16,14 @@ pub mod history;
 pub mod incast;
 mod leftovers;
 pub mod linearizability;
-pub mod listing;
-mod lost_index;
-pub mod multipart;
 pub mod mutants;
 pub mod node;
 mod places;
 pub mod plan;
 pub mod random;
 pub mod redundancy;
-pub mod settings;
+pub mod shape;
 pub mod simulation;
-mod tags;
 pub mod theme;
 pub mod value;
 pub mod values;

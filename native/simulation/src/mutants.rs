@@ -1,7 +1,8 @@
 //! The bugs of the protocol that the simulation of clusters must find, each with the theme and the shape whose seeds find it best: the rest of
 //! the seeds are not needed to show that.
 
-use crate::plan::{Plan, Shape};
+use crate::plan::Plan;
+use crate::shape::Shape;
 use crate::simulation::run;
 use crate::theme::Theme;
 use openlake_drive::mutation::Mutation;

@@ -1,6 +1,6 @@
 //! Where everything is: addresses of simulated nodes, and which of their drives fill which slots.
 
-use crate::plan::Shape;
+use crate::shape::Shape;
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotPlace};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 

@@ -1,205 +1,16 @@
 //! What a seed stands for: shape of the cluster, load, faults.
 
+mod themed;
+
 use crate::faults::{Fault, FaultPlan};
 use crate::random::Random;
+use crate::shape::{SHAPES, Shape};
 use crate::theme::Theme;
 use crate::workload::{Load, Mix};
 use openlake_drive::mutation::Mutation;
 use openlake_fabric::SimTransferFaults;
 use openlake_io::{DurabilityClass, SimOptions};
 use std::time::Duration;
-
-/// Shape of a cluster: every set has one slot on each of its drives, and a node's drives lie in different sets where possible.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Shape {
-    pub data: u8,
-    pub parity: u8,
-    pub nodes: usize,
-    pub sets: usize,
-}
-
-impl Shape {
-    /// Slots of a set.
-    pub fn slots(self) -> usize {
-        usize::from(self.data) + usize::from(self.parity)
-    }
-    /// W (protocol.md, "Quorums").
-    pub fn write_quorum(self) -> usize {
-        (self.slots() - usize::from(self.parity).div_ceil(2)).max(self.slots() / 2 + 1)
-    }
-    /// Where a slot lives. Sets are laid out one behind the other around the ring of nodes.
-    pub fn node_of(self, set: usize, slot: usize) -> usize {
-        (set * self.slots() + slot) % self.nodes
-    }
-    /// How many slots of one set a node holds at most.
-    pub fn slots_per_node(self) -> usize {
-        self.slots().div_ceil(self.nodes)
-    }
-    /// How many nodes can be away while all sets take writes.
-    pub fn writable_away(self) -> usize {
-        (self.slots() - self.write_quorum()) / self.slots_per_node()
-    }
-    /// How many nodes may be lost at any time without losing an acknowledged write.
-    pub fn losable(self) -> usize {
-        usize::from(self.parity / 2) / self.slots_per_node()
-    }
-    /// R (protocol.md, "Quorums").
-    pub fn read_quorum(self) -> usize {
-        usize::from(self.data).max(self.slots() - self.write_quorum() + 1)
-    }
-    /// How many nodes may be lost once everything is fully redundant.
-    pub fn losable_when_whole(self) -> usize {
-        (self.slots() - self.read_quorum()) / self.slots_per_node()
-    }
-}
-
-/// Shapes that differ in their quorums, and some with several sets or several slots of a set on a node.
-pub const SHAPES: &[(u64, Shape)] = &[
-    (
-        20,
-        Shape {
-            data: 2,
-            parity: 2,
-            nodes: 4,
-            sets: 1,
-        },
-    ),
-    (
-        14,
-        Shape {
-            data: 2,
-            parity: 1,
-            nodes: 3,
-            sets: 1,
-        },
-    ),
-    (
-        10,
-        Shape {
-            data: 4,
-            parity: 2,
-            nodes: 6,
-            sets: 1,
-        },
-    ),
-    (
-        8,
-        Shape {
-            data: 2,
-            parity: 2,
-            nodes: 4,
-            sets: 3,
-        },
-    ),
-    (
-        6,
-        Shape {
-            data: 1,
-            parity: 2,
-            nodes: 3,
-            sets: 1,
-        },
-    ),
-    (
-        4,
-        Shape {
-            data: 1,
-            parity: 1,
-            nodes: 2,
-            sets: 1,
-        },
-    ),
-    (
-        4,
-        Shape {
-            data: 2,
-            parity: 1,
-            nodes: 4,
-            sets: 2,
-        },
-    ),
-    (
-        4,
-        Shape {
-            data: 4,
-            parity: 1,
-            nodes: 5,
-            sets: 1,
-        },
-    ),
-    (
-        3,
-        Shape {
-            data: 3,
-            parity: 1,
-            nodes: 4,
-            sets: 1,
-        },
-    ),
-    (
-        3,
-        Shape {
-            data: 4,
-            parity: 4,
-            nodes: 8,
-            sets: 1,
-        },
-    ),
-    (
-        3,
-        Shape {
-            data: 4,
-            parity: 2,
-            nodes: 3,
-            sets: 1,
-        },
-    ),
-    (
-        2,
-        Shape {
-            data: 6,
-            parity: 3,
-            nodes: 9,
-            sets: 1,
-        },
-    ),
-    (
-        2,
-        Shape {
-            data: 8,
-            parity: 4,
-            nodes: 12,
-            sets: 1,
-        },
-    ),
-    (
-        2,
-        Shape {
-            data: 2,
-            parity: 2,
-            nodes: 1,
-            sets: 1,
-        },
-    ),
-    (
-        1,
-        Shape {
-            data: 12,
-            parity: 4,
-            nodes: 16,
-            sets: 1,
-        },
-    ),
-    (
-        1,
-        Shape {
-            data: 2,
-            parity: 2,
-            nodes: 24,
-            sets: 6,
-        },
-    ),
-];
 
 /// One run.
 #[derive(Clone, Debug)]
@@ -230,17 +41,6 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The run of a seed; `shape` overrides the seed's choice.
-    pub fn from_seed(seed: u64, shape: Option<Shape>) -> Plan {
-        Plan::of_theme(Theme::of_seed(seed), seed, shape)
-    }
-    /// The same about something given.
-    pub fn of_theme(theme: Theme, seed: u64, shape: Option<Shape>) -> Plan {
-        let mut plan = Plan::mixed(seed, shape);
-        theme.apply(&mut plan);
-        plan
-    }
-
     /// Whether the bucket keeps versions. One that is deleted and made again does not.
     pub fn is_versioned(&self) -> bool {
         self.versioned && !self.mix.replaces_bucket

@@ -2,7 +2,7 @@
 
 use crate::checkers;
 use crate::client::Client;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
 use crate::faults::Faults;
 use crate::history::History;
 use crate::leftovers;
@@ -30,8 +30,6 @@ pub struct Report {
     pub problems: Vec<String>,
 }
 
-/// Longest that anything may take once nothing is broken any more: several deadlines of a coordinator.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// Until committed marks are durable everywhere and unmarked versions are settled (both within about a second).
 const CALM: Duration = Duration::from_secs(5);
 /// No task of a client takes longer, however often it repeats a request.
@@ -188,7 +186,7 @@ impl Run<'_> {
         let first = cluster.serving(0)?;
         let (store, runtime) = (first.store.clone(), first.runtime.clone());
         let versioned = self.plan.is_versioned();
-        let created = cluster.run_on(&first.runtime, PATIENCE, async move {
+        let created = cluster.run_on(&first.runtime, RECOVERY_TIMEOUT, async move {
             loop {
                 let created = store.create_bucket(BUCKET).await;
                 let created = match created {
@@ -216,7 +214,7 @@ impl Run<'_> {
 
     fn all_serve(&self, cluster: &mut Cluster, when: &str) -> Option<()> {
         cluster.start_all();
-        if !cluster.wait_until_serving(PATIENCE) {
+        if !cluster.wait_until_serving(RECOVERY_TIMEOUT) {
             self.history
                 .problem(cluster.now(), format!("not all nodes serve {when}: {:?}", cluster.joining()));
             return None;

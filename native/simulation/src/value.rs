@@ -8,6 +8,15 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_object::{Body, BodyError, DataKey, Finish, Metadata, Sealing};
 
+/// How a body is sent.
+#[derive(Clone, Copy, Debug)]
+pub struct Upload {
+    pub size: u64,
+    pub piece_bytes: u64,
+    /// The client fails there.
+    pub breaks_at: Option<u64>,
+}
+
 /// The metadata pair that names the value.
 const VALUE_HEADER: &str = "x-amz-meta-value";
 

@@ -1,9 +1,8 @@
 //! Older versions stay: whatever clients were told of, and nobody removed, can be read by its id.
 
 use crate::client::Client;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
 use crate::linearizability::Value;
-use crate::simulation::PATIENCE;
 use crate::value::first_wrong_byte;
 use crate::values::Values;
 use openlake_object::{StoreError, VersionId};
@@ -25,7 +24,11 @@ pub fn read_all(cluster: &mut Cluster, values: &Rc<Values>, when: &str) {
             continue;
         };
         let runtime = client.runtime.clone();
-        let read = cluster.run_on(&runtime, PATIENCE * 2, async move { read(&client, key, version, value).await });
+        let read = cluster.run_on(
+            &runtime,
+            RECOVERY_TIMEOUT * 2,
+            async move { read(&client, key, version, value).await },
+        );
         cluster.history().count("versions read");
         let problem = match read {
             Some(Ok(())) => continue,
@@ -38,7 +41,7 @@ pub fn read_all(cluster: &mut Cluster, values: &Rc<Values>, when: &str) {
 }
 
 async fn read(client: &Client, key: usize, version: VersionId, value: Value) -> Result<(), String> {
-    let until = client.runtime.now().0 + PATIENCE.as_nanos() as u64;
+    let until = client.runtime.now().0 + RECOVERY_TIMEOUT.as_nanos() as u64;
     loop {
         match read_once(client, key, version, value).await {
             Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy) if client.runtime.now().0 < until => {

@@ -1,8 +1,8 @@
 //! What clients do: a random mix of operations on few keys, so that they meet often.
 
+use crate::client::listing::Listing;
 use crate::client::{Client, Upload};
 use crate::linearizability::{Value, When};
-use crate::listing::Listing;
 use crate::random::Random;
 use openlake_object::Range;
 use std::cell::Cell;

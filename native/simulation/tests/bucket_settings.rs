@@ -10,7 +10,7 @@ use openlake_peer::{Fence, SlotId};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::node::Serving;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use std::time::Duration;
 
 const SHAPE: Shape = Shape {

@@ -6,7 +6,7 @@ use openlake_io::SimOptions;
 use openlake_object::{BucketView, Condition, Metadata, PutTarget, Store, StoreError, VersionId, VersionMarker, VersionRow, Versioning};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use openlake_io::SimOptions;
 use openlake_object::{BucketView, Condition, ObjectInfo, PutTarget, Store, StoreError};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::value::ValueBody;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

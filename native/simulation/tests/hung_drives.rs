@@ -7,7 +7,7 @@ use openlake_io::SimOptions;
 use openlake_object::{Condition, PutTarget};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::value::ValueBody;
 use std::time::Duration;
 

@@ -7,8 +7,8 @@ use openlake_io::SimOptions;
 use openlake_object::{BucketView, Condition, PutTarget};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
-use openlake_simulation::plan::Shape;
 use openlake_simulation::random::Random;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::time::Duration;
 

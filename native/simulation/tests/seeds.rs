@@ -1,6 +1,7 @@
 //! A slice of what `npm run simulate` does for hours: some dozens of seeds on the common shapes.
 
-use openlake_simulation::plan::{Plan, Shape};
+use openlake_simulation::plan::Plan;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::simulation::run;
 use openlake_simulation::theme::Theme;
 

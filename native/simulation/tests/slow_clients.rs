@@ -9,7 +9,7 @@ use openlake_object::{Body, BodyError, BucketView, Condition, Finish, ObjectInfo
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::node::BODY_BYTES;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::cell::Cell;
 use std::rc::Rc;

@@ -6,7 +6,7 @@ use openlake_io::SimOptions;
 use openlake_object::{BucketQuery, BucketView, Condition, Signer, Store, StoreError};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
-use openlake_simulation::plan::Shape;
+use openlake_simulation::shape::Shape;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(300);

@@ -63,7 +63,7 @@ test('what a file system cannot hold is refused with the reason', async () => {
   symlinkSync(outside, join(served.path, 'link'));
   const refused = {
     'a//b': /needs a name/,
-    'a/../../b': /no file can have this name/,
+    'a/../../b': /not a valid file name/,
     'file/below': /'file' is a file/,
     link: /symbolic link/,
     '.openlake-serve/x': /reserved/,
@@ -90,7 +90,7 @@ test('there is one bucket, without settings', async () => {
   });
   await assert.rejects(client.send(new DeleteBucketCommand({ Bucket })), { name: 'NotImplemented', message: /cannot be deleted/ });
   const Tagging = { TagSet: [] };
-  await assert.rejects(client.send(new PutBucketTaggingCommand({ Bucket, Tagging })), { name: 'NotImplemented', message: /no settings/ });
+  await assert.rejects(client.send(new PutBucketTaggingCommand({ Bucket, Tagging })), { name: 'NotImplemented', message: /no bucket settings/ });
   const VersioningConfiguration = { Status: 'Enabled' } as const;
   await assert.rejects(client.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration })), { name: 'NotImplemented' });
 });

@@ -105,7 +105,7 @@ impl<'load> Load<'load> {
         let (key, ballot) = (key(number), record.ballot);
         match self.drive.handle(Request::Accept { key: key.clone(), record }).await {
             Answer::Ack => {}
-            other => return Err(format!("a publish was answered with {other:?}")),
+            other => return Err(format!("publish returned {other:?}")),
         }
         self.drive.handle(Request::MarkCommitted { key, ballot }).await;
         Ok(())
@@ -126,7 +126,7 @@ impl<'load> Load<'load> {
             let key = key(number.wrapping_mul(0x2545_f491_4f6c_dd1d) % distinct);
             match self.drive.handle(Request::Read { key, want }).await {
                 Answer::State { shard: Some(shard), .. } if shard.blocks.iter().all(Option::is_some) => Ok(self.payload.len()),
-                other => Err(format!("a read was answered with {other:?}")),
+                other => Err(format!("read returned {other:?}")),
             }
         };
         self.repeat(self.options.count, self.options.concurrency, get).await
@@ -145,7 +145,7 @@ impl<'load> Load<'load> {
                 limit: PAGE_ROWS,
             };
             let Answer::Page { rows, covers, .. } = self.drive.handle(scan).await else {
-                return Err("a scan gave no page".to_owned());
+                return Err("scan returned no page".to_owned());
             };
             figures.count += 1;
             figures.bytes += rows.iter().map(|row| row.name.len() as u64).sum::<u64>();
@@ -172,7 +172,7 @@ impl<'load> Load<'load> {
             };
             match self.drive.handle(stage).await {
                 Answer::Staged { .. } => {}
-                other => return Err(format!("staging was answered with {other:?}")),
+                other => return Err(format!("stage returned {other:?}")),
             }
             let length = bytes.len() as u64;
             let record = self.record(number, bytes.len(), Shard::Staged { length });

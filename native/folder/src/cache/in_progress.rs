@@ -16,12 +16,12 @@ pub(crate) type Position = (Bytes, Vec<u8>, Bytes);
 pub(crate) struct ListsInProgress(Mutex<VecDeque<(Position, Duration)>>);
 
 impl ListsInProgress {
-    pub(crate) fn remember(&self, next: Position, began: Duration) {
+    pub(crate) fn insert(&self, next: Position, began: Duration) {
         let mut lists = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         lists.truncate(MOST - 1);
         lists.push_front((next, began));
     }
-    /// Several lists may be at one position, and none can be told from the others: the one that began last counts for all.
+    /// Several listings may be at one position and are indistinguishable: the one that began last counts for all.
     pub(crate) fn take(&self, position: &Position) -> Option<Duration> {
         let mut lists = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let there = lists.iter().enumerate().filter(|(_, (next, _))| next == position);

@@ -4,7 +4,7 @@
 //! page. Writes of this process update the names. Those of other programs show in the times of the folder, which is then read again for the
 //! next list. A list that is in progress continues with the names that it has, for up to [`MAX_AGE`].
 
-use crate::list::names::{NAMES_HELD, Names, Next};
+use crate::cache::names::{NAMES_HELD, Names, Next};
 use openlake_io::{Entry, EntryStatus, uptime};
 use std::collections::HashMap;
 use std::io;
@@ -149,7 +149,7 @@ impl NameCache {
         let mut state = lock(&cached.state);
         let before = times(&folder.status()?);
         let result = call()?;
-        // The kernel would give the same coarse time to the next change, whoever makes it.
+        // The kernel would give the same coarse timestamp to the next change, by any process.
         let after = folder
             .touch()
             .and_then(|()| folder.status())

@@ -43,15 +43,15 @@ impl Names {
     }
     /// All names if there are at most `most`, else a range that starts at `wanted`.
     pub(crate) fn read(folder: &Entry, wanted: &[u8], most: usize) -> io::Result<Names> {
-        let (mut range, mut names, mut is_whole) = (Names::default(), Vec::new(), true);
+        let (mut range, mut names, mut is_complete) = (Names::default(), Vec::new(), true);
         folder.each_name(|name, kind| {
             names.extend(listed_name(folder, name, kind).filter(|name| range.covers(name)));
             if names.len() > most {
-                is_whole = false;
+                is_complete = false;
                 range.narrow(&mut names, wanted, most.div_ceil(4));
             }
         })?;
-        if !is_whole {
+        if !is_complete {
             range.narrow(&mut names, wanted, most.div_ceil(4));
         }
         range.sorted = names.into_iter().collect();
@@ -65,7 +65,7 @@ impl Names {
             names.truncate(most);
         }
     }
-    /// A copy of up to `most` names from `from` on, which has to lie within the range.
+    /// A copy of up to `most` names starting at `from`, which must be within the range.
     pub(crate) fn part(&self, from: &[u8], most: usize) -> Names {
         let mut names = self.sorted.range::<[u8], _>((Bound::Included(from), Bound::Unbounded)).cloned();
         Names {
@@ -74,7 +74,7 @@ impl Names {
             end: names.next().or_else(|| self.end.clone()),
         }
     }
-    /// Whether a name lies within the range.
+    /// Whether a name is within the range.
     pub(crate) fn covers(&self, name: &[u8]) -> bool {
         *name >= *self.start && self.end.as_deref().is_none_or(|end| name < end)
     }

@@ -1,10 +1,13 @@
-//! What the control plane calls. The names are those of [`openlake_object::Store`], which says what each promises.
+//! What the control plane calls. The names are those of [`openlake_object::Store`], which documents their guarantees.
 
 use crate::attributes::{Label, put_label};
 use crate::fault::{fault, missing_feature};
-use crate::folder::{Folder, Found, Shared, VIEW, must_be_null};
-use crate::list::page::Listing;
-use crate::uploads::complete::Completion;
+use crate::folder::Folder;
+use crate::list::page::{Listing, list};
+use crate::shared::{Found, Shared, VIEW, must_be_null};
+use crate::uploads::complete::{Completion, complete};
+use crate::uploads::listing::list_uploads;
+use crate::uploads::upload::{create_upload, find_upload, remove_upload};
 use bytes::Bytes;
 use openlake_io::AttributeSet;
 use openlake_object::{
@@ -23,7 +26,7 @@ impl Folder {
         limit: usize,
     ) -> Result<ListPage, StoreError> {
         let listing = listing(prefix, delimiter, after, limit);
-        self.run(move |shared| shared.list(&listing)).await
+        self.shared.run(move |shared| list(shared, &listing)).await
     }
     /// The only bucket, and when the folder was changed before it was served.
     pub async fn list_buckets(&self, query: &BucketQuery) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
@@ -54,11 +57,11 @@ impl Folder {
         _text: Option<Bytes>,
         _condition: Condition,
     ) -> Result<(), StoreError> {
-        Err(missing_feature("has no settings of its bucket"))
+        Err(missing_feature("has no bucket settings"))
     }
     /// Refused.
     pub async fn set_versioning(&self, _bucket: &str, _versioning: Versioning) -> Result<(), StoreError> {
-        Err(missing_feature("keeps no versions"))
+        Err(missing_feature("does not support versioning"))
     }
     /// Every object is its own only version.
     pub async fn list_versions(
@@ -92,11 +95,14 @@ impl Folder {
         must_be_null(version)?;
         loop {
             let object = key.clone();
-            let info = self.run(move |shared| Ok(shared.find(&object)?.info)).await?;
+            let info = self.shared.run(move |shared| Ok(shared.find(&object)?.info)).await?;
             let mut metadata = info.metadata.clone();
             change(&mut metadata)?;
             let object = key.clone();
-            let changed = self.run(move |shared| shared.change_metadata(&object, &info, &metadata)).await?;
+            let changed = self
+                .shared
+                .run(move |shared| change_metadata(shared, &object, &info, &metadata))
+                .await?;
             if let Some(info) = changed {
                 return Ok(info);
             }
@@ -112,31 +118,32 @@ impl Folder {
     ) -> Result<(ObjectInfo, Vec<PartInfo>, usize), StoreError> {
         must_be_null(version)?;
         let key = key.clone();
-        self.run(move |shared| {
-            let Found { label, info, .. } = shared.find(&key)?;
-            let label = label.unwrap_or_default();
-            let spans = if label.groups.is_empty() {
-                Vec::new()
-            } else {
-                label.spans(info.size)
-            };
-            let part = |(number, (_, size)): (u16, (u64, u64))| PartInfo {
-                number,
-                size,
-                etag: [0; 16],
-                origin: info.version,
-                checksum: None,
-            };
-            let count = spans.len();
-            let parts = range.select((1..).zip(spans).map(part), |part| part.number);
-            Ok((info, parts, count))
-        })
-        .await
+        self.shared
+            .run(move |shared| {
+                let Found { label, info, .. } = shared.find(&key)?;
+                let label = label.unwrap_or_default();
+                let spans = if label.groups.is_empty() {
+                    Vec::new()
+                } else {
+                    label.spans(info.size)
+                };
+                let part = |(number, (_, size)): (u16, (u64, u64))| PartInfo {
+                    number,
+                    size,
+                    etag: [0; 16],
+                    origin: info.version,
+                    checksum: None,
+                };
+                let count = spans.len();
+                let parts = range.select((1..).zip(spans).map(part), |part| part.number);
+                Ok((info, parts, count))
+            })
+            .await
     }
     /// Begins an upload.
     pub async fn create_upload(&self, _bucket: BucketView, key: &Bytes, metadata: Metadata) -> Result<[u8; 16], StoreError> {
         let key = key.clone();
-        self.run(move |shared| shared.create_upload(&key, &metadata)).await
+        self.shared.run(move |shared| create_upload(shared, &key, &metadata)).await
     }
     /// A page of uploads.
     pub async fn list_uploads(
@@ -148,20 +155,21 @@ impl Folder {
         limit: usize,
     ) -> Result<ListPage, StoreError> {
         let listing = listing(prefix, delimiter, after, limit);
-        self.run(move |shared| shared.list_uploads(&listing)).await
+        self.shared.run(move |shared| list_uploads(shared, &listing)).await
     }
     /// Parts of an upload.
     pub async fn list_parts(&self, _bucket: BucketView, key: &Bytes, upload: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
         let key = key.clone();
-        self.run(move |shared| {
-            let upload = shared.find_upload(&key, upload)?;
-            Ok(PartList {
-                parts: upload.parts_in(range)?.into_iter().map(|part| part.info).collect(),
-                checksum: ChecksumKind::of(&upload.metadata.encode()),
-                storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
+        self.shared
+            .run(move |shared| {
+                let upload = find_upload(shared, &key, upload)?;
+                Ok(PartList {
+                    parts: upload.parts_in(range)?.into_iter().map(|part| part.info).collect(),
+                    checksum: ChecksumKind::of(&upload.metadata.encode()),
+                    storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
+                })
             })
-        })
-        .await
+            .await
     }
     /// Turns an upload into an object.
     pub async fn complete_upload_expecting(
@@ -177,44 +185,45 @@ impl Folder {
             condition: target.condition,
             checksum: expected.map(|(name, value)| (name.to_owned(), value.to_owned())),
         };
-        self.run(move |shared| shared.complete(&target.key, &completion)).await
+        self.shared.run(move |shared| complete(shared, &target.key, &completion)).await
     }
     /// Aborts an upload.
     pub async fn abort_upload(&self, _bucket: BucketView, key: &Bytes, upload: [u8; 16]) -> Result<(), StoreError> {
         let key = key.clone();
-        self.run(move |shared| {
-            let _lock = shared.lock_upload(upload);
-            shared.remove_upload(&key, upload)
-        })
-        .await
+        self.shared
+            .run(move |shared| {
+                let _lock = shared.lock_upload(upload);
+                remove_upload(shared, &key, upload)
+            })
+            .await
     }
 }
 
-impl Shared {
-    /// `None`: the object is another one by now.
-    fn change_metadata(&self, key: &[u8], known: &ObjectInfo, metadata: &Metadata) -> Result<Option<ObjectInfo>, StoreError> {
-        self.must_be_writable()?;
-        let _lock = self.lock(key);
-        let Found { entry, label, info, .. } = self.find(key)?;
-        if info.version != known.version {
-            return Ok(None);
-        }
-        let label = Label {
-            etag: info.etag,
-            etag_parts: info.etag_parts,
-            groups: label.map(|label| label.groups).unwrap_or_default(),
-            metadata: metadata.encode(),
-        };
-        if put_label(&entry, &label)? == AttributeSet::Unsupported {
-            return Err(missing_feature("on this file system has no tags, as it has no extended attributes"));
-        }
-        self.labels.seal(&entry);
-        entry.sync().map_err(fault)?;
-        Ok(Some(ObjectInfo {
-            metadata: metadata.clone(),
-            ..info
-        }))
+/// `None`: the object is another one by now.
+fn change_metadata(shared: &Shared, key: &[u8], known: &ObjectInfo, metadata: &Metadata) -> Result<Option<ObjectInfo>, StoreError> {
+    shared.must_be_writable()?;
+    let _lock = shared.lock(key);
+    let Found { entry, label, info, .. } = shared.find(key)?;
+    if info.version != known.version {
+        return Ok(None);
     }
+    let label = Label {
+        etag: info.etag,
+        etag_parts: info.etag_parts,
+        groups: label.map(|label| label.groups).unwrap_or_default(),
+        metadata: metadata.encode(),
+    };
+    if put_label(&entry, &label)? == AttributeSet::Unsupported {
+        return Err(missing_feature(
+            "does not support tags on a file system without extended attributes",
+        ));
+    }
+    shared.labels.seal(&entry);
+    entry.sync().map_err(fault)?;
+    Ok(Some(ObjectInfo {
+        metadata: metadata.clone(),
+        ..info
+    }))
 }
 
 fn listing(prefix: &Bytes, delimiter: &[u8], after: &Bytes, limit: usize) -> Listing {

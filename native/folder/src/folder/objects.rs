@@ -2,39 +2,42 @@
 
 use crate::attributes::Label;
 use crate::fault::fault;
-use crate::folder::{Folder, Found, Shared, VIEW, must_be_null};
+use crate::folder::Folder;
 use crate::name::Place;
 use crate::read::{FileReader, PIECE_BYTES};
+use crate::shared::{Found, Shared, VIEW, must_be_null};
+use crate::uploads::part::store_part;
+use crate::write::commit::commit;
+use crate::write::delete::delete;
+use crate::write::staged::receive;
 use bytes::Bytes;
 use openlake_http::Objects;
 use openlake_object::{Body, BucketView, Condition, ObjectInfo, PutTarget, Range, Removed, StoreError, VersionId, clip};
 use std::rc::Rc;
 
-/// How often a small file is read again because somebody writes it meanwhile.
+/// How often a small file is read again because of concurrent writes.
 const TRIES: u32 = 8;
 
 type Opened = (Found, u64, u64, Option<Bytes>);
 
-impl Shared {
-    /// Finds an object and reads its first bytes: all that a small one has, in one state.
-    fn open(&self, key: &[u8], range: Option<Range>) -> Result<Opened, StoreError> {
-        for _ in 0..TRIES {
-            let found = self.find(key)?;
-            let (first, length) = clip(range, found.info.size)?;
-            if length == 0 {
-                return Ok((found, first, length, None));
-            }
-            let bytes = found.entry.read(first, PIECE_BYTES.min(length) as usize).map_err(fault)?;
-            let now = found.entry.status().map_err(fault)?;
-            if (now.size_bytes, now.modified_ns) == (found.status.size_bytes, found.status.modified_ns) {
-                return Ok((found, first, length, Some(bytes)));
-            }
-        }
-        // Somebody writes it all the time.
-        let found = self.find(key)?;
+/// Finds an object and reads its first bytes: all that a small one has, in one state.
+fn open(shared: &Shared, key: &[u8], range: Option<Range>) -> Result<Opened, StoreError> {
+    for _ in 0..TRIES {
+        let found = shared.find(key)?;
         let (first, length) = clip(range, found.info.size)?;
-        Ok((found, first, length, None))
+        if length == 0 {
+            return Ok((found, first, length, None));
+        }
+        let bytes = found.entry.read(first, PIECE_BYTES.min(length) as usize).map_err(fault)?;
+        let now = found.entry.status().map_err(fault)?;
+        if (now.size_bytes, now.modified_ns) == (found.status.size_bytes, found.status.modified_ns) {
+            return Ok((found, first, length, Some(bytes)));
+        }
     }
+    // The file is being written continuously.
+    let found = shared.find(key)?;
+    let (first, length) = clip(range, found.info.size)?;
+    Ok((found, first, length, None))
 }
 
 impl Objects for Folder {
@@ -57,8 +60,8 @@ impl Objects for Folder {
     ) -> Result<(ObjectInfo, u64, u64, FileReader), StoreError> {
         must_be_null(version)?;
         let key = key.clone();
-        let (found, at, length, first) = self.run(move |shared| shared.open(&key, range)).await?;
-        let reader = FileReader::new(self.clone(), (found.entry, found.status), (at, length), first);
+        let (found, at, length, first) = self.shared.run(move |shared| open(shared, &key, range)).await?;
+        let reader = FileReader::new(self.shared.clone(), (found.entry, found.status), (at, length), first);
         Ok((found.info, at, length, reader))
     }
     async fn get_to_copy(
@@ -73,7 +76,7 @@ impl Objects for Folder {
     async fn head(&self, _bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         must_be_null(version)?;
         let key = key.clone();
-        self.run(move |shared| Ok(shared.find(&key)?.info)).await
+        self.shared.run(move |shared| Ok(shared.find(&key)?.info)).await
     }
     async fn part_span(
         &self,
@@ -84,30 +87,34 @@ impl Objects for Folder {
     ) -> Result<(ObjectInfo, Option<(u64, u64)>), StoreError> {
         must_be_null(version)?;
         let key = key.clone();
-        self.run(move |shared| {
-            let Found { label, info, .. } = shared.find(&key)?;
-            let spans = label.unwrap_or_default().spans(info.size);
-            let span = usize::from(number).checked_sub(1).and_then(|index| spans.get(index).copied());
-            Ok((info, span))
-        })
-        .await
+        self.shared
+            .run(move |shared| {
+                let Found { label, info, .. } = shared.find(&key)?;
+                let spans = label.unwrap_or_default().spans(info.size);
+                let span = usize::from(number).checked_sub(1).and_then(|index| spans.get(index).copied());
+                Ok((info, span))
+            })
+            .await
     }
     async fn put(&self, target: PutTarget, body: &mut dyn Body) -> Result<ObjectInfo, StoreError> {
         self.shared.must_be_writable()?;
         Place::of_new(&target.key)?;
         body.want_checksum(None).map_err(StoreError::Body)?;
-        let received = self.receive(body).await?;
+        let received = receive(&self.shared, body).await?;
         let finish = body.finish();
         let label = Label {
             etag: finish.etag,
             metadata: finish.metadata,
             ..Label::default()
         };
-        self.run(move |shared| shared.commit(received.complete(shared)?, &target.key, &target.condition, &label))
+        self.shared
+            .run(move |shared| commit(shared, received.complete(shared)?, &target.key, &target.condition, &label))
             .await
     }
     async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
-        self.run(move |shared| shared.delete(&target.key, &target.condition)).await?;
+        self.shared
+            .run(move |shared| delete(shared, &target.key, &target.condition))
+            .await?;
         Ok(None)
     }
     async fn delete_version(
@@ -121,7 +128,7 @@ impl Objects for Folder {
             return Ok(None);
         }
         let key = key.clone();
-        let deleted = self.run(move |shared| shared.delete(&key, &Condition::Exists)).await;
+        let deleted = self.shared.run(move |shared| delete(shared, &key, &Condition::Exists)).await;
         match deleted {
             Ok(()) => Ok(Some(Removed { was_marker: false })),
             Err(StoreError::PreconditionFailed) => Ok(None),
@@ -136,6 +143,6 @@ impl Objects for Folder {
         number: u16,
         body: &mut dyn Body,
     ) -> Result<ObjectInfo, StoreError> {
-        self.store_part(key.clone(), upload, number, body).await
+        store_part(&self.shared, key.clone(), upload, number, body).await
     }
 }

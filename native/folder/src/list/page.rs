@@ -1,8 +1,8 @@
 //! A page of a list, with common prefixes.
 
 use crate::fault::fault;
-use crate::folder::Shared;
 use crate::list::walk::Walk;
+use crate::shared::Shared;
 use bytes::Bytes;
 use openlake_drive::{behind_prefix, common_prefix_bytes};
 use openlake_io::uptime;
@@ -33,46 +33,44 @@ impl Listing {
     }
 }
 
-impl Shared {
-    /// A page of keys.
-    pub(crate) fn list(&self, listing: &Listing) -> Result<ListPage, StoreError> {
-        let mut page = ListPage {
-            rows: Vec::new(),
-            prefixes: Vec::new(),
-            next: None,
-        };
-        let Some(start) = listing.start().filter(|_| listing.limit > 0) else {
-            return Ok(page);
-        };
-        let position = |after: &Bytes| (listing.prefix.clone(), listing.delimiter.clone(), after.clone());
-        let began = self.lists.take(&position(&listing.after)).unwrap_or_else(uptime);
-        let mut walk = Walk::begin(self, &listing.prefix, &start, began)?;
-        let mut last = None;
-        while let Some(key) = walk.next(|key| listing.common_prefix(key).is_some()).map_err(fault)? {
-            if page.rows.len() + page.prefixes.len() == listing.limit {
-                page.next = last;
-                if let Some(next) = &page.next {
-                    self.lists.remember(position(next), began);
-                }
-                break;
+/// A page of keys.
+pub(crate) fn list(shared: &Shared, listing: &Listing) -> Result<ListPage, StoreError> {
+    let mut page = ListPage {
+        rows: Vec::new(),
+        prefixes: Vec::new(),
+        next: None,
+    };
+    let Some(start) = listing.start().filter(|_| listing.limit > 0) else {
+        return Ok(page);
+    };
+    let position = |after: &Bytes| (listing.prefix.clone(), listing.delimiter.clone(), after.clone());
+    let began = shared.lists.take(&position(&listing.after)).unwrap_or_else(uptime);
+    let mut walk = Walk::begin(shared, &listing.prefix, &start, began)?;
+    let mut last = None;
+    while let Some(key) = walk.next(|key| listing.common_prefix(key).is_some()).map_err(fault)? {
+        if page.rows.len() + page.prefixes.len() == listing.limit {
+            page.next = last;
+            if let Some(next) = &page.next {
+                shared.lists.insert(position(next), began);
             }
-            if let Some(prefix) = listing.common_prefix(&key) {
-                let prefix = Bytes::copy_from_slice(prefix);
-                last = Some(prefix.clone());
-                let behind = behind_prefix(&prefix);
-                page.prefixes.push(prefix);
-                match behind {
-                    Some(behind) => walk.skip_to(&behind),
-                    None => break,
-                }
-            } else if let Some(info) = walk.describe(&key)? {
-                let key = Bytes::from(key);
-                last = Some(key.clone());
-                page.rows.push(row(key, &info));
-            }
+            break;
         }
-        Ok(page)
+        if let Some(prefix) = listing.common_prefix(&key) {
+            let prefix = Bytes::copy_from_slice(prefix);
+            last = Some(prefix.clone());
+            let behind = behind_prefix(&prefix);
+            page.prefixes.push(prefix);
+            match behind {
+                Some(behind) => walk.skip_to(&behind),
+                None => break,
+            }
+        } else if let Some(info) = walk.describe(&key)? {
+            let key = Bytes::from(key);
+            last = Some(key.clone());
+            page.rows.push(row(key, &info));
+        }
     }
+    Ok(page)
 }
 
 fn row(key: Bytes, info: &ObjectInfo) -> ListRow {

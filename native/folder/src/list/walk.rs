@@ -1,14 +1,14 @@
 //! Goes through all files below a folder in the order of their keys.
 //!
-//! In that order `a.txt` stands before `a/b`, and `a/b` before `a0`, as a slash is a byte like any other. So a folder takes its place among
-//! the names beside it with a slash at its end.
+//! In that order `a.txt` comes before `a/b`, and `a/b` before `a0`, as a slash is a byte like any other. So a folder is sorted among its
+//! siblings with a trailing slash.
 
 use crate::attributes::{describe, label_of};
+use crate::cache::name_cache::Cursor;
+use crate::cache::names::listed_name;
 use crate::fault::{fault, is_absent};
-use crate::folder::Shared;
-use crate::list::cache::Cursor;
-use crate::list::names::listed_name;
 use crate::name::{KEY_BYTES, Place};
+use crate::shared::Shared;
 use openlake_drive::behind_prefix;
 use openlake_io::{Entry, EntryKind};
 use openlake_object::{ObjectInfo, StoreError};
@@ -99,7 +99,7 @@ impl<'walk> Walk<'walk> {
         }
         Ok(None)
     }
-    /// The object of the key that came last; `None` if it went away meanwhile.
+    /// The object of the last key; `None` if it was removed in the meantime.
     pub(crate) fn describe(&self, key: &[u8]) -> Result<Option<ObjectInfo>, StoreError> {
         let Some(Level { folder, path, .. }) = self.levels.last() else {
             return Ok(None);
@@ -134,7 +134,7 @@ impl<'walk> Walk<'walk> {
     }
 }
 
-/// The name in the folder `path` to which a key belongs; `None` if the key lies elsewhere.
+/// The name in the folder `path` to which a key belongs; `None` if the key is outside that folder.
 fn name_in<'key>(path: &[u8], key: &'key [u8]) -> Option<&'key [u8]> {
     let rest = key.strip_prefix(path)?;
     Some(rest.iter().position(|byte| *byte == b'/').map_or(rest, |slash| &rest[..=slash]))
@@ -144,7 +144,7 @@ fn is_file(folder: &Entry, name: &[u8]) -> bool {
     folder.status_of(name).is_ok_and(|status| status.kind == EntryKind::File)
 }
 
-/// `None`: it went away meanwhile, has nothing to show to this process, or its path is too long for a key.
+/// `None`: it was removed in the meantime, is not readable by this process, or its path is too long for a key.
 fn subfolder(folder: &Entry, name: &[u8], path_bytes: usize) -> io::Result<Option<Entry>> {
     match folder.folder(name) {
         Err(error) if is_absent(&error) || error.kind() == io::ErrorKind::PermissionDenied => Ok(None),
@@ -174,7 +174,7 @@ fn has_object(folder: &Entry, path_bytes: usize) -> io::Result<bool> {
     }
 }
 
-/// Opens the folder that all keys with this beginning lie in. Whether it is there or not, the served one must be.
+/// Opens the folder that contains all keys with this prefix. It may be missing, but the served folder must exist.
 fn open(shared: &Shared, path: &[u8]) -> Result<Option<Entry>, StoreError> {
     let root = shared.root()?;
     if path.is_empty() {

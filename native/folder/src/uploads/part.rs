@@ -1,15 +1,17 @@
 //! Parts of an upload.
 
 use crate::fault::{fault, is_absent};
-use crate::folder::{Folder, Shared};
-use crate::uploads::upload::{Upload, from_hex, to_hex};
+use crate::shared::Shared;
+use crate::uploads::upload::{Upload, find_upload, from_hex, to_hex};
 use crate::write::staged::Staged;
+use crate::write::staged::receive;
 use bytes::Bytes;
 use openlake_checksum::Algorithm;
 use openlake_drive::Ballot;
 use openlake_object::{
     Body, Metadata, ObjectInfo, PartChecksum, PartInfo, PartRange, StoreError, VersionId, checksum_of_part, checksum_of_upload,
 };
+use std::sync::Arc;
 
 /// A part, and the name of its file.
 pub(crate) struct StoredPart {
@@ -17,69 +19,65 @@ pub(crate) struct StoredPart {
     pub name: Vec<u8>,
 }
 
-impl Folder {
-    /// Stores a part. If one is sent several times, the last one counts.
-    pub(crate) async fn store_part(
-        &self,
-        key: Bytes,
-        upload: [u8; 16],
-        number: u16,
-        body: &mut dyn Body,
-    ) -> Result<ObjectInfo, StoreError> {
-        self.shared.must_be_writable()?;
-        let object = key.clone();
-        let metadata = self.run(move |shared| Ok(shared.find_upload(&object, upload)?.metadata)).await?;
-        body.want_checksum(checksum_of_upload(&metadata)).map_err(StoreError::Body)?;
-        let received = self.receive(body).await?;
-        let finish = body.finish();
-        let metadata = Metadata::decode(&finish.metadata);
-        let checksum = checksum_of_part(&metadata);
-        let part = self
-            .run(move |shared| {
-                let staged = received.complete(shared)?;
-                shared.keep_part(staged, (&key, upload), &file_name(number, finish.etag, checksum.as_ref()))
-            })
-            .await?;
-        Ok(ObjectInfo {
-            size: part.size,
-            etag: part.etag,
-            etag_parts: 0,
-            last_modified_ms: part.origin.time_ms(),
-            metadata,
-            version: part.origin,
-            version_id: VersionId::Null,
+/// Stores a part. If one is sent several times, the last one counts.
+pub(crate) async fn store_part(
+    shared: &Arc<Shared>,
+    key: Bytes,
+    upload: [u8; 16],
+    number: u16,
+    body: &mut dyn Body,
+) -> Result<ObjectInfo, StoreError> {
+    shared.must_be_writable()?;
+    let object = key.clone();
+    let metadata = shared.run(move |shared| Ok(find_upload(shared, &object, upload)?.metadata)).await?;
+    body.want_checksum(checksum_of_upload(&metadata)).map_err(StoreError::Body)?;
+    let received = receive(shared, body).await?;
+    let finish = body.finish();
+    let metadata = Metadata::decode(&finish.metadata);
+    let checksum = checksum_of_part(&metadata);
+    let part = shared
+        .run(move |shared| {
+            let staged = received.complete(shared)?;
+            keep_part(shared, staged, (&key, upload), &file_name(number, finish.etag, checksum.as_ref()))
         })
-    }
+        .await?;
+    Ok(ObjectInfo {
+        size: part.size,
+        etag: part.etag,
+        etag_parts: 0,
+        last_modified_ms: part.origin.time_ms(),
+        metadata,
+        version: part.origin,
+        version_id: VersionId::Null,
+    })
 }
 
-impl Shared {
-    fn keep_part(&self, mut staged: Staged, (key, id): (&[u8], [u8; 16]), name: &[u8]) -> Result<PartInfo, StoreError> {
-        staged.file.touch().map_err(fault)?;
-        staged.file.sync().map_err(fault)?;
-        let _lock = self.lock_upload(id);
-        let upload = self.find_upload(key, id)?;
-        staged
-            .folder
-            .rename(staged.name.as_bytes(), &upload.folder, name)
-            .map_err(|error| {
-                if is_absent(&error) {
-                    StoreError::NoSuchUpload
-                } else {
-                    fault(error)
-                }
-            })?;
-        staged.is_kept = true;
-        upload.folder.sync().map_err(fault)?;
-        let kept = upload.part(name.to_vec())?.ok_or(StoreError::NoSuchUpload)?.info;
-        for older in upload
-            .parts()?
-            .iter()
-            .filter(|part| part.info.number == kept.number && part.name != name)
-        {
-            upload.folder.remove_file(&older.name).map_err(fault)?;
-        }
-        Ok(kept)
+fn keep_part(shared: &Shared, mut staged: Staged, (key, id): (&[u8], [u8; 16]), name: &[u8]) -> Result<PartInfo, StoreError> {
+    staged.file.touch().map_err(fault)?;
+    staged.file.sync().map_err(fault)?;
+    let _lock = shared.lock_upload(id);
+    let upload = find_upload(shared, key, id)?;
+    staged
+        .folder
+        .rename(staged.name.as_bytes(), &upload.folder, name)
+        .map_err(|error| {
+            if is_absent(&error) {
+                StoreError::NoSuchUpload
+            } else {
+                fault(error)
+            }
+        })?;
+    staged.is_kept = true;
+    upload.folder.sync().map_err(fault)?;
+    let kept = upload.part(name.to_vec())?.ok_or(StoreError::NoSuchUpload)?.info;
+    for older in upload
+        .parts()?
+        .iter()
+        .filter(|part| part.info.number == kept.number && part.name != name)
+    {
+        upload.folder.remove_file(&older.name).map_err(fault)?;
     }
+    Ok(kept)
 }
 
 impl Upload {
@@ -145,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_of_a_part_says_what_is_known_of_it() {
+    fn the_name_of_a_part_holds_its_metadata() {
         for checksum in [
             None,
             Some((Algorithm::Crc64Nvme, vec![1, 0, 255, 4, 5, 6, 7, 8])),

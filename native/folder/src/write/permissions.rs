@@ -1,10 +1,10 @@
 //! A file is written in the staging folder and renamed. It has to end up with the owner, group, mode, ACL and extended attributes that it
 //! would have had if it had been written in place: those of the file that it replaces, or those that its folder gives to new files.
 
+use crate::cache::name_cache::Change;
 use crate::fault::{fault, is_absent, refusal};
-use crate::folder::Shared;
-use crate::list::cache::Change;
-use crate::write::staged::Staged;
+use crate::shared::Shared;
+use crate::write::staged::{Staged, create_hidden};
 use openlake_io::{AttributeSet, Entry, EntryStatus};
 use openlake_object::StoreError;
 use std::ffi::{CStr, CString};
@@ -49,7 +49,7 @@ impl Permissions {
         })
     }
 
-    /// As far as this process is permitted to. The order matters: each step may take away the permission for those before it.
+    /// As far as this process is permitted to. The order matters: each step may revoke the permission for those before it.
     pub(crate) fn apply_to(&self, file: &Entry) -> Result<(), StoreError> {
         let (wanted, now) = (&self.status, file.status().map_err(fault)?);
         let has_group = wanted.group == now.group || file.set_owner(None, Some(wanted.group)).is_ok();
@@ -67,7 +67,7 @@ impl Permissions {
             file.set_mode(wanted.mode & (0o707 | others << 3)).map_err(fault)?;
         }
         if wanted.owner != now.owner {
-            // Only root may give a file away.
+            // Only root may change the owner of a file.
             let _ = file.set_owner(Some(wanted.owner), None);
         }
         Ok(())
@@ -77,7 +77,8 @@ impl Permissions {
         for (name, value) in self.attributes.iter().filter(|(name, _)| is_wanted(name)) {
             match file.set_attribute(name, Some(value)) {
                 Ok(AttributeSet::TooLong) => {
-                    let text = format!("The file system has no room for the headers and tags beside the file's attribute {name:?}.");
+                    let text =
+                        format!("The file system has no room for the metadata and tags in addition to the file's attribute {name:?}.");
                     return Err(refusal("MetadataTooLarge", text));
                 }
                 Err(error) if error.kind() != ErrorKind::PermissionDenied => return Err(fault(error)),
@@ -88,21 +89,19 @@ impl Permissions {
     }
 }
 
-impl Shared {
-    /// What a new file in `folder` gets; `None` if the staged file has that already.
-    pub(crate) fn permissions_in(&self, folder: &Entry, staged: &Staged) -> io::Result<Option<Permissions>> {
-        if inheritance(folder)? == inheritance(&staged.folder)? {
-            return Ok(None);
-        }
-        // The rules differ between file systems, so an empty file shows what they yield.
-        self.names.change(folder, Change::Hidden, || {
-            let (name, file) = self.create_hidden(folder)?;
-            let permissions = Permissions::of(&file);
-            drop(file);
-            folder.remove_file(name.as_bytes())?;
-            permissions.map(Some)
-        })
+/// What a new file in `folder` gets; `None` if the staged file has that already.
+pub(crate) fn permissions_in(shared: &Shared, folder: &Entry, staged: &Staged) -> io::Result<Option<Permissions>> {
+    if inheritance(folder)? == inheritance(&staged.folder)? {
+        return Ok(None);
     }
+    // The rules differ between file systems, so an empty file shows what they yield.
+    shared.names.change(folder, Change::Hidden, || {
+        let (name, file) = create_hidden(shared, folder)?;
+        let permissions = Permissions::of(&file);
+        drop(file);
+        folder.remove_file(name.as_bytes())?;
+        permissions.map(Some)
+    })
 }
 
 type Inheritance = (u32, bool, Vec<Option<Vec<u8>>>);

@@ -1,16 +1,27 @@
 //! What a drive holds at the beginning of a life, with nothing under way: all of it is asked for, and judged.
 
 use super::checks::{Expected, check_blocks};
+use super::plan::{DrivePlan, Trouble};
 use super::requests::{BUCKETS, SPACES};
 use super::shift::{Shift, show};
-use super::simulation::is_excused;
 use bytes::Bytes;
-use openlake_drive::{Answer, Covers, Key, KeyState, Kind, Request, ScanRow, Space, Want};
+use openlake_drive::{Answer, Concern, Covers, DriveState, Key, KeyState, Kind, Request, ScanRow, Space, Want};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// What a drive said of all keys.
 pub type Contents = BTreeMap<Key, KeyState>;
+
+/// Whether a drive may be in this state when nothing was damaged: its device failed, or the filesystem has no space.
+pub fn is_excused(state: &DriveState, plan: &DrivePlan) -> bool {
+    match (state, plan.trouble) {
+        (DriveState::Healthy, _) | (_, Trouble::Damage(_)) => true,
+        (DriveState::Suspect(concern), Trouble::Errors(_)) => !matches!(concern, Concern::DamagedLog(_)),
+        (DriveState::Failed(_), Trouble::Errors(_)) => true,
+        (DriveState::Suspect(concern), Trouble::NoSpace) => matches!(concern, Concern::NoRoomToGrow(_)),
+        _ => false,
+    }
+}
 
 /// Asks for everything and holds it against the model. `expected`: what the drive said before it was closed in peace.
 pub async fn audit(shift: Rc<Shift>, expected: Option<Contents>) {

@@ -146,8 +146,8 @@ pub struct DrivePlan {
 }
 
 impl DrivePlan {
-    /// The run of a seed.
-    pub fn from_seed(seed: u64) -> DrivePlan {
+    /// The run of a seed without a theme, and the generator for further draws.
+    pub(super) fn mixed(seed: u64) -> (DrivePlan, Random) {
         let mut random = Random::new(seed ^ 0x000d_217e);
         let segment_bytes = 1_u32 << random.between(18, 20);
         let segments = random.between(24, 120);
@@ -162,7 +162,7 @@ impl DrivePlan {
         if trouble == Trouble::NoSpace {
             world.disk_capacity_bytes = capacity_bytes / 2 + random.below(capacity_bytes / 2);
         }
-        let mut plan = DrivePlan {
+        let plan = DrivePlan {
             seed,
             theme: Theme::Mixed,
             is_raw: false,
@@ -184,12 +184,7 @@ impl DrivePlan {
             cut_after_writes: None,
             mutation: None,
         };
-        // Drawn last, so that nothing above shifts.
-        plan.theme = Theme::draw(&mut random);
-        plan.theme.apply(&mut plan, &mut random);
-        plan.is_raw = random.percent(33) && plan.trouble != Trouble::NoSpace;
-        // The first seeds are those by which mutations are found.
-        if seed > 300 && seed % 10 == 9 { plan.with_shares() } else { plan }
+        (plan, random)
     }
     /// Cuts the drive into segments of another size.
     pub fn set_segments(&mut self, segment_bytes: u32, segments: u64) {

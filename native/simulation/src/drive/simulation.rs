@@ -1,6 +1,6 @@
 //! One run: a drive lives several lives on one device, and must keep in each what it said in those before.
 
-use super::audit::{Contents, audit, read_all};
+use super::audit::{Contents, audit, is_excused, read_all};
 use super::device::{Device, NODE};
 use super::examine;
 use super::model::Model;
@@ -11,7 +11,7 @@ use super::worker::Worker;
 use crate::history::History;
 use crate::random::Random;
 use crate::simulation::Report;
-use openlake_drive::{Concern, Drive, DriveState, OpenError};
+use openlake_drive::{Drive, DriveState, OpenError};
 use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -31,17 +31,6 @@ enum End {
     Close,
     /// Closed when all is quiet.
     Peace,
-}
-
-/// Whether a drive may be in this state when nothing was damaged: its device failed, or the filesystem has no space.
-pub fn is_excused(state: &DriveState, plan: &DrivePlan) -> bool {
-    match (state, plan.trouble) {
-        (DriveState::Healthy, _) | (_, Trouble::Damage(_)) => true,
-        (DriveState::Suspect(concern), Trouble::Errors(_)) => !matches!(concern, Concern::DamagedLog(_)),
-        (DriveState::Failed(_), Trouble::Errors(_)) => true,
-        (DriveState::Suspect(concern), Trouble::NoSpace) => matches!(concern, Concern::NoRoomToGrow(_)),
-        _ => false,
-    }
 }
 
 /// Runs a plan to its end.
