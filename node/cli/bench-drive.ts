@@ -10,19 +10,22 @@ import { messageOf } from '../text/message-of.ts';
 import { formatBytes, formatLatency, formatTable } from './bench-report.ts';
 import { numberOption, sizeOption } from './option-values.ts';
 
-const HELP = `openlake bench drive DIR [options]: measures a drive made in a new folder of DIR, or on a blank block device
+const HELP = `Usage: openlake bench drive DIR [OPTIONS]
 
-  --n N              records to store and read                          (100000)
-  --size SIZE        payload of each, at most 64KiB                     (4KiB)
-  --concurrency N    requests in flight                                 (64)
-  --bulk N           shards of 1 MiB to append                          (256)
-  --cache SIZE       record cache while reading hot                     (64MiB)
-  --index SIZE       memory of the index                                (64MiB)
-  --capacity SIZE    bytes the drive may use                            (what is free)
-  --keep             leave the drive there
-  --json             print one JSON document
-A device must be blank, and has to be wiped (openlake drive wipe) before it can serve as a drive of a cluster.
-Exit codes: 0; 1 when the disk failed; 2 for wrong usage.`;
+Benchmarks one drive, without cluster or network, in a new subdirectory of DIR or on a blank block device.
+
+  --n N              number of records to write and read (default: 100000)
+  --size SIZE        payload of each record, at most 64KiB (default: 4KiB)
+  --concurrency N    requests in flight (default: 64)
+  --bulk N           number of 1 MiB shards to append (default: 256)
+  --cache SIZE       record cache for the hot reads (default: 64MiB)
+  --index SIZE       memory for the index (default: 64MiB)
+  --capacity SIZE    capacity of the drive (default: the free space)
+  --keep             do not delete the drive afterwards
+  --json             print JSON
+
+After a run, wipe a block device ('openlake drive wipe') before you use it in a cluster.
+Exit codes: 0 success, 1 the disk failed, 2 usage error.`;
 
 /** Phases of the store and the phase of the bare disk that each is compared with. */
 const FLOORS: Readonly<Record<string, string>> = {
@@ -89,7 +92,7 @@ function parse(words: readonly string[]): DriveRequest {
 
 function format(report: DriveBenchReport): string {
   const rates = new Map(report.phases.map((phase) => [phase.figures.name, phase.perSecond]));
-  const header = ['phase', 'count', 'per second', 'bytes/s', 'CPU each', 'p50', 'p99', 'max', 'of the bare disk'];
+  const header = ['phase', 'count', 'per second', 'bytes/s', 'CPU each', 'p50', 'p99', 'max', 'of the raw disk'];
   const rows = report.phases.map(({ floor, perSecond, processorUs, figures }) => {
     const floorRate = rates.get(FLOORS[figures.name] ?? '');
     return [
@@ -106,8 +109,8 @@ function format(report: DriveBenchReport): string {
   });
   return [
     ...formatTable([header, ...rows]),
-    `${report.keys} keys in ${formatBytes(report.usedBytes)}, ${report.recordsPerBatch.toFixed(1)} records a durable write, ` +
-      `durability class ${report.durabilityClass}, index ${(report.indexUsedBytes / Math.max(report.keys, 1)).toFixed(0)} B of memory a key`,
+    `${report.keys} keys in ${formatBytes(report.usedBytes)}, ${report.recordsPerBatch.toFixed(1)} records per durable write, ` +
+      `durability class ${report.durabilityClass}, index ${(report.indexUsedBytes / Math.max(report.keys, 1)).toFixed(0)} B of memory per key`,
     `start ${formatLatency(report.openCleanMs * 1000)} after a clean stop, ${formatLatency(report.openCrashedMs * 1000)} after a crash`,
   ].join('\n');
 }
@@ -132,7 +135,7 @@ export async function benchDrive(words: readonly string[]): Promise<number> {
     const { place: _, capacityBytes, keep: __, json: ___, ...load } = request;
     const report = await runDriveBench({ ...load, path: drivePath, ...(capacityBytes === undefined ? {} : { capacityBytes }) });
     console.log(request.json ? JSON.stringify(report) : format(report));
-    if (request.keep) console.log(`The drive is left in ${drivePath}.`);
+    if (request.keep) console.log(`The drive was kept in ${drivePath}.`);
     return 0;
   } finally {
     if (isDirectory && !request.keep) rmSync(drivePath, { recursive: true, force: true });

@@ -33,35 +33,36 @@ export type BenchRequest = {
   readonly json: boolean;
 };
 
-export const BENCH_HELP: string = `openlake bench OPERATION [options]: loads any S3 endpoint and measures it
-openlake bench drive DIR [options]: measures a single drive, without cluster or network (bench drive --help)
+export const BENCH_HELP: string = `Usage: openlake bench OPERATION [OPTIONS]
+       openlake bench drive DIR [OPTIONS]
 
-OPERATION is one of ${OPERATIONS.join(', ')} (mixed: 45 % get, 30 % put, 15 % head, 5 % delete,
-5 % list; prepare: writes every object once, for runs with --prepared).
-Keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; '. .openlake/env' sets them for a local cluster.
+Measures the throughput and latency of any S3 endpoint, or of a single drive (see 'openlake bench drive --help').
+OPERATION is one of ${OPERATIONS.join(', ')}. mixed is 45 % get, 30 % put, 15 % head, 5 % delete
+and 5 % list; prepare writes every object once, for runs with --prepared.
 
-  --endpoint URL     http://host:port or https://; may be given several times (AWS_ENDPOINT_URL)
-  --ca FILE          who vouches for https, in PEM                      (AWS_CA_BUNDLE, public authorities)
-  --size SIZE        bytes of every object: 4096, 4KiB, 1MiB            (4KiB)
-  --concurrency N    connections                                        (16)
-  --threads N        client threads                                     (1)
-  --duration TIME    10s, 500ms, 2m; ends the measured part             (10s, unless --count)
-  --count N          operations in all, instead of a duration
-  --objects N        distinct keys                                      (1000)
-  --bucket NAME      created if missing                                 (openlake-bench)
-  --prefix TEXT      keys are TEXT and a number                         (bench/)
-  --folder-keys N    so many keys are in each folder, and lists show folders (0: no folders)
-  --prepared         the objects are there: left by \`bench prepare --keep\` of the same prefix, size,
-                     concurrency and seed
-  --verify           check every byte read, and everything once more at the end
-  --seed N           bodies and choices follow from it                  (random, printed)
-  --retries N        after 5xx and broken connections                   (0; with --verify 10)
-  --rdma WHERE       objects go by RDMA through memory of this process, which the servers reach at WHERE:
-                     the address of a network interface, or shm on one machine
-  --region NAME                                                         (AWS_REGION, us-east-1)
-  --keep             leave the objects there
-  --json             print one JSON document
-Exit codes: 0; 1 when an operation failed or a check did not hold; 2 for wrong usage.`;
+  --endpoint URL     the S3 endpoint; repeatable (default: $AWS_ENDPOINT_URL)
+  --ca FILE          CA certificates in PEM (default: $AWS_CA_BUNDLE, then the public CAs)
+  --size SIZE        object size: 4096, 4KiB, 1MiB (default: 4KiB)
+  --concurrency N    number of connections (default: 16)
+  --threads N        number of client threads (default: 1)
+  --duration TIME    length of the measurement: 10s, 500ms, 2m (default: 10s, unless --count is given)
+  --count N          total number of operations, instead of a duration
+  --objects N        number of distinct keys (default: 1000)
+  --bucket NAME      the bucket, which is created if needed (default: openlake-bench)
+  --prefix TEXT      key prefix, followed by a number (default: bench/)
+  --folder-keys N    keys per folder; lists then return folders (default: 0, no folders)
+  --prepared         reuse the objects of 'bench prepare --keep' with the same prefix, size, concurrency and seed
+  --verify           verify every byte read, and all objects again at the end
+  --seed N           seed for object data and the choice of operations (default: random, printed)
+  --retries N        retries after 5xx responses and broken connections (default: 0; with --verify, 10)
+  --rdma ADDRESS     transfer objects by RDMA: the address of a local network interface that the servers can reach,
+                     or shm for servers on this host
+  --region NAME      the region to sign for (default: $AWS_REGION, then us-east-1)
+  --keep             do not delete the objects afterwards
+  --json             print JSON
+
+Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a local cluster, '. .openlake/env' sets them.
+Exit codes: 0 success, 1 an operation or a verification failed, 2 usage error.`;
 
 function endpoint(text: string): URL {
   const url = URL.parse(text);

@@ -81,7 +81,7 @@ async function main(): Promise<number> {
   try {
     request = parseBenchArguments(words, { environment, randomSeed: Math.floor(Math.random() * 2 ** 32) });
     if (access === undefined || secret === undefined) {
-      throw new Error("no keys: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
+      throw new Error("no credentials: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
     }
   } catch (error) {
     console.error(`openlake bench: ${messageOf(error)}\nTry 'openlake bench --help'.`);
@@ -95,7 +95,7 @@ async function main(): Promise<number> {
     console.log(JSON.stringify({ seed: request.seed, ...report, operations, errors }));
   } else {
     console.log(formatBenchReport(finished));
-    const checked = request.verify ? `${report.violations} wrong answers` : 'bodies not checked (--verify does)';
+    const checked = request.verify ? `${report.violations} incorrect responses` : 'data not verified (use --verify)';
     console.log(`${(report.elapsedMs / 1000).toFixed(2)} s, ${errors} errors, ${checked}, seed ${request.seed}`);
   }
   return errors === 0 && report.violations === 0 ? 0 : 1;

@@ -10,16 +10,15 @@ import { numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
-const HELP = `openlake bucket [NAME]: shows what buckets use, and their quotas
-openlake bucket NAME --max-bytes SIZE --max-objects N: sets limits of its quota; a limit that is not named stays
-openlake bucket NAME --no-quota: removes the quota
-openlake bucket NAME --namespace NS: lets resources of this Kubernetes namespace manage the bucket.
-  A bucket that leaves a namespace loses its policy and ACL, and the users of that namespace lose their permissions on it
+const HELP = `Usage: openlake bucket [NAME] [OPTIONS]
 
-  --max-bytes SIZE   what the bucket may hold: 4096, 500GB, 2TiB, or none
-  --max-objects N    how many objects it may hold, or none
-  --no-quota         no limits
-  --namespace NS     a namespace of Kubernetes, or '' for none`;
+Shows the usage and quota of one bucket or all buckets, or changes the quota or namespace of one.
+
+  --max-bytes SIZE   set the size limit: 4096, 500GB, 2TiB, or none. The object limit is unchanged
+  --max-objects N    set the object limit, or none. The size limit is unchanged
+  --no-quota         remove both limits
+  --namespace NS     let resources in this Kubernetes namespace manage the bucket; '' for none. A bucket that leaves a
+                     namespace loses its policy and ACL, and the users of that namespace lose their permissions on it`;
 
 /** `null`: not known, or no limit. */
 type BucketFacts = {
@@ -47,7 +46,7 @@ async function readQuota(access: S3Access, name: string): Promise<Pick<BucketFac
 
 async function readBucket(access: S3Access, name: string): Promise<BucketFacts> {
   const head = await send(access, { method: 'HEAD', path: `/${name}` });
-  if (head === undefined) throw new Error(`there is no bucket ${name}`);
+  if (head === undefined) throw new Error(`bucket ${name} does not exist`);
   const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
   return { name, ...usage, ...(await readQuota(access, name)) };
 }
@@ -100,11 +99,11 @@ function parseOrder(words: readonly string[]): Order {
     },
   });
   const name = oneName('bucket', positionals);
-  if (name !== undefined && !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name)) throw new Error(`'${name}' is no name of a bucket`);
+  if (name !== undefined && !/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name)) throw new Error(`'${name}' is not a valid bucket name`);
   const { 'max-bytes': bytes, 'max-objects': objects, 'no-quota': removes, namespace } = values;
   const sets = bytes !== undefined || objects !== undefined;
-  if (name === undefined && (sets || removes)) throw new Error('no bucket: expected a name before the quota');
-  if (name === undefined && namespace !== undefined) throw new Error('no bucket: expected a name before the namespace');
+  if (name === undefined && (sets || removes)) throw new Error('changing a quota requires a bucket name');
+  if (name === undefined && namespace !== undefined) throw new Error('--namespace requires a bucket name');
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
@@ -124,7 +123,7 @@ function parseOrder(words: readonly string[]): Order {
 /** Replaces a setting of a bucket, or removes it where the document is empty. */
 async function write(access: S3Access, name: string, setting: { readonly query: string; readonly body: string }): Promise<void> {
   const response = await send(access, { method: setting.body === '' ? 'DELETE' : 'PUT', path: `/${name}`, ...setting });
-  if (response === undefined) throw new Error(`there is no bucket ${name}`);
+  if (response === undefined) throw new Error(`bucket ${name} does not exist`);
 }
 
 /** PutBucketQuota replaces both limits, so the one that is not named is read first. */

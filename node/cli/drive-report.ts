@@ -6,14 +6,14 @@ import { formatBytes } from './bench-report.ts';
 export function formatPlace(path: string, place: DrivePlace): string {
   const { identity } = place;
   if (place.kind === 'blank') return `${path} is blank`;
-  if (place.kind === 'other') return `${path} is no drive of OpenLake: ${place.found} lies there`;
+  if (place.kind === 'other') return `${path} is not an OpenLake drive: it contains ${place.found}`;
   if (place.kind === 'lost' || identity === undefined || identity === null)
-    return `${path} may be a drive of OpenLake: it holds data of one, but none of its superblocks`;
+    return `${path} may be an OpenLake drive: it contains drive data, but no superblock`;
   const command = `openlake drive repair ${quoteWord(path)}`;
   return [
     `${path} is drive ${identity.drive} of cluster ${identity.cluster}`,
     `set ${identity.set}, slot ${identity.slot}, ${identity.generation === 0 ? 'a replacement that was never adopted' : `generation ${identity.generation}`}`,
-    place.found === '' ? 'state: both ends are in place' : `state: ${place.found}; '${command}' brings that back`,
+    place.found === '' ? 'state: both ends are intact' : `state: ${place.found}; '${command}' restores it`,
   ].join('\n');
 }
 
@@ -29,7 +29,7 @@ export function formatInspection(found: DriveInspection): string {
     `drive ${found.drive} of cluster ${found.cluster}`,
     `set ${found.set}, slot ${found.slot}, generation ${found.generation}, set epoch ${found.setEpoch}`,
     found.state === 'Healthy' ? 'state: Healthy' : `state: ${found.state}: ${found.reason}`,
-    `boot ${found.boot}, floor ${found.driveFloor}, ${typeof found.dirty === 'string' ? `dirty up to ${found.dirty}` : 'clean'}`,
+    `boot ${found.boot}, minimum ballot ${found.driveFloor}, ${typeof found.dirty === 'string' ? `dirty up to ${found.dirty}` : 'clean'}`,
     `space: ${formatBytes(found.usedBytes)} of ${formatBytes(found.capacityBytes)} used (${share} %)`,
     `  segments of ${formatBytes(found.segmentBytes)}, granules of ${formatBytes(found.granuleBytes)}, ` +
       `containers of ${formatBytes(found.containerBytes)}; ${found.madeSegments} of ${found.segments} segments exist`,
@@ -39,7 +39,7 @@ export function formatInspection(found: DriveInspection): string {
     ...found.runs.map(
       (run) => `  run ${run.id}: level ${run.level}, ${run.entries} entries, ${formatBytes(run.bytes)} in ${run.extents} extents`,
     ),
-    `log: ${found.replayedSegments} segments read behind the checkpoint, up to batch ${found.lastSequence}`,
+    `log: ${found.replayedSegments} segments replayed after the checkpoint, up to batch ${found.lastSequence}`,
     'roots:',
     ...found.roots.map(formatRoot),
     ...found.notes.map((note) => `note: ${note}`),
@@ -49,7 +49,7 @@ export function formatInspection(found: DriveInspection): string {
 function formatRoot(root: DriveInspection['roots'][number]): string {
   const checkpoint =
     typeof root.checkpoint === 'number' ? `checkpoint ${root.checkpoint}` : root.hasManifest ? 'unreadable manifest' : 'no checkpoint';
-  const flags = [root.clean ? 'clean end' : '', root.rebuild ? 'index to be rebuilt' : '']
+  const flags = [root.clean ? 'clean shutdown' : '', root.rebuild ? 'index to be rebuilt' : '']
     .filter((flag) => flag !== '')
     .map((flag) => `, ${flag}`);
   const log = `log from segment ${root.logSegment} (generation ${root.logGeneration}) at ${root.logOffset}`;
@@ -61,7 +61,7 @@ export function formatVerification(found: DriveVerification): string {
   const counts = `${found.rows} rows, ${found.records} records, ${found.bulkExtents} bulk extents, ${found.logSegments} log segments`;
   const hidden = found.errorCount - found.errors.length;
   return [
-    `${counts}: ${found.errorCount === 0 ? 'all sound' : `${found.errorCount} errors`}`,
+    `${counts}: ${found.errorCount === 0 ? 'no errors' : `${found.errorCount} errors`}`,
     ...found.errors.map((error) => `  ${error}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
   ].join('\n');
@@ -70,5 +70,5 @@ export function formatVerification(found: DriveVerification): string {
 /** A rebuild. */
 export function formatRebuilt(made: DriveRebuilt): string {
   const reason = made.reason === '' ? '' : ` (${made.reason})`;
-  return `the index was made anew: ${made.keys} keys; the drive is ${made.state}${reason}, boot ${made.boot}`;
+  return `the index was rebuilt: ${made.keys} keys; the drive is ${made.state}${reason}, boot ${made.boot}`;
 }

@@ -17,23 +17,22 @@ import {
 import { messageOf } from '../text/message-of.ts';
 import { formatInspection, formatPlace, formatRebuilt, formatVerification } from './drive-report.ts';
 
-const HELP = `Usage: openlake drive ACTION PLACE [--json]
+const HELP = `Usage: openlake drive ACTION PATH [--json]
 
-Looks at the drive at PLACE, a directory or a block device. For all but identify its node must be stopped: a drive in use is refused.
+Works on the drive at PATH, a directory or a block device. Except for identify, stop its node first: a drive in use is refused.
 
-  identify       whose drive it is (cluster, set, slot) and whether its ends are in place, or what else lies there
-  repair         brings back the start of a drive that a partition tool, an installer or a hasty wipe has written over
-  wipe           makes PLACE blank, so that a node takes it for a new drive; what is or may be a drive only with --confirm ID,
-                 the drive's id as identify tells it
-  inspect        what is on it: identity, roots, checkpoint, index, space
-  verify         reads every row and record and compares records, space, the cleaner's accounts and the index with what the log says;
-                 bulk bytes are not read (a scrub does that)
-  rebuild-index  makes the index anew from the log, as a start does that finds no checkpoint; with --at-start not now, but
-                 when the node starts the next time, beside its work
+  identify       show cluster, set and slot, and whether both ends of the drive are intact; or what else PATH contains
+  repair         restore the start of a drive that a partitioning tool, an installer or a partial wipe has overwritten
+  wipe           make PATH blank, so that a node accepts it as a new drive. If it is or may be a drive, this requires
+                 --confirm ID, with the drive ID that identify prints
+  inspect        show identity, roots, checkpoint, index and space usage
+  verify         read every row and record, and check records, space accounting and index against the log.
+                 Bulk data is not read; a scrub does that
+  rebuild-index  rebuild the index from the log, as a node does when it finds no checkpoint. With --at-start, the node
+                 rebuilds it in the background after its next start
 
-  --json         the same as one JSON document
-  --help         this text
-`;
+  --json         print JSON
+  --help         show this help`;
 
 const ACTIONS = ['identify', 'repair', 'wipe', 'inspect', 'verify', 'rebuild-index'] as const;
 type Action = (typeof ACTIONS)[number];
@@ -53,10 +52,10 @@ function parseWords(words: readonly string[]): Request | string {
     const [word, path, ...more] = positionals;
     const action = ACTIONS.find((known) => known === word);
     if (action === undefined) return `the action is '${word ?? ''}': expected ${ACTIONS.slice(0, -1).join(', ')} or ${ACTIONS.at(-1)}`;
-    if (path === undefined || more.length > 0) return `${positionals.length - 1} places: expected one directory or device`;
+    if (path === undefined || more.length > 0) return `${positionals.length - 1} paths: expected one directory or device`;
     const atStart = values['at-start'] === true;
-    if (atStart && action !== 'rebuild-index') return '--at-start goes with rebuild-index only';
-    if (values.confirm !== undefined && action !== 'wipe') return '--confirm goes with wipe only';
+    if (atStart && action !== 'rebuild-index') return '--at-start applies only to rebuild-index';
+    if (values.confirm !== undefined && action !== 'wipe') return '--confirm applies only to wipe';
     return { action, path, atStart, confirmed: values.confirm, json: values.json === true };
   } catch (error) {
     return messageOf(error);
@@ -71,7 +70,7 @@ function show<T>({ json }: Request, found: T, format: (found: T) => string): voi
 async function rebuild(request: Request): Promise<number> {
   if (request.atStart) {
     await orderDriveRebuild(request.path);
-    show(request, { ordered: true }, () => 'the index will be made anew when the node starts');
+    show(request, { ordered: true }, () => 'the index will be rebuilt when the node starts');
   } else {
     show(request, await rebuildDriveIndex(request.path), formatRebuilt);
   }

@@ -6,13 +6,12 @@ import { messageOf } from '../text/message-of.ts';
 export const FLAG = { type: 'boolean', default: false } as const;
 export const ENDPOINT_OPTIONS = { endpoint: { type: 'string' }, region: { type: 'string' }, json: FLAG } as const;
 
-const ENDPOINT_HELP = `  --endpoint URL     http://host:port or https://                       (AWS_ENDPOINT_URL)
-  --region NAME                                                         (AWS_REGION, us-east-1)
-  --json             print one JSON document
+const ENDPOINT_HELP = `  --endpoint URL     the S3 endpoint (default: $AWS_ENDPOINT_URL)
+  --region NAME      the region to sign for (default: $AWS_REGION, then us-east-1)
+  --json             print JSON
 
-Keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, an authority of your own from AWS_CA_BUNDLE.
-'. .openlake/env' sets them for a local cluster.
-Exit codes: 0; 1 when a request failed; 2 for wrong usage.`;
+Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a private CA from AWS_CA_BUNDLE.
+For a local cluster, '. .openlake/env' sets them. Exit codes: 0 success, 1 a request failed, 2 usage error.`;
 
 type EndpointCommand<Order> = {
   readonly name: string;
@@ -33,7 +32,7 @@ export async function runCommand<Order>({ name, help, once = [], parse, carryOut
   let order: Order;
   try {
     const repeated = once.find((option) => words.filter((word) => word.split('=', 1)[0] === `--${option}`).length > 1);
-    if (repeated !== undefined) throw new Error(`--${repeated} is given several times: expected it once per command`);
+    if (repeated !== undefined) throw new Error(`--${repeated} can be given only once`);
     order = parse(words);
   } catch (error) {
     console.error(`openlake ${name}: ${messageOf(error)}\nTry 'openlake ${name} --help'.`);
@@ -52,7 +51,7 @@ export async function runCommand<Order>({ name, help, once = [], parse, carryOut
 /** Which of some options was given. Throws if several were. */
 export function chosen<Name extends string>(values: Readonly<Partial<Record<Name, unknown>>>, names: readonly Name[]): Name | undefined {
   const given = names.filter((name) => values[name] !== undefined && values[name] !== false);
-  if (given.length > 1) throw new Error(`--${given.join(' stands beside --')}: expected one of them`);
+  if (given.length > 1) throw new Error(`--${given.join(' cannot be combined with --')}`);
   return given[0];
 }
 

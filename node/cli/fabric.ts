@@ -16,14 +16,13 @@ import { askOthers } from './fabric/others.ts';
 
 const HELP = `Usage: openlake fabric check [--config FILE] [--json]
 
-Says whether nodes on this machine can use RDMA, over which devices, and what helps where they can't. In a pod:
+Reports whether nodes on this host can use RDMA and over which devices, and how to fix what prevents it. In a pod:
 kubectl exec POD -- openlake fabric check
 
-  --config FILE  the TOML of the node here: looks at its network.rdma_devices, and asks the other nodes for the size of
-                 their frames. A pod finds its own.
-  --json         the same as one JSON document
-  --help         this text
-`;
+  --config FILE  the node's TOML: also checks network.rdma_devices, and compares the MTU with that of the other nodes.
+                 In a pod, the file is found automatically
+  --json         print JSON
+  --help         show this help`;
 
 const HEADINGS: Readonly<Record<Finding['kind'], string>> = { stops: 'No RDMA', slows: 'Slow', excludes: 'Not used' };
 
@@ -42,7 +41,7 @@ function formatFindings(
   const library = tools.release ? `libfabric ${tools.release} finds ${[...cards].join(', ') || 'no RDMA device'}` : 'no libfabric';
   const troubles = from.findings.map(({ kind, what, mend }) => `\n${HEADINGS[kind]}: ${what}.\n  ${mend}`);
   const names = usableDevices(machine, from.wishes).map(({ name }) => name);
-  const verdict = from.findings.some(({ kind }) => kind === 'stops') ? [] : [`\nRDMA works here, over ${names.join(', ')}.`];
+  const verdict = from.findings.some(({ kind }) => kind === 'stops') ? [] : [`\nRDMA is available over ${names.join(', ')}.`];
   return [...ports, library, ...troubles, ...verdict].join('\n');
 }
 

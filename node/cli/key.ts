@@ -11,16 +11,18 @@ import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
-const HELP = `openlake key [USER]: shows access keys, when they expire and when they were last used
-openlake key USER --create [--expires WHEN]: makes a key, and shows it for the only time
-openlake key USER --rotate [--expires WHEN] [--grace TIME]: the same, and the older key ends after the grace period
-openlake key USER --disable KEY: has a key refused until it is enabled
-openlake key USER --enable KEY [--expires WHEN]: has it work again, or for another time
-openlake key USER --delete KEY: removes it
+const HELP = `Usage: openlake key [USER] [OPTIONS]
 
-  --expires WHEN     a time from now (1y, 90d, 1h30m), a day (2027-01-31, at its beginning in UTC),
-                     a time (2027-01-31T12:00:00Z), or never            (never; with --enable as it is)
-  --grace TIME       how long the older key goes on working; 0s deletes it (1d)`;
+Lists access keys with their expiration and last use, or changes the access keys of one user.
+
+  --create           create an access key. The secret key is shown only once
+  --rotate           create an access key, and let the previous one expire after the grace period
+  --disable KEY      deactivate an access key
+  --enable KEY       activate an access key, or change its expiration
+  --delete KEY       delete an access key
+  --expires WHEN     with --create, --rotate or --enable: a duration (1y, 90d, 1h30m), a date (2027-01-31, 00:00 UTC),
+                     a timestamp (2027-01-31T12:00:00Z), or never (default: never; with --enable, unchanged)
+  --grace TIME       with --rotate: how long the previous key stays valid; 0s deletes it (default: 1d)`;
 
 /** Later times have no year of four digits. */
 const LATEST_MS = Date.UTC(9999, 11, 31);
@@ -69,7 +71,7 @@ async function rotate(order: Order, UserName: string): Promise<string> {
   const keys = await readKeys(iam, UserName);
   const [older, other] = keys.filter(({ status }) => status !== 'Expired');
   if (older !== undefined && other !== undefined) {
-    throw new Error(`${UserName} has the keys ${older.id} and ${other.id}: expected one of them to be deleted or expired first`);
+    throw new Error(`${UserName} has the access keys ${older.id} and ${other.id}: delete one of them first, or wait until it expires`);
   }
   for (const { id } of keys.filter((key) => key !== older)) await iam.call('DeleteAccessKey', { UserName, AccessKeyId: id });
   // Shown at once: if the next step fails, nobody could see it any more.
@@ -122,9 +124,9 @@ function parse(words: readonly string[]): Order {
   if (user === undefined && kind !== 'show') throw new Error('no user: expected a name');
   const { expires, grace } = values;
   if (expires !== undefined && !['create', 'rotate', 'enable'].includes(kind)) {
-    throw new Error('--expires: expected --create, --rotate or --enable beside it');
+    throw new Error('--expires requires --create, --rotate or --enable');
   }
-  if (grace !== undefined && kind !== 'rotate') throw new Error('--grace: expected --rotate beside it');
+  if (grace !== undefined && kind !== 'rotate') throw new Error('--grace requires --rotate');
   return {
     user,
     kind,

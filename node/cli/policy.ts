@@ -6,14 +6,14 @@ import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
-const HELP = `openlake policy: shows the policies that have a name, and who has them
-openlake policy NAME: prints one
-openlake policy NAME [--file FILE] [--attach WHO]... [--detach WHO]...: writes it, gives it, takes it away
-openlake policy NAME --delete: removes one that nobody has
+const HELP = `Usage: openlake policy [NAME] [OPTIONS]
 
-  --file FILE        a policy in IAM's JSON; - for standard input. The four versions before it are kept
-  --attach WHO       user/NAME, group/NAME or role/NAME
-  --detach WHO       the same; from a user also a policy that 'openlake user --policy FILE' gave`;
+Lists managed policies and their attachments, prints the policy NAME, or changes it.
+
+  --file FILE        create or update the policy from a JSON file; - reads standard input. Four previous versions are kept
+  --attach ENTITY    attach it to user/NAME, group/NAME or role/NAME. Repeatable
+  --detach ENTITY    detach it; also removes an inline policy that 'openlake user --policy FILE' added. Repeatable
+  --delete           delete the policy, which must not be attached`;
 
 /** IAM keeps no more versions of a policy. */
 const MOST_VERSIONS = 5;
@@ -82,7 +82,7 @@ async function carryOut(order: Order): Promise<string> {
   const found = await iam.findPolicy(name);
   const written = document === undefined ? found.arn : await write(iam, { name, arn: found.arn }, document);
   const arn = (): string => {
-    if (written === undefined) throw new Error(`there is no policy ${name}: expected --file, or one of ${found.known.join(', ')}`);
+    if (written === undefined) throw new Error(`policy ${name} does not exist: expected --file, or one of ${found.known.join(', ')}`);
     return written;
   };
   for (const holder of attach) await iam.call(`Attach${holder.word}Policy`, { [`${holder.word}Name`]: holder.name, PolicyArn: arn() });
@@ -121,7 +121,7 @@ function parse(words: readonly string[]): Order {
   const { file, attach = [], detach = [] } = values;
   const asked = chosen(values, ['file', 'delete']) ?? chosen(values, ['attach']) ?? chosen(values, ['detach']);
   if (name === undefined && asked !== undefined) throw new Error('no policy: expected a name');
-  if (values.delete && attach.length > 0) throw new Error('--attach stands beside --delete: expected one of them');
+  if (values.delete && attach.length > 0) throw new Error('--attach cannot be combined with --delete');
   const both = attach.find((holder) => detach.some((other) => other.toLowerCase() === holder.toLowerCase()));
   if (both !== undefined) throw new Error(`--attach and --detach both name ${both}: expected one of them`);
   return {

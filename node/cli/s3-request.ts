@@ -25,7 +25,7 @@ export function s3Access(
   }
   const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey, AWS_SESSION_TOKEN: sessionToken } = environment;
   if (accessKey === undefined || secretKey === undefined) {
-    throw new Error("no keys: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
+    throw new Error("no credentials: expected AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (try '. .openlake/env')");
   }
   const region = options.region ?? environment['AWS_REGION'] ?? 'us-east-1';
   const ca = endpoint.protocol === 'https:' ? readCaBundle(environment['AWS_CA_BUNDLE'] ?? '') : undefined;

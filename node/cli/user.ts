@@ -8,16 +8,18 @@ import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
-const HELP = `openlake user [NAME]: shows users, their access keys, groups and policies
-openlake user NAME --create [--policy POLICY]... [--group GROUP]...: makes a user, and shows the keys for the only time
-openlake user NAME [--policy POLICY]... [--group GROUP]...: gives a user policies, and makes the user a member of groups
-openlake user NAME --leave-group GROUP: ends a membership
-openlake user NAME --new-key: makes another key; 'openlake key' can do more
-openlake user NAME --delete-key KEY: removes one
-openlake user NAME --delete: removes the user with keys and policies
+const HELP = `Usage: openlake user [NAME] [OPTIONS]
 
-  --policy POLICY    a file like models.json, or the name of a policy like AmazonS3ReadOnlyAccess
-  --group GROUP      is made if there is none of this name; 'openlake policy' gives it rights`;
+Lists IAM users with their access keys, groups and policies, or changes one user.
+
+  --create           create the user and an access key. The secret key is shown only once
+  --policy POLICY    add a policy: a file (models.json) or a managed policy (AmazonS3ReadOnlyAccess). Repeatable
+  --group GROUP      add the user to a group, which is created if needed. Repeatable; see also 'openlake policy'
+  --leave-group GROUP
+                     remove the user from a group
+  --new-key          create another access key; see also 'openlake key'
+  --delete-key KEY   delete an access key
+  --delete           delete the user with their access keys and inline policies`;
 
 type Policy = { readonly name: string; readonly document: string | undefined };
 type Order = {
@@ -76,7 +78,7 @@ async function give({ iam, policies, groups }: Order, UserName: string): Promise
       continue;
     }
     const { arn, known } = await iam.findPolicy(name);
-    if (arn === undefined) throw new Error(`there is no policy ${name}: expected a file, or one of ${known.join(', ')}`);
+    if (arn === undefined) throw new Error(`policy ${name} does not exist: expected a file, or one of ${known.join(', ')}`);
     await iam.call('AttachUserPolicy', { UserName, PolicyArn: arn });
   }
   if (groups.length === 0) return;
@@ -162,8 +164,7 @@ function parse(words: readonly string[]): Order {
   const gift = (['policy', 'group'] as const).find((option) => values[option].length > 0);
   const kind = chosen(values, ['create', 'leave-group', 'new-key', 'delete-key', 'delete']) ?? (gift === undefined ? 'show' : 'give');
   if (name === undefined && kind !== 'show') throw new Error('no user: expected a name');
-  if (gift !== undefined && kind !== 'give' && kind !== 'create')
-    throw new Error(`--${gift} stands beside --${kind}: expected one of them`);
+  if (gift !== undefined && kind !== 'give' && kind !== 'create') throw new Error(`--${gift} cannot be combined with --${kind}`);
   return {
     iam: new IamClient(s3Access(process.env, values)),
     name,

@@ -130,7 +130,7 @@ function walkObject(schema: Schema, value: unknown, place: Place): unknown {
     } else if (schema.additionalProperties === false && place.problems.length < MAXIMUM_PROBLEMS) {
       place.problems.push({
         path: join(place.path, shownKey(key)),
-        value: new Unshown(' is no key here'),
+        value: new Unshown(' is an unknown key'),
         expected: expectedKey(key, { known: Object.keys(properties), elsewhere: placesOf(key, place.root) }),
       });
     }

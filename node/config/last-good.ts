@@ -21,7 +21,7 @@ export function readLastGood(configFile: string): NodeFiles | undefined {
   const place = lastGoodPath(configFile);
   if (!existsSync(place)) return undefined;
   const found: unknown = JSON.parse(readTextFile(place, { maximumBytes: MAXIMUM_BYTES, onlyFiles: true }));
-  if (!isNodeFiles(found)) throw new Error(`${place} holds something else`);
+  if (!isNodeFiles(found)) throw new Error(`${place} has unexpected content`);
   return found;
 }
 

@@ -103,7 +103,7 @@ export function loadConfigFile(file: string): ParseResult & { readonly kind: 'ok
   return result;
 }
 
-const nothing: Problem = { path: '', value: new Unshown(' says nothing'), expected: 'the configuration of a node; was it cut off?' };
+const nothing: Problem = { path: '', value: new Unshown(' is empty'), expected: 'the configuration of a node; was the file truncated?' };
 
 function notIncluded(value: unknown): Problem {
   return { path: 'include', value, expected: 'the name of one file in the same folder, in a line of its own' };
@@ -115,7 +115,7 @@ export function loadHostRecord(file: string): HostRecord | undefined {
     return readHostRecord(file);
   } catch (error) {
     const reason = messageOf(error);
-    const expected = `what this host wrote there (${reason}); restore it, or remove it if other hosts have theirs: this one then asks them`;
+    const expected = `what this host wrote there (${reason}); restore it, or delete it if other hosts still have theirs, and this host fetches it from them`;
     throw new ConfigError(file, [{ path: 'the record of the cluster', value: hostRecordPath(file), expected }]);
   }
 }

@@ -18,8 +18,8 @@ const FILE_MARK = '#: file ';
 
 /** What comes along from a page or a document, and looks right. */
 const pasted: readonly (readonly [RegExp, string])[] = [
-  [/[\u2018-\u201f\u00ab\u00bb]/, 'a typographic quote; a string stands in " or \''],
-  [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a special space; type a plain one'],
+  [/[\u2018-\u201f\u00ab\u00bb]/, 'a typographic quote; enclose strings in " or \''],
+  [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a non-ASCII space; use a plain space'],
 ];
 
 /** Between a configuration and keys that came after the first release (later-keys.ts), which may name the same tables. */
@@ -78,7 +78,7 @@ function reasonOf(text: string, { message, line, column }: TomlError): string {
   const reason = message.replace(/\n[\s\S]*$/, '').replace(/^Invalid TOML document: /, '');
   // Empty at the end of the line, which to the parser is a control character like any other.
   const found = text.split('\n', line)[line - 1]?.charAt(column - 1) ?? '';
-  if (found === '' && reason.startsWith('control characters')) return 'the quote that ends the string is missing';
+  if (found === '' && reason.startsWith('control characters')) return 'the closing quote is missing';
   return pasted.find(([characters]) => characters.test(found))?.[1] ?? reason;
 }
 

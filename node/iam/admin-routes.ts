@@ -54,7 +54,7 @@ async function answer(
   try {
     form = formOfJson(parametersIn(body));
     const service = find();
-    if (service === undefined) throw new IamError('ServiceUnavailable', 'This node does not serve; /readyz says why.');
+    if (service === undefined) throw new IamError('ServiceUnavailable', 'This node is not ready; /readyz reports the reason.');
     result = await carryOut(operation, form, { sender: OWNER, service });
   } catch (error) {
     const known = toIamError(error);
@@ -71,8 +71,8 @@ function parametersIn(body: unknown): Readonly<Record<string, unknown>> {
   try {
     parameters = JSON.parse((Buffer.isBuffer(body) && decodeText(body).trim()) || '{}');
   } catch (error) {
-    throw new IamError('MalformedInput', `The body is no JSON: ${messageOf(error)}.`);
+    throw new IamError('MalformedInput', `The body is not valid JSON: ${messageOf(error)}.`);
   }
   if (typeof parameters === 'object' && parameters !== null && !Array.isArray(parameters)) return { ...parameters };
-  throw new IamError('MalformedInput', 'The body is no object, expected one like {"UserName": "alice"}.');
+  throw new IamError('MalformedInput', 'The body is not a JSON object, expected one like {"UserName": "alice"}.');
 }

@@ -19,7 +19,7 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
     throw new IamError(
       'InvalidClientTokenId',
       'The security token included in the request is invalid.',
-      'Keys of GetSessionToken are not for IAM.',
+      'Credentials from GetSessionToken cannot call IAM.',
     );
   }
   if (names.caller.kind === 'root') return;
@@ -29,7 +29,7 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
     new IamError(
       'AccessDenied',
       `User: ${callerArn(names)} is not authorized to perform: ${action} ${reason}`,
-      `It is about ${resources.join(' and ')}.${cause}`,
+      `The request applies to ${resources.join(' and ')}.${cause}`,
     );
   const action = `iam:${name}`;
   const notAllowed = `because no identity-based policy allows the ${action} action`;

@@ -64,7 +64,7 @@ export function uniqueName({ name, id }: Policy): string {
 export function findOwnPolicy(context: Pick<Context, 'identities' | 'account'>, arn: string): Policy {
   const policy = findPolicy(context, arn);
   if (!managedPolicies.includes(policy)) return policy;
-  throw new IamError('AccessDenied', `${arn} is a policy of AWS, which nobody can change.`);
+  throw new IamError('AccessDenied', `${arn} is an AWS managed policy and cannot be modified.`);
 }
 
 /** The user whom a parameter names, or the caller if it is absent. */

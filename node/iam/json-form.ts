@@ -17,7 +17,7 @@ function pairsOf(name: string, value: unknown, depth: number): (readonly [string
   if (typeof value !== 'object' || name.endsWith('Document')) return [[name, JSON.stringify(value)]];
   const isList = Array.isArray(value);
   if (depth >= MOST_DEPTH || (depth === 1 && !isList)) {
-    throw new IamError('ValidationError', `${name} is ${JSON.stringify(value).slice(0, 100)}, expected a text, a number or a list.`);
+    throw new IamError('ValidationError', `${name} is ${JSON.stringify(value).slice(0, 100)}, expected a string, a number or a list.`);
   }
   const members = Object.entries(value);
   return members.flatMap(([key, one]) => pairsOf(isList ? `${name}.member.${Number(key) + 1}` : `${name}.${key}`, one, depth + 1));

@@ -31,9 +31,9 @@ export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys 
 const fetchPublicKeys: FetchKeys = async (url, signal, thumbprints) => {
   const place = `${url.replace(/\/$/, '')}/.well-known/openid-configuration`;
   const { issuer, jwks_uri: keys } = readObject(await fetchPinned(place, signal, thumbprints), place);
-  if (issuer !== url) throw new Error(`${place} is about the issuer ${JSON.stringify(issuer)}`);
+  if (issuer !== url) throw new Error(`${place} names a different issuer, ${JSON.stringify(issuer)}`);
   if (typeof keys !== 'string' || !keys.startsWith('https://')) {
-    throw new Error(`${place} has ${JSON.stringify(keys)} as jwks_uri, expected a URL with https`);
+    throw new Error(`${place} has ${JSON.stringify(keys)} as jwks_uri, expected an https URL`);
   }
   return await fetchPinned(keys, signal, thumbprints);
 };
@@ -46,8 +46,8 @@ async function fetchPinned(url: string, signal: AbortSignal, thumbprints: readon
     if (!isUnknownAuthority(error)) throw error;
     const pinned = await findPinned(url, thumbprints, signal);
     if (pinned !== undefined) return await fetchText(url, { signal, ca: pinned, allowPartialTrustChain: true });
-    const expected = 'expected one of a public authority, or one whose thumbprint the provider was registered with';
-    throw new Error(`${new URL(url).host} has a certificate of an unknown authority (${error.message}), ${expected}`, { cause: error });
+    const expected = 'expected a public CA, or a certificate whose thumbprint is registered for the provider';
+    throw new Error(`${new URL(url).host} has a certificate from an unknown CA (${error.message}), ${expected}`, { cause: error });
   }
 }
 
@@ -58,7 +58,7 @@ function readObject(text: string, place: string): Readonly<Record<string, unknow
   } catch {
     // Said below.
   }
-  throw new Error(`${place} has no JSON object`);
+  throw new Error(`${place} did not return a JSON object`);
 }
 
 /** The body of a response with status 200. */

@@ -102,6 +102,6 @@ function nameOf(asked: string): string {
 function readKey(name: string, { plaintext, sealed }: { readonly plaintext: unknown; readonly sealed: unknown }): ServiceKey {
   const secret = Buffer.from(typeof plaintext === 'string' ? plaintext : '', 'base64');
   if (secret.length !== 32 || typeof sealed !== 'string' || !/^[!-~]+$/.test(sealed))
-    throw new KmsError('ServiceUnavailable', 'The key management service answers no key of 32 bytes', `key ${name}`);
+    throw new KmsError('ServiceUnavailable', 'The key management service did not return a 32-byte key', `key ${name}`);
   return { name, sealed, secret };
 }

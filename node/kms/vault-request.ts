@@ -44,7 +44,7 @@ export async function postToVault(
     }
     throw new Error(`more than ${MAXIMUM_REDIRECTS} redirects`);
   } catch (error) {
-    throw new KmsError('ServiceUnavailable', 'The key management service does not answer', `${url}: ${messageOf(error)}`);
+    throw new KmsError('ServiceUnavailable', 'The key management service is unreachable', `${url}: ${messageOf(error)}`);
   }
 }
 
@@ -69,6 +69,6 @@ function readReply(text: string): Pick<VaultReply, 'data' | 'errors'> {
     };
     return { data: auth ?? data ?? {}, errors: errors.join('; ').trim() };
   } catch {
-    return { data: {}, errors: 'the answer is no JSON' };
+    return { data: {}, errors: 'the response is not JSON' };
   }
 }

@@ -58,7 +58,7 @@ export function layoutPool(input: PoolLayoutInput): ErasureSet[] {
     );
   }
   if (new Set(input.nodes.map((node) => node.id)).size !== input.nodes.length) {
-    throw new RangeError(`Cannot lay out pool ${input.pool}: a node id stands twice in ${input.nodes.map((node) => node.id).join(', ')}`);
+    throw new RangeError(`Cannot lay out pool ${input.pool}: duplicate node id in ${input.nodes.map((node) => node.id).join(', ')}`);
   }
   const ordered = alternateZones(input.nodes);
   const walk: SlotAssignment[] = [];

@@ -19,14 +19,14 @@ export function describeLosses(sets: readonly ErasureSet[]): Losses {
   const { writesLose, readsLose } = tolerance;
   const facts = [
     `${count(sets.length * size, 'disk')} of ${count(nodes, 'node')} in ${count(sets.length, 'set')} of ${data} data + ${parity} parity shards`,
-    `${Math.round((100 * data) / size)} % of the space is for data, the rest for what restores it`,
-    `may be away while objects are written: ${away(writesLose)}`,
-    `may be away while objects are read: ${away(readsLose)}`,
+    `${Math.round((100 * data) / size)} % of the raw capacity is usable, the rest holds parity`,
+    `writes tolerate the loss of: ${away(writesLose)}`,
+    `reads tolerate the loss of: ${away(readsLose)}`,
   ];
   if (writesLose.nodes > 0) return { facts, warnings: [] };
   const stops = readsLose.nodes > 0 ? 'writes stop' : 'reads and writes stop';
   const why = nodes === 1 ? 'all disks are on one node' : `up to ${drivesPerNode} of the ${size} disks of a set are on one node`;
-  return { facts, warnings: [`${stops} while a node is away: ${why}, with ${count(parity, 'parity shard')}`] };
+  return { facts, warnings: [`${stops} while a node is down: ${why}, with ${count(parity, 'parity shard')}`] };
 }
 
 function away({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {

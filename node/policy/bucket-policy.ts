@@ -27,10 +27,10 @@ export function readBucketPolicy(text: string, place: Place): readonly Statement
 function readStatement(raw: RawStatement, hasVariables: boolean, { bucket, people }: Place): Statement {
   const { place, effect, principal, condition } = raw;
   if (principal === undefined) {
-    throw new PolicyError('Missing required field Principal', `${place} has no Principal, expected whom it is about, like "*".`);
+    throw new PolicyError('Missing required field Principal', `${place} has no Principal, expected one, such as "*".`);
   }
   if (principal.isNot && effect === 'allow') {
-    throw new PolicyError('Allow with NotPrincipal is not allowed.', `${place} allows something to all but a few, expected Principal.`);
+    throw new PolicyError('Allow with NotPrincipal is not allowed.', `${place} combines Allow with NotPrincipal, expected Principal.`);
   }
   const who = readPrincipals(principal, people, place);
   const { patterns, about } = readActions(raw.action, place);
@@ -65,7 +65,7 @@ function readResources(
   { place, bucket, hasVariables }: { readonly place: string; readonly bucket: string; readonly hasVariables: boolean },
 ): Choice {
   const own = `arn:aws:s3:::${bucket}`;
-  const expected = `expected "${own}", "${own}/*" or a part of it`;
+  const expected = `expected "${own}", "${own}/*" or a narrower pattern`;
   if (field === undefined) throw new PolicyError('Statement is missing required element', `${place} has no Resource, ${expected}.`);
   const values = textsOf(field.value) ?? [];
   const wrong = values.find((value) => value !== own && !value.startsWith(`${own}/`));

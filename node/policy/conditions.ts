@@ -56,7 +56,7 @@ export function readConditions(block: JsonObject, reader: Reader): readonly Cond
       const key = reader.keyOf(name);
       const values = scalars(value);
       if (values.length === 0)
-        throw invalidSyntax(reader.place, `${operator} ${name}`, value, 'a text, a number, true, false or a list of them');
+        throw invalidSyntax(reader.place, `${operator} ${name}`, value, 'a string, a number, true, false or a list of them');
       const where = { ...reader, place: `${reader.place}: ${operator} ${name}` };
       return { operator, key, values: values.map((one) => readValue(one, kind, where)) };
     });

@@ -34,13 +34,13 @@ function checkTexts(document: string): void {
   for (const [token, string, colon] of document.matchAll(TOKENS)) {
     if (token === '{' || token === '[') around.push(new Set());
     else if (token === '}' || token === ']') around.pop();
-    if (around.length > MOST_DEPTH) throw invalidJson(`The policy has more than ${MOST_DEPTH} objects and lists in each other.`);
+    if (around.length > MOST_DEPTH) throw invalidJson(`The policy has more than ${MOST_DEPTH} levels of nesting.`);
     if (string === undefined) continue;
     const text = JSON.parse(string) as string;
-    if (/\p{Surrogate}/u.test(text)) throw invalidJson(`${string} has half a character, expected both \\u escapes of it.`);
+    if (/\p{Surrogate}/u.test(text)) throw invalidJson(`${string} has an unpaired surrogate, expected both \\u escapes of the pair.`);
     if (colon === undefined) continue;
     if (around.at(-1)?.has(text) === true) {
-      throw new PolicyError(`Statement/policy already has instance of ${text}`, `"${text}" stands twice in one object, expected once.`);
+      throw new PolicyError(`Statement/policy already has instance of ${text}`, `"${text}" appears twice in one object, expected once.`);
     }
     around.at(-1)?.add(text);
   }

@@ -82,6 +82,6 @@ export function replacePrincipals(document: string, replace: (principal: string)
 }
 
 function nobody(named: string, { ownerId }: People, place: string): PolicyError {
-  const expected = `expected "*", or somebody of this cluster, like its owner "arn:aws:iam::${accountIdOf(ownerId)}:root"`;
+  const expected = `expected "*", or a principal of this cluster, such as the root user "arn:aws:iam::${accountIdOf(ownerId)}:root"`;
   return new PolicyError('Invalid principal in policy', `${place}: Principal is ${named}, ${expected}.`);
 }

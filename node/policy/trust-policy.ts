@@ -31,7 +31,7 @@ export function readTrustPolicy(text: string): readonly TrustStatement[] {
   const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));
   const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
   if (repeated !== undefined)
-    throw new PolicyError('The Statement Ids in the policy are not unique', `The Sid "${repeated}" stands twice.`);
+    throw new PolicyError('The Statement Ids in the policy are not unique', `The Sid "${repeated}" appears twice.`);
   return statements.map((statement) => readStatement(statement, hasVariables));
 }
 
@@ -50,13 +50,13 @@ function readStatement({ place, effect, principal, action, resource, condition }
   const actions = readActions(action, place);
   if (resource !== undefined) {
     const message = resource.isNot ? 'AssumeRole policy must not contain resources.' : 'Has prohibited field Resource';
-    throw new PolicyError(message, `${place} has a resource, but is about the role.`);
+    throw new PolicyError(message, `${place} has a resource, but a trust policy always applies to its role.`);
   }
   return { effect, names, actions, conditions };
 }
 
 function readNames(field: Field | undefined, effect: Statement['effect'], place: string): readonly TrustedName[] {
-  const expected = 'expected whom it is about, like {"AWS": "arn:aws:iam::ACCOUNT:user/NAME"}';
+  const expected = 'expected a principal such as {"AWS": "arn:aws:iam::ACCOUNT:user/NAME"}';
   if (field === undefined) throw new PolicyError('Missing required field Principal', `${place} has no Principal, ${expected}.`);
   const detail = `${place}: Principal is ${shown(field.value)}, ${expected}.`;
   if (field.isNot) {

@@ -16,14 +16,17 @@ export function readUserPolicy(text: string): readonly Statement[] {
   const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));
   const repeated = ids.find((id, index) => ids.indexOf(id) !== index);
   if (repeated !== undefined) {
-    throw new PolicyError('Statement IDs (SID) in a single policy must be unique.', `The Sid "${repeated}" stands twice.`);
+    throw new PolicyError('Statement IDs (SID) in a single policy must be unique.', `The Sid "${repeated}" appears twice.`);
   }
   return statements.map((statement) => readStatement(statement, hasVariables));
 }
 
 function readStatement({ place, effect, principal, action, resource, condition }: RawStatement, hasVariables: boolean): Statement {
   if (principal !== undefined) {
-    throw new PolicyError('Policy document should not specify a principal.', `${place} has one, but is about whoever has the policy.`);
+    throw new PolicyError(
+      'Policy document should not specify a principal.',
+      `${place} has a principal, but an identity-based policy applies to the identity that it is attached to.`,
+    );
   }
   const [actions, resources] = [readActions(action, place), readResources(resource, place)];
   const own = actions.values.flatMap(actionsOf);
@@ -78,7 +81,7 @@ function readResources(field: Field | undefined, place: string): Choice {
 function readTexts(field: Field | undefined, place: string): readonly string[] {
   const values = field === undefined ? [] : textsOf(field.value);
   if (values === undefined)
-    throw new PolicyError('Syntax errors in policy.', `${place} has ${JSON.stringify(field?.value)}, expected text.`);
+    throw new PolicyError('Syntax errors in policy.', `${place} has ${JSON.stringify(field?.value)}, expected a string.`);
   return values;
 }
 

@@ -40,7 +40,7 @@ export function decodeText(bytes: Uint8Array): string {
 
 function decodeLossily(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
-  if (encoding !== 'utf-8' && bytes.length % 2 === 1) throw new Error('the file is UTF-16 that ends within a character; save it as UTF-8');
+  if (encoding !== 'utf-8' && bytes.length % 2 === 1) throw new Error('the file is truncated UTF-16; save it as UTF-8');
   // The decoder drops the byte-order mark. Bytes that are not UTF-8 become U+FFFD.
   return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
 }

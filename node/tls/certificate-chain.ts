@@ -106,7 +106,7 @@ function hasSigned(issuer: Step, issued: Step): boolean {
 function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | undefined {
   const { signatureAlgorithm } = (path.at(-1) as Step).fields;
   const keys = SIGNATURES[signatureAlgorithm];
-  if (keys === undefined) return 'is signed in another way than Ed25519, or ECDSA or RSA with SHA-256, SHA-384 or SHA-512';
+  if (keys === undefined) return 'has a signature algorithm other than Ed25519, or ECDSA or RSA with SHA-256, SHA-384 or SHA-512';
   const key = certificate.publicKey;
   const { modulusLength = 0, publicExponent = 0n } = key.asymmetricKeyDetails ?? {};
   const isWrongRsa =
@@ -114,19 +114,19 @@ function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | 
   if (!keys.includes(fields.keyAlgorithm) || isWrongRsa)
     return `is signed by a key that is not Ed25519, on P-256 or P-384, or RSA of 2048 to 8192 bits: ${describeKey(certificate)}`;
   if (!path.every((step) => areNamesAllowed(fields.nameConstraints, step.fields)))
-    return 'has a name for which its authority must not issue';
+    return 'has a name that violates the name constraints of its CA';
   return undefined;
 }
 
 /** What moreover is asked of those that are not trusted by themselves. */
 function whyNotBetween({ fields }: Step, path: readonly Step[]): string | undefined {
-  if (!fields.isAuthority) return 'was issued by a certificate that may not issue any';
-  if (path.length - 1 > fields.pathLength) return 'has more authorities above it than they allow each other';
-  if (!allowsLinks(fields)) return 'was issued by an authority that may not issue any for clientAuth and serverAuth';
+  if (!fields.isAuthority) return 'was issued by a certificate that is not a CA';
+  if (path.length - 1 > fields.pathLength) return 'has a chain that exceeds a CA path length constraint';
+  if (!allowsLinks(fields)) return 'was issued by a CA whose extended key usage lacks clientAuth or serverAuth';
   const periods = [fields, ...path.map((step) => step.fields)];
   const begin = Math.max(...periods.map(({ validFromMs }) => validFromMs));
   const end = Math.min(...periods.map(({ validUntilMs }) => validUntilMs));
-  return begin > end ? 'is never valid at the same time as those between it and the authority' : undefined;
+  return begin > end ? 'has a validity period that does not overlap with those of its intermediate CAs' : undefined;
 }
 
 /** Whether both uses are allowed. */

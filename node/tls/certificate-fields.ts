@@ -57,7 +57,7 @@ export function certificateFields(certificate: X509Certificate, role: 'authority
   if (names.some(({ tag }) => !NAME_TAGS.has(tag))) throw new Error('has a subject alternative name of an unknown kind');
   const nameConstraints = extensions.get(EXTENSIONS.nameConstraints);
   const [validFromMs = 0, validUntilMs = 0] = readDer(validity).map(readTime);
-  if (validFromMs > validUntilMs) throw new Error('ends before it begins');
+  if (validFromMs > validUntilMs) throw new Error('expires before it becomes valid');
   return {
     issuer,
     subject,
@@ -83,14 +83,14 @@ function openCertificate(raw: Buffer): OpenCertificate {
   const [signed, signatureAlgorithm, signature] = readDer(onlyElement(raw, SEQUENCE));
   if (signed?.tag !== SEQUENCE || signatureAlgorithm === undefined || signature?.content[0] !== 0) throw notDer();
   const [version, ...rest] = readDer(signed.content);
-  if (version?.tag !== 0xa0 || version.content.toString('hex') !== '020102') throw new Error('is not of version 3');
+  if (version?.tag !== 0xa0 || version.content.toString('hex') !== '020102') throw new Error('is not X.509 version 3');
   const [, algorithm, issuer, validity, subject, key, ...further] = rest.map(({ content }) => content);
   if (issuer === undefined || subject === undefined || key === undefined || validity === undefined) throw notDer();
-  if (algorithm?.equals(signatureAlgorithm.content) !== true) throw new Error('names two algorithms for its signature');
+  if (algorithm?.equals(signatureAlgorithm.content) !== true) throw new Error('names two different signature algorithms');
   const extensions = rest.at(-1);
   if (further.length === 0)
     return { signatureAlgorithm: signatureAlgorithm.content, issuer, validity, subject, key, extensions: undefined };
-  if (further.length > 1 || extensions?.tag !== 0xa3) throw new Error('has unique identifiers, which nobody uses any more');
+  if (further.length > 1 || extensions?.tag !== 0xa3) throw new Error('has unique identifiers, which are obsolete');
   return { signatureAlgorithm: signatureAlgorithm.content, issuer, validity, subject, key, extensions };
 }
 
@@ -115,7 +115,7 @@ function readExtensions(element: DerElement | undefined, role: 'authority' | 'sh
       if (found.has(name)) throw new Error(`has the extension ${name} twice`);
       found.set(name, value.content);
     } else if (isCritical && role === 'shown') {
-      throw new Error(`has the critical extension ${name}, which no node understands`);
+      throw new Error(`has the critical extension ${name}, which is not supported`);
     }
   }
   return found;
@@ -128,6 +128,6 @@ function readTime({ tag, content }: DerElement): number {
   const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + text);
   const [, year, month, day, hour, minute, second] = parts ?? [];
   const ms = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
-  if (Number.isNaN(ms) || ms < 0) throw new Error(`has a time that cannot be read: ${text}`);
+  if (Number.isNaN(ms) || ms < 0) throw new Error(`has an invalid time: ${text}`);
   return ms;
 }

@@ -50,7 +50,7 @@ export function objectIdentifier(content: Buffer): string {
 }
 
 export function notDer(): Error {
-  return new Error('it is not in DER');
+  return new Error('it is not valid DER');
 }
 
 function readLength(bytes: Buffer, at: number): { readonly length: number; readonly start: number } {

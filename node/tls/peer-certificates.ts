@@ -15,7 +15,7 @@ import { pemBlocks, toPem } from './pem.ts';
 
 /** Texts in PEM. */
 export type PeerCertificates = {
-  /** That of the node, then those between it and the authority. */
+  /** That of the node, followed by its intermediate CAs. */
   readonly certificate: string;
   readonly key: string;
   /** Certificates of all authorities that are trusted. */
@@ -63,7 +63,7 @@ function apply(rule: Rule, { parts, options }: { readonly parts: PeerCertificate
   } catch (error) {
     return mistake(
       rule === keyIsReadable ? 'key' : 'certificate',
-      `what every node can read; this is damaged or unusual: ${messageOf(error)}`,
+      `well-formed certificates and keys; parsing failed: ${messageOf(error)}`,
     );
   }
 }
@@ -88,20 +88,20 @@ export function certificatesOf(text: string): readonly X509Certificate[] {
 /** The certificate of a node, from a text that was judged. */
 export function firstCertificate(text: string): X509Certificate {
   const [first] = certificatesOf(text);
-  if (first === undefined) throw new Error('No certificate: the rules let none through');
+  if (first === undefined) throw new Error('No certificate found after validation');
   return first;
 }
 
 function certificateIsReadable(parts: PeerCertificates): Mistake[] {
-  return unreadableCertificates(parts, 'certificate', 'a certificate in PEM, then those between it and the authority');
+  return unreadableCertificates(parts, 'certificate', 'a certificate in PEM, followed by its intermediate CAs');
 }
 
 function authoritiesAreReadable(parts: PeerCertificates): Mistake[] {
-  const mistakes = unreadableCertificates(parts, 'authority', 'certificates of authorities in PEM');
+  const mistakes = unreadableCertificates(parts, 'authority', 'CA certificates in PEM');
   if (mistakes.length > 0) return mistakes;
   const other = certificatesOf(parts.authority).find((certificate) => !certificate.ca);
   if (other === undefined) return [];
-  return mistake('authority', `certificates of authorities only; that of ${oneLine(other.subject)} may not issue any`);
+  return mistake('authority', `only CA certificates; ${oneLine(other.subject)} is not a CA`);
 }
 
 function unreadableCertificates(parts: PeerCertificates, part: keyof PeerCertificates, expected: string): Mistake[] {
@@ -130,13 +130,13 @@ function certificateIsUnderstood({ certificate }: PeerCertificates): Mistake[] {
   try {
     fields = certificateFields(own);
   } catch (error) {
-    return mistake('certificate', `a certificate that every node can read; this one ${messageOf(error)}`);
+    return mistake('certificate', `a supported certificate; this one ${messageOf(error)}`);
   }
-  if (fields.isAuthority) return mistake('certificate', 'the certificate of a node first; this one is of an authority (CA:TRUE)');
+  if (fields.isAuthority) return mistake('certificate', 'the node certificate first; this one is a CA certificate (CA:TRUE)');
   if (!KEYS.includes(fields.keyAlgorithm))
     return mistake(
       'certificate',
-      `a certificate for a key of Ed25519, P-256, P-384 or RSA in its usual form; this one has ${describeKey(own)}`,
+      `a certificate with an Ed25519, P-256, P-384 or RSA key in standard encoding; this one has ${describeKey(own)}`,
     );
   const bytes = certificates.reduce((sum, { raw }) => sum + raw.length, 0);
   return bytes > MOST_BYTES ? mistake('certificate', `at most ${MOST_BYTES} bytes of certificates; there are ${bytes}`) : [];
@@ -149,10 +149,10 @@ function authoritiesAreUnderstood({ authority }: PeerCertificates): Mistake[] {
       subjectBytes += certificateFields(certificate, 'authority').subject.length;
     } catch (error) {
       const subject = oneLine(certificate.subject);
-      return mistake('authority', `certificates of authorities that every node can read; that of ${subject} ${messageOf(error)}`);
+      return mistake('authority', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
     }
   }
-  return subjectBytes > MOST_BYTES ? mistake('authority', 'fewer authorities: those of this cluster') : [];
+  return subjectBytes > MOST_BYTES ? mistake('authority', 'fewer CA certificates: only those of this cluster') : [];
 }
 
 function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
@@ -178,9 +178,10 @@ function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate
 function authorityIssuedIt(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
   const { issuers, refusals } = chainOf(parts);
   if (issuers.length > 0) return [];
-  const expected = `a certificate that an authority of ${titles.authority} issued`;
-  if (refusals[0] !== undefined) return mistake('certificate', `${expected} in a way that other nodes believe; this one ${refusals[0]}`);
-  return mistake('certificate', `${expected}; this one is by ${oneLine(firstCertificate(parts.certificate).issuer)}`);
+  const expected = `a certificate issued by a CA in ${titles.authority}`;
+  if (refusals[0] !== undefined)
+    return mistake('certificate', `${expected} through a chain that other nodes accept; this one ${refusals[0]}`);
+  return mistake('certificate', `${expected}; this one was issued by ${oneLine(firstCertificate(parts.certificate).issuer)}`);
 }
 
 function certificateIsForTheNames(parts: PeerCertificates, { names }: JudgeOptions): Mistake[] {
@@ -191,14 +192,17 @@ function certificateIsForTheNames(parts: PeerCertificates, { names }: JudgeOptio
   const missing = names.find((wanted) => !isFor(wanted));
   if (missing === undefined) return [];
   if (missing.kind === 'name' && !isHostName(missing.name))
-    return mistake('certificate', `a certificate for the name ${missing.name}, which none can be for: its last part may not be a number`);
+    return mistake(
+      'certificate',
+      `a certificate for the name ${missing.name}, which is not a valid DNS name: its last label must not be numeric`,
+    );
   const wanted = missing.kind === 'address' ? `the address of this node, ${missing.address}` : `the name ${missing.name}`;
   return mistake('certificate', `a certificate for ${wanted}; its subject alternative names: ${certificate.subjectAltName ?? 'none'}`);
 }
 
 function certificateMayBeUsed(parts: PeerCertificates): Mistake[] {
   if (allowsLinks(certificateFields(firstCertificate(parts.certificate)))) return [];
-  return mistake('certificate', `a certificate whose extended key usage holds ${Object.keys(PURPOSES).join(' and ')}, or is absent`);
+  return mistake('certificate', `a certificate whose extended key usage includes ${Object.keys(PURPOSES).join(' and ')}, or is absent`);
 }
 
 function mistake(part: keyof PeerCertificates, expected: string): Mistake[] {

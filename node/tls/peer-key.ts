@@ -23,7 +23,7 @@ export function expectedKey(key: KeyObject): string | undefined {
   if (key.asymmetricKeyType !== 'rsa' || !RSA_BITS.includes(modulusLength))
     return 'an Ed25519 key, an ECDSA key on P-256 or P-384, or an RSA key of 2048, 3072 or 4096 bits';
   if (!isSoundExponent(publicExponent, 65_537n)) return `an RSA key with the exponent 65537; this one has ${publicExponent}`;
-  return areRsaPartsRight(key) ? undefined : 'an RSA key whose parts fit together; this one is damaged, or of an unusual kind';
+  return areRsaPartsRight(key) ? undefined : 'an RSA key with consistent parameters; this one is corrupt or unsupported';
 }
 
 /** The key in PKCS#8. */

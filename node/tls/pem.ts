@@ -21,9 +21,9 @@ export function pemBlocks(text: string, labels: readonly string[]): PemBlock[] {
     if (!labels.includes(label)) return [];
     const [body, end] = text.slice(begin.index + mark.length, begins[index + 1]?.index).split(`-----END ${label}-----`, 2);
     const place = `${label}, number ${index + 1} in the text,`;
-    if (end === undefined) throw new Error(`${place} has no end`);
+    if (end === undefined) throw new Error(`${place} has no END line`);
     const content = (body ?? '').replace(BETWEEN, '');
-    if (!BASE64.test(content)) throw new Error(`${place} is not in base64`);
+    if (!BASE64.test(content)) throw new Error(`${place} is not valid base64`);
     return [{ label, der: Buffer.from(content, 'base64') }];
   });
 }

@@ -12,7 +12,7 @@ import { expectedKey, readPeerKey, writePeerKey } from './peer-key.ts';
 
 /** Texts in PEM. */
 export type ServerCertificate = {
-  /** That of the server, then those between it and the authority. */
+  /** That of the server, followed by its intermediate CAs. */
   readonly certificate: string;
   readonly key: string;
 };
@@ -34,7 +34,7 @@ export function judgeServerCertificate({ certificate, key }: ServerCertificate, 
   // TypeScript's types say that it is always there.
   const purposes = own.keyUsage as readonly string[] | undefined;
   if (purposes !== undefined && !purposes.includes(PURPOSES.serverAuth) && !purposes.includes(ANY_PURPOSE))
-    mistakes.push({ part: 'certificate', expected: 'a certificate whose extended key usage holds serverAuth, or is absent' });
+    mistakes.push({ part: 'certificate', expected: 'a certificate whose extended key usage includes serverAuth, or is absent' });
   return mistakes;
 }
 
@@ -45,7 +45,7 @@ export function rewriteServerCertificate({ certificate, key }: ServerCertificate
 
 /** The certificate of the server, or what was expected instead. */
 function firstOf(text: string): X509Certificate | string {
-  const expected = 'a certificate in PEM, then those between it and the authority';
+  const expected = 'a certificate in PEM, followed by its intermediate CAs';
   try {
     return certificatesOf(text).length > 0 ? firstCertificate(text) : expected;
   } catch (error) {

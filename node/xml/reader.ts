@@ -90,14 +90,14 @@ export class XmlElement {
     const [child] = this.#children;
     if (child === undefined || this.#text.trim() === '') return;
     throw new XmlError(
-      `${this.name} has the text ${JSON.stringify(this.#text.trim())} beside an element ${child.name}, expected one of them.`,
+      `${this.name} has the text ${JSON.stringify(this.#text.trim())} next to an element ${child.name}, expected one of them.`,
     );
   }
 
   /** The text inside. Throws XmlError where there are elements. */
   ownText(): string {
     const [child] = this.#children;
-    if (child !== undefined) throw new XmlError(`${this.name} holds an element ${child.name}, expected text.`);
+    if (child !== undefined) throw new XmlError(`${this.name} contains an element ${child.name}, expected text.`);
     return this.#text;
   }
 
@@ -132,7 +132,7 @@ class Tree {
 
   text(text: string): void {
     if (this.#inside !== this.#document) this.#inside.append(text);
-    else if (text.trim() !== '') throw new XmlError('Text stands outside of the root element.');
+    else if (text.trim() !== '') throw new XmlError('The body has text outside the root element.');
   }
 
   start(tag: string, attributes: string, isEmpty: boolean): void {
@@ -147,7 +147,7 @@ class Tree {
   end(tag: string): void {
     const ended = this.#open.pop();
     const outside = this.#open.at(-1);
-    if (tag !== ended?.tag || outside === undefined) throw new XmlError(`</${tag}> stands where ${ended?.tag ?? ''} is open.`);
+    if (tag !== ended?.tag || outside === undefined) throw new XmlError(`</${tag}> does not match the open element ${ended?.tag ?? ''}.`);
     ended.element.refuseMixedContent();
     this.#inside = outside.element;
   }
@@ -174,7 +174,7 @@ function decodeBytes(body: Buffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(body);
   } catch {
-    throw new XmlError('The body is not text in UTF-8.');
+    throw new XmlError('The body is not valid UTF-8.');
   }
 }
 
@@ -215,7 +215,7 @@ function readSection(markup: string, at: number, tree: Tree): number {
   if (opening === undefined || closing === undefined) throw new XmlError(`The markup at character ${at} is not well-formed.`);
   const start = at + opening.length;
   const end = markup.indexOf(closing, start);
-  if (end < 0) throw new XmlError(`${opening} does not end.`);
+  if (end < 0) throw new XmlError(`${opening} is not terminated.`);
   if (opening === '<![CDATA[') tree.text(markup.slice(start, end));
   return end + closing.length;
 }
@@ -249,7 +249,7 @@ function decodeText(text: string): string {
     let end = at + 1;
     while (end <= at + REFERENCE_LENGTH && text.charCodeAt(end) !== SEMICOLON) end += 1;
     const point = text[end] === ';' ? readReference(text, at + 1, end) : undefined;
-    if (point === undefined) throw new XmlError('An "&" begins no reference that is known here.');
+    if (point === undefined) throw new XmlError('An "&" does not start a known entity or character reference.');
     if (point > 0xffff) {
       units[length] = 0xd800 + ((point - 0x10000) >> 10);
       length += 1;
@@ -270,7 +270,7 @@ function readReference(text: string, start: number, end: number): number | undef
   for (let at = first; at < end; at += 1) point = point * base + digitValue(text.charCodeAt(at), base);
   if (Number.isNaN(point)) return undefined;
   // Halves of surrogate pairs are no characters.
-  if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) throw new XmlError(`&${text.slice(start, end)}; is no character.`);
+  if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) throw new XmlError(`&${text.slice(start, end)}; is not a valid character.`);
   return point;
 }
 

@@ -25,7 +25,10 @@ const section = (title: string, help: string): string => `## ${title}\n\n\`\`\`t
 export async function cliPage(): Promise<string> {
   const overview = await helpOf();
   const sections = [section('openlake', overview)];
-  for (const [, name = ''] of overview.matchAll(/^ {2}([a-z]+) {2}/gm)) sections.push(section(`openlake ${name}`, await helpOf(name)));
+  const listed = Array.from(overview.matchAll(/^ {2}([a-z]+) {2}/gm), ([, name = '']) => name);
+  // The only subcommand with a help of its own.
+  for (const name of listed.flatMap((one) => (one === 'bench' ? [one, 'bench drive'] : [one])))
+    sections.push(section(`openlake ${name}`, await helpOf(...name.split(' '))));
   return [INTRODUCTION, ...sections].join('\n');
 }
 

@@ -117,7 +117,7 @@ test('everyone is told the same of a bucket, and nobody gets past its quota', as
   assert.match(await limitsAfter('--no-quota'), /"maxObjects":null,"maxBytes":null/);
   await put(first, 'huge', 500_000);
   const missing = await command(one, 'nothing-here');
-  assert.deepEqual([missing.code, missing.stderr], [1, 'openlake bucket: there is no bucket nothing-here\n']);
+  assert.deepEqual([missing.code, missing.stderr], [1, 'openlake bucket: bucket nothing-here does not exist\n']);
 });
 
 for (const [words, reason] of [
@@ -125,9 +125,9 @@ for (const [words, reason] of [
   [['photos', '--max-bytes', '1.000'], /--max-bytes is '1.000': expected a size/],
   [['photos', '--max-objects', ''], /--max-objects is '': expected a whole number/],
   [['photos', '--max-objects', '1.5'], /--max-objects is '1.5': expected a whole number/],
-  [['--max-objects', '5'], /no bucket: expected a name before the quota/],
+  [['--max-objects', '5'], /changing a quota requires a bucket name/],
   [['photos', '--no-quota', '--max-objects', '5'], /--no-quota cannot be combined/],
-  [['Photos'], /'Photos' is no name of a bucket/],
+  [['Photos'], /'Photos' is not a valid bucket name/],
   [['photos'], /no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL/],
 ] as const) {
   test(`openlake bucket ${words.join(' ')}: says what is wrong`, async () => {

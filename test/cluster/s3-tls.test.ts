@@ -189,7 +189,10 @@ test('a node does not start with a certificate that it cannot use, and names it'
   const cases = [
     [{ certificate: 'nothing' }, /s3_tls\.certificate_file = .*tls\.crt": expected a certificate in PEM/],
     [{ key: ours.issue(HERE).key }, /s3_tls\.key_file = .*: expected the key of the first certificate in certificate_file/],
-    [ours.issue({ ...HERE, extension: 'extendedKeyUsage=clientAuth' }), /s3_tls\.certificate_file = .*extended key usage holds serverAuth/],
+    [
+      ours.issue({ ...HERE, extension: 'extendedKeyUsage=clientAuth' }),
+      /s3_tls\.certificate_file = .*extended key usage includes serverAuth/,
+    ],
   ] as const;
   for (const [parts, text] of cases) {
     const files = placeCertificate(path.join(folder.path, 'unusable'), { ...ours.issue(HERE), authority: '', ...parts });

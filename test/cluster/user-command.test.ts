@@ -33,7 +33,7 @@ test('a user is made with policies and a key, shown, and removed with all of the
   const file = policyFile('own.json', { Effect: 'Allow', Action: 'iam:GetUser', Resource: '*' });
   assert.match(
     await run('user', 'bob', '--create', '--policy', 'None'),
-    /^1 openlake user: there is no policy None: expected .*AmazonS3ReadOnlyAccess/,
+    /^1 openlake user: policy None does not exist: expected .*AmazonS3ReadOnlyAccess/,
   );
   const bob = exportedKeys(await run('user', 'bob', '--create', '--policy', file, '--policy', 'AmazonS3ReadOnlyAccess'));
   assert.equal(await listsAs(bob), 'done');
@@ -47,7 +47,7 @@ test('a user is made with policies and a key, shown, and removed with all of the
   assert.equal(await run('user', 'bob', '--delete'), '0');
   assert.equal(await run('user', '--json'), '0 {"users":[]}');
   assert.match(await run('user', 'bob'), /^1 openlake user: .*404 NoSuchEntity: The user with name bob cannot be found/);
-  assert.match(await run('user', 'bob', '--create', '--delete'), /^2 openlake user: --create stands beside --delete: expected one of them/);
+  assert.match(await run('user', 'bob', '--create', '--delete'), /^2 openlake user: --create cannot be combined with --delete/);
 });
 
 test('a policy is written, given to a group, replaced any number of times, and removed', async () => {
@@ -67,7 +67,7 @@ test('a policy is written, given to a group, replaced any number of times, and r
   assert.equal(await run('user', 'carol', '--leave-group', 'vision'), '0');
   assert.equal(await listsAs(carol), 'AccessDenied');
   assert.equal(await run('policy', 'lists', '--detach', 'group/vision', '--delete'), '0');
-  assert.match(await run('policy', 'lists'), /^1 .*there is no policy lists/);
+  assert.match(await run('policy', 'lists'), /^1 .*policy lists does not exist/);
 });
 
 test('a key that is rotated works for its grace period, and then no node takes it or its temporary keys', async () => {
@@ -75,7 +75,7 @@ test('a key that is rotated works for its grace period, and then no node takes i
   const session = keysIn(await awsShell(cluster.folder, cluster.config)('aws sts get-session-token', first));
   const second = exportedKeys(await run('key', 'dave', '--rotate', '--expires', '2099-01-31'));
   assert.deepEqual([await listsAs(first), await listsAs(session), await listsAs(second)], ['done', 'done', 'done']);
-  assert.match(await run('key', 'dave', '--rotate'), /^1 .*dave has the keys .*: expected one of them to be deleted or expired/);
+  assert.match(await run('key', 'dave', '--rotate'), /^1 .*dave has the access keys .*: delete one of them first/);
   assert.equal(await run('key', 'dave', '--enable', first.access_key, '--expires', '10s'), '0');
   await until(async () => (await listsAs(first)) === 'InvalidAccessKeyId', 'the key expired');
   assert.deepEqual([await listsAs(session), await listsAs(second)], ['InvalidAccessKeyId', 'done']);
@@ -120,7 +120,7 @@ test('files and options are read as people write them, and none is skipped silen
   const expected = [
     /^2 .*ansi.json: line 2 is not UTF-8/,
     /^2 .*empty.json is empty/,
-    /^2 .*--disable is given several times/,
+    /^2 .*--disable can be given only once/,
     /# expires at/,
   ];
   for (const [index, answer] of expected.entries()) assert.match(answers[index] ?? '', answer);

@@ -81,7 +81,7 @@ for (const [name, command] of labels) {
     spawnSync('sh', ['-c', command.replace('DEVICE', device)], { encoding: 'utf8' });
     assert.equal(identityOf(device), id, 'whose drive it is can be told before anything is repaired');
     context.diagnostic(check(program, { place: device, lines }));
-    assert.match(paste(`openlake drive identify ${device}`).said, /both ends are in place/);
+    assert.match(paste(`openlake drive identify ${device}`).said, /both ends are intact/);
     assert.equal(run('wipefs', device), '', 'nothing of the table is left');
     check(program, { place: device, lines });
   });

@@ -35,7 +35,7 @@ export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishe
   if (tools.release === undefined || tools.release === null)
     stops(
       tools.reason ?? 'libfabric cannot be loaded',
-      'install libfabric1 (Debian, Ubuntu) or libfabric (RHEL); the image of the nodes has it',
+      'install libfabric1 (Debian, Ubuntu) or libfabric (RHEL); the node image includes it',
     );
   if (machine.devices.length === 0) return [...findings, ...withoutDevices(machine)];
   const usable = usableDevices(machine, wishes);
@@ -49,18 +49,18 @@ export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishe
       `network.rdma_devices allows only ${wishes.devices.join(', ')}, and there is no such device`,
       `name one of ${machine.devices.map(({ name }) => name).join(', ')}`,
     );
-  if (!machine.hasConnections) stops('there is no /dev/infiniband/rdma_cm, so no connections', 'on the host: modprobe rdma_ucm');
+  if (!machine.hasConnections) stops('/dev/infiniband/rdma_cm is missing, so no connection can be established', 'on the host: modprobe rdma_ucm');
   if (!machine.mayLock && machine.lockedBytes !== undefined && machine.lockedBytes < LEAST_LOCKED_BYTES)
     stops(
-      `only ${Math.floor(machine.lockedBytes / 1024)} KiB of memory may be locked, which cards read and write`,
+      `only ${Math.floor(machine.lockedBytes / 1024)} KiB of memory may be locked, and RDMA needs locked memory`,
       machine.inPod
-        ? 'leave out pod.runAsUser, so that the pod gets the capability IPC_LOCK, or raise LimitMEMLOCK of the container runtime'
+        ? 'omit pod.runAsUser, so that the pod gets the capability IPC_LOCK, or raise LimitMEMLOCK of the container runtime'
         : 'ulimit -l unlimited, or LimitMEMLOCK=infinity in the systemd unit',
     );
   if (tools.release && usable.length > 0 && !tools.interfaces.some(({ provider }) => provider === CARDS))
     stops(
       'libfabric finds none of these devices',
-      'install the driver of the card for programs: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
+      'install the NIC's userspace driver: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
     );
   return [...findings, ...judgeFrames(usable, wishes.others)];
 }
@@ -80,14 +80,14 @@ function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
     return [
       {
         kind: 'stops',
-        what: `${idle.map(({ interface: name }) => name).join(', ')} could do RDMA, but nothing offers it`,
+        what: `${idle.map(({ interface: name }) => name).join(', ')} supports RDMA, but has no RDMA device`,
         mend: `on the host: modprobe ${RDMA_MODULES[first.driver]}`,
       },
     ];
   const mend = inPod
-    ? 'on the host, look at /sys/class/infiniband; if devices are there, name their resource in transport.rdma.resource'
+    ? 'on the host, check /sys/class/infiniband; if it lists devices, set their resource name in transport.rdma.resource'
     : 'S3 over RDMA still works over TCP, which is no faster than HTTP';
-  return [{ kind: 'stops', what: 'this machine shows no RDMA device', mend }];
+  return [{ kind: 'stops', what: 'this host has no RDMA device', mend }];
 }
 
 function isUsable(port: Port): boolean {
@@ -98,8 +98,8 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
   if (!isOpen)
     return [
       {
-        what: `${name} is on this machine, but this process has no file for it in /dev/infiniband`,
-        mend: inPod ? 'name the resource of the device plugin in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
+        what: `${name} exists on this host, but this process has no device file for it in /dev/infiniband`,
+        mend: inPod ? 'set the device plugin's resource name in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
       },
     ];
   return ports.flatMap((port) => {
@@ -107,10 +107,10 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
     if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, mend: mendOfState(port) }];
     if (isUsable(port)) return [];
     if (port.linkLayer !== 'Ethernet')
-      return [{ what: `${where} is neither InfiniBand nor RoCE`, mend: 'use a card of one of these kinds; EFA is not supported' }];
+      return [{ what: `${where} is neither InfiniBand nor RoCE`, mend: 'use an InfiniBand or RoCE NIC; EFA is not supported' }];
     return [
       {
-        what: `${where} has no IPv4 address to be reached at (no GID of RoCE v2)`,
+        what: `${where} has no IPv4 address (no RoCE v2 GID)`,
         mend: `ip address add ADDRESS/BITS dev ${port.interface?.name ?? 'INTERFACE'}`,
       },
     ];
@@ -118,8 +118,8 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
 }
 
 function mendOfState({ state, linkLayer, interface: of }: Port): string {
-  if (linkLayer === 'InfiniBand' && state === 'INIT') return 'no subnet manager answers: start opensm on a host, or the one of the switch';
-  return linkLayer === 'Ethernet' ? `ip link set ${of?.name ?? 'INTERFACE'} up; then cable and switch` : 'look at cable and switch';
+  if (linkLayer === 'InfiniBand' && state === 'INIT') return 'no subnet manager responds: start opensm on a host, or enable the switch's subnet manager';
+  return linkLayer === 'Ethernet' ? `ip link set ${of?.name ?? 'INTERFACE'} up; then check cable and switch` : 'check cable and switch';
 }
 
 /** Frames that are small, or of different sizes here and on other nodes. */
@@ -128,7 +128,7 @@ function judgeFrames(usable: readonly Device[], others: readonly OtherNode[]): r
   const small = own.filter(({ mtuBytes }) => mtuBytes < FULL_FRAME_BYTES);
   const findings = small.map(({ name, mtuBytes }): Finding => {
     const mend = `ip link set ${name} mtu 9000, on all nodes and switches`;
-    return { kind: 'slows', what: `${name} sends small packets, as its MTU is ${mtuBytes}`, mend };
+    return { kind: 'slows', what: `${name} sends small packets, because its MTU is ${mtuBytes}`, mend };
   });
   const places = [
     ...own.map(({ name, mtuBytes }) => ({ place: `${name} here`, mtuBytes })),
@@ -143,8 +143,8 @@ function judgeFrames(usable: readonly Device[], others: readonly OtherNode[]): r
     ...findings,
     {
       kind: 'slows',
-      what: `frames have different sizes: ${described.join(' and ')}`,
-      mend: 'give all interfaces and the switches the same MTU, best 9000: where they differ, large transfers hang',
+      what: `MTUs differ: ${described.join(' and ')}`,
+      mend: 'set the same MTU on all interfaces and switches, preferably 9000; otherwise large transfers hang',
     },
   ];
 }

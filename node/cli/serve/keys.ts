@@ -34,7 +34,7 @@ export function findKeys(environment: Environment): Keys {
     return fresh;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST')
-      throw new Error(`No keys can be kept in ${folder}: ${messageOf(error)}. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`, {
+      throw new Error(`Cannot store credentials in ${folder}: ${messageOf(error)}. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`, {
         cause: error,
       });
   }
@@ -49,5 +49,5 @@ function readKeys(file: string): Keys {
   } catch {
     // The message below says what to do in any case, and must not show what stands in the file.
   }
-  throw new Error(`${file} holds no keys: remove it, and new ones are made`);
+  throw new Error(`${file} contains no credentials: delete it to generate new ones`);
 }

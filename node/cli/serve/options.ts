@@ -10,18 +10,17 @@ import { readWholeNumber } from '../../text/number.ts';
 
 export const SERVE_HELP = `Usage: openlake serve DIR [--port PORT] [--bucket NAME] [--read-only]
 
-Serves a folder of this machine as an S3 bucket. Every file in it is an object, and every object a plain file. It runs
-until Ctrl-C, and needs neither a cluster nor root.
+Serves a local directory as an S3 bucket until Ctrl-C. Every file is an object, and every object is a plain file.
+It needs neither a cluster nor root.
 
-  --port PORT        the port (default: 9000); 0 takes any free one
-  --address ADDRESS  the IP address to listen on (default: 127.0.0.1, which only this machine reaches)
-  --bucket NAME      the bucket's name (default: that of the folder)
-  --read-only        refuse everything that would change a file
-  --help             this text
+  --port PORT        the port (default: 9000); 0 picks a free one
+  --address ADDRESS  the IP address to listen on (default: 127.0.0.1, reachable only from this host)
+  --bucket NAME      the bucket name (default: the name of the directory)
+  --read-only        reject all writes
+  --help             show this help
 
-The keys are those of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without these, a pair is made at the first start and
-kept for all folders in ~/.config/openlake.
-`;
+Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If these are not set, a key pair is generated at
+the first start, stored in ~/.config/openlake, and used for all directories.`;
 
 export type ServeOptions = {
   /** Absolute, without symbolic links. */

@@ -29,9 +29,9 @@ export function servingText({ folder, bucket, address, readOnly }: ServeOptions,
     '',
     `  aws s3 ls s3://${bucket}/`,
     '',
-    ...(areKnown ? ['The keys are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the shell that this was started in.'] : []),
-    ...(isLocal ? [] : ['Other machines can reach it. Requests are signed, but not encrypted.']),
-    'Ctrl-C ends it; the files stay.',
+    ...(areKnown ? ['Using the credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.'] : []),
+    ...(isLocal ? [] : ['The server is reachable from other hosts. Requests are signed, but not encrypted.']),
+    'Press Ctrl-C to stop. The files are kept.',
     '',
   ].join('\n');
 }

@@ -32,7 +32,7 @@ const ALIASES = { data_dir: 'data_dirs', replication: 'set_drive_count' } as con
 
 /** Known from other programs' files; nothing changes without them. */
 const MEANINGLESS: Readonly<Record<string, string>> = {
-  s3_port: 'the port of s3_addr counts',
+  s3_port: 'the port of s3_addr is used',
   kv_slab: 'there is no mode "kv"',
   rdma: 'nodes find their RDMA devices automatically',
 };
@@ -63,8 +63,8 @@ export function expandHostFile(document: Table, cluster?: string): ExpandedFile 
   const file = checked.value as HostFile;
   problems.push(...checkHostRules(file));
   if (problems.length > 0) return { kind: 'invalid', problems };
-  if (file.rpc_tls !== undefined && file.nodes.length === 1) warnings.push('rpc_tls is ignored: there is no other node to talk to');
-  if (file.s3_tls?.client_ca !== undefined) warnings.push('s3_tls.client_ca is ignored: clients prove themselves by signatures');
+  if (file.rpc_tls !== undefined && file.nodes.length === 1) warnings.push('rpc_tls is ignored: the cluster has only one node');
+  if (file.s3_tls?.client_ca !== undefined) warnings.push('s3_tls.client_ca is ignored: clients authenticate with request signatures');
   for (const folder of file.data_dirs.filter((place) => /[,;:]\s*\.{0,2}\/|\s\/|\{\d+\.{2,3}\d+\}|\*/.test(place))) {
     warnings.push(
       `data_dirs has the single folder ${JSON.stringify(folder)}: for several disks, write a list such as ["/data/disk0", "/data/disk1"]`,
@@ -114,7 +114,7 @@ function normalize(document: Table): { readonly given: Table; readonly warnings:
   }
   const pool = given['memory_pool'];
   const unused = typeof pool === 'object' && pool !== null ? Object.keys(pool).filter((key) => key !== 'size_bytes') : [];
-  if (unused.length > 0) warnings.push('memory_pool is ignored but for its size_bytes');
+  if (unused.length > 0) warnings.push('memory_pool is ignored except for size_bytes');
   return { given, warnings, problems };
 }
 

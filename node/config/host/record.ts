@@ -47,8 +47,7 @@ export function readHostRecord(file: string): HostRecord | undefined {
 /** Where a configuration describes another cluster than the one that was formed. */
 export function changedSettings(config: NodeConfig, record: HostRecord): Problem[] {
   const problems = compareSettings(fixedSettings(hostSettings(config)), record.settings).map(({ key, here, there }): Problem => {
-    if (there === undefined)
-      return { path: key, value: here, expected: 'no such node: a cluster that was formed takes no further hosts yet' };
+    if (there === undefined) return { path: key, value: here, expected: 'no such node: hosts cannot be added to an existing cluster' };
     return { path: key, value: here, expected: `${there}, with which the cluster was formed` };
   });
   const { id } = config.cluster;
@@ -70,7 +69,7 @@ export function writeHostRecord(file: string, record: HostRecord): void {
   } catch (error) {
     const reason = messageOf(error);
     throw new Error(
-      `Cannot write ${place}, in which this host remembers its cluster (${reason}); make its folder writable, or name another one ` +
+      `Cannot write ${place}, this host's record of its cluster (${reason}); make its folder writable, or set another one ` +
         'in STATE_DIRECTORY, as StateDirectory= of a systemd unit does',
       { cause: error },
     );

@@ -88,7 +88,9 @@ function adminPortIsFree({ self_id: id, nodes, s3_addr }: HostFile): Problem[] {
   if (node === undefined) return [];
   const port = adminPort(node, nodes);
   if (port !== splitEndpoint(s3_addr)?.port && port !== splitEndpoint(node.rpc_addr)?.port) return [];
-  return [{ path: `nodes[${index}].admin_port`, value: port, expected: 'another port than those of s3_addr and rpc_addr, in all files' }];
+  return [
+    { path: `nodes[${index}].admin_port`, value: port, expected: 'a port that differs from those of s3_addr and rpc_addr, in all files' },
+  ];
 }
 
 function foldersAreThere({ self_id: id, nodes, data_dirs: folders }: HostFile): Problem[] {
@@ -103,7 +105,5 @@ function tlsIsWhole({ rpc_tls: tls, peer_tls: given, nodes }: HostFile): Problem
   if (given !== undefined)
     return [{ path: 'rpc_tls', value: new Unshown(''), expected: 'either rpc_tls or peer_tls, which mean the same' }];
   if (tls.client_ca !== undefined) return [];
-  return [
-    { path: 'rpc_tls.client_ca', value: undefined, expected: 'the file of the authorities that issue the certificates of all nodes' },
-  ];
+  return [{ path: 'rpc_tls.client_ca', value: undefined, expected: 'the file of the CAs that issue the certificates of all nodes' }];
 }

@@ -36,7 +36,7 @@ const HostNode = Type.Object(
 const KeyPlace = Type.String({
   pattern: '^(/[^\\n]*|[^\\n]*\\.[^\\n]*)$',
   maxLength: 4096,
-  expected: 'the path of a file, with a "/" in front or an ending',
+  expected: 'the path of a file, with a leading "/" or a file extension',
   sensitive: true,
 });
 const RpcTls = Type.Object({ cert_path: Place, key_path: KeyPlace, client_ca: Type.Optional(Place) }, closed);

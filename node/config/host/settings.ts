@@ -62,7 +62,7 @@ export function compareSettings(here: HostSettings, there: HostSettings): Differ
 
 /** `default_parity_count = 1 there, 2 here`. */
 export function describeDifference({ key, here, there }: Difference): string {
-  if (SECRET_KEYS.includes(key)) return `other ${key} there than here (compared by their hash)`;
+  if (SECRET_KEYS.includes(key)) return `${key} differ between the hosts (compared by hash)`;
   return `${key} = ${there ?? 'not set'} there, ${here ?? 'not set'} here`;
 }
 

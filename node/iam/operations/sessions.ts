@@ -68,7 +68,7 @@ export const sessions = [
       if (caller.kind !== 'bearer' || role === undefined) throw new IamError('AccessDenied', `Not authorized to perform ${action}`);
       const { provider, subject, audience } = caller.token;
       if (!mayTake(context, { role, action, facts: [['sts:RoleSessionName', input.RoleSessionName]] })) {
-        const detail = `The trust policy of ${role.name} does not allow it to ${subject} of ${provider.name} for ${audience}.`;
+        const detail = `The trust policy of ${role.name} does not allow the subject ${subject} of ${provider.name} with the audience ${audience}.`;
         throw new IamError('AccessDenied', `Not authorized to perform ${action}`, detail);
       }
       const Provider = `https://${provider.name}`;

@@ -49,7 +49,7 @@ export const CANNED_LISTS: ReadonlyMap<string, AccessList | undefined> = new Map
 ]);
 
 /** Why a list for an object is refused: `The list ...` */
-export const NO_OBJECT_ACLS = 'would give an object an ACL of its own, which is not possible here; use a bucket policy instead.';
+export const NO_OBJECT_ACLS = 'would set an object ACL, which is not supported; use a bucket policy instead.';
 
 /** Whether others than the owner get something. Both groups are what S3 calls public. */
 export function isPublic(list: AccessList): boolean {

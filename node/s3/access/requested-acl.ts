@@ -31,13 +31,13 @@ export function readAskedList({ headers, body }: ControlRequest, ownerId: string
   if (body.length > 0) {
     const header = LIST_HEADERS.find((name) => headers.has(name));
     if (header === undefined) return readDocument(body, ownerId);
-    throw new S3Error('UnexpectedContent', `The list stands in the header ${header} and in the body, expected one of them.`);
+    throw new S3Error('UnexpectedContent', `The ACL is given in the header ${header} and in the body, expected one of them.`);
   }
   const list = readListHeaders(headers, ownerId);
   if (list !== undefined) return list;
   throw new S3Error('MissingSecurityHeader', undefined, {
     MissingHeaderName: CANNED_HEADER,
-    Detail: `The request needs one of the headers ${LIST_HEADERS.join(', ')}, or a list as its body.`,
+    Detail: `The request needs one of the headers ${LIST_HEADERS.join(', ')}, or an ACL as its body.`,
   });
 }
 
@@ -54,7 +54,7 @@ export function readListHeaders(headers: Headers, ownerId: string): AccessList |
     throw invalidArgument(CANNED_HEADER, name, `${CANNED_HEADER} is "${name}", expected one of ${[...CANNED_LISTS.keys()].join(', ')}.`);
   }
   const list = CANNED_LISTS.get(name);
-  if (list === undefined) throw new S3Error('NotImplemented', `The ACL ${name} is not implemented here: it is for services of AWS.`);
+  if (list === undefined) throw new S3Error('NotImplemented', `The ACL ${name} is not implemented here: it applies only to AWS services.`);
   return list;
 }
 
@@ -100,7 +100,7 @@ function readDocument(body: Buffer, ownerId: string): AccessList {
     findGrantee({ kind: 'id', value: policy.only('Owner').only('ID').ownText(), argument: 'CanonicalUser/ID' }, ownerId);
     const grants = policy.only('AccessControlList').all('Grant');
     if (grants.length > GRANT_LIMIT)
-      throw new S3Error('MalformedXML', `The list has ${grants.length} grants, expected at most ${GRANT_LIMIT}.`);
+      throw new S3Error('MalformedXML', `The ACL has ${grants.length} grants, expected at most ${GRANT_LIMIT}.`);
     return distinct(grants.map((grant) => readGrant(grant, ownerId)));
   } catch (error) {
     const known = toS3Error(error);
@@ -138,12 +138,15 @@ function findGrantee({ kind, value, argument }: Name, ownerId: string): Grant['g
   if (kind === 'uri' && group !== undefined) return group;
   if (kind === 'emailAddress') throw new S3Error('UnresolvableGrantByEmailAddress', `No account here has the address "${value}".`);
   if (value === 'http://acs.amazonaws.com/groups/s3/LogDelivery') {
-    throw new S3Error('NotImplemented', 'Grants to the group LogDelivery are not implemented here: buckets write no logs.');
+    throw new S3Error(
+      'NotImplemented',
+      'Grants to the group LogDelivery are not implemented here: use a bucket policy on the target bucket.',
+    );
   }
   throw new S3Error('InvalidArgument', kind === 'id' ? 'Invalid id' : 'Invalid group uri', {
     ArgumentName: argument,
     ArgumentValue: value,
-    Detail: `Lists here can name the owner, whose id is "${ownerId}", and the groups ${GROUPS.join(' and ')}.`,
+    Detail: `An ACL can name only the bucket owner, whose ID is "${ownerId}", and the groups ${GROUPS.join(' and ')}.`,
   });
 }
 

@@ -31,7 +31,7 @@ export async function moveBucket(bucket: string, namespace: string | undefined, 
       if (!(error instanceof EngineError) || error.code !== 'ServiceUnavailable' || (index === 0 && !isLeaving)) throw error;
       throw new S3Error(
         'ServiceUnavailable',
-        `The outcome is unknown: the bucket may be moved in part, so repeat the request. ${error.text}`,
+        `The outcome is unknown: the bucket may be partially moved, so retry the request. ${error.text}`,
       );
     }
   }

@@ -25,7 +25,7 @@ export const abortMultipartUpload = {
   },
 } as const satisfies Operation;
 
-/** Throws PreconditionFailed if the upload began at another time, by the second. */
+/** Throws PreconditionFailed if the upload was initiated at another time, by the second. */
 async function checkBegin(place: UploadPlace, time: string, primitives: Primitives): Promise<void> {
   const askedMs = Date.parse(time);
   if (Number.isNaN(askedMs)) {
@@ -35,7 +35,7 @@ async function checkBegin(place: UploadPlace, time: string, primitives: Primitiv
   if (askedMs > wallMs()) return;
   const begunMs = await begin(place, primitives);
   if (begunMs === undefined || isoTime(begunMs) === isoTime(askedMs)) return;
-  throw new S3Error('PreconditionFailed', `The upload began at ${isoTime(begunMs)}.`, { Condition: BEGUN });
+  throw new S3Error('PreconditionFailed', `The upload was initiated at ${isoTime(begunMs)}.`, { Condition: BEGUN });
 }
 
 /** When an upload began, as lists tell it; undefined: there is none of this id. */

@@ -73,7 +73,7 @@ function aclsDisabled(): S3Error {
 /** Refuses all ACLs for an object but the one that it has. Headers that grant anything else were refused before. */
 async function refuseOtherLists({ bucket, headers, body }: BucketRequest, { primitives, owner }: S3Service): Promise<void> {
   if (body.length === 0 && !headers.has('x-amz-acl')) {
-    throw new S3Error('MissingSecurityHeader', 'The request needs the header x-amz-acl, or a list as its body.');
+    throw new S3Error('MissingSecurityHeader', 'The request needs the header x-amz-acl, or an ACL as its body.');
   }
   const grants = body.length === 0 ? [] : ACL_DOCUMENT.parse(body).only('AccessControlList').all('Grant');
   const isOwners = grants.map((grant) => grant.only('Grantee').text('ID') === owner.id && grant.text('Permission') === 'FULL_CONTROL');

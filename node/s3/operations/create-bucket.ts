@@ -87,7 +87,7 @@ export async function afterCreation(work: () => Promise<void>): Promise<void> {
     if (!(error instanceof EngineError) || error.code !== 'ServiceUnavailable') throw error;
     throw new S3Error(
       'ServiceUnavailable',
-      `The outcome is unknown: the bucket exists, perhaps without all that was asked for. ${error.text}`,
+      `The outcome is unknown: the bucket exists, but some of the requested settings may be missing. ${error.text}`,
     );
   }
 }
@@ -96,7 +96,7 @@ export async function afterCreation(work: () => Promise<void>): Promise<void> {
 async function addTags(name: string, tags: string, primitives: Primitives): Promise<void> {
   const settings = await primitives.readBucketSettings(name, 'tagging');
   if (settings === undefined) await primitives.writeBucketSettings(name, 'tagging', tags);
-  else if (settings.text !== tags) throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, and has other tags.');
+  else if (settings.text !== tags) throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, with different tags.');
 }
 
 const LOCK_HEADER = 'x-amz-bucket-object-lock-enabled';
@@ -125,7 +125,7 @@ function readAccess(headers: ReadonlyMap<string, string>, ownerId: string): Acce
   if (value !== ownership) throw invalidArgument(OWNERSHIP_HEADER, value ?? '', `Invalid ${OWNERSHIP_HEADER} header: ${value}`);
   const list = readListHeaders(headers, ownerId) ?? PRIVATE_LIST;
   if (isPublic(list) && (ownership ?? 'BucketOwnerEnforced') === 'BucketOwnerEnforced') {
-    const message = `An ACL that grants something to others needs the header ${OWNERSHIP_HEADER}: BucketOwnerPreferred.`;
+    const message = `An ACL that grants access to others requires the header ${OWNERSHIP_HEADER}: BucketOwnerPreferred.`;
     throw new S3Error('InvalidBucketAclWithObjectOwnership', message);
   }
   return { ownership, list };

@@ -66,7 +66,7 @@ function readKey(object: XmlElement): ObjectName {
   const etag = object.text('ETag')?.trim();
   if (etag === undefined || etag === '') return { key, version };
   if (version !== undefined) {
-    return { key, version, problem: new S3Error('NotImplemented', 'An ETag beside a VersionId is not implemented.') };
+    return { key, version, problem: new S3Error('NotImplemented', 'An ETag combined with a VersionId is not implemented.') };
   }
   const condition: Condition = etag === '*' ? { kind: 'exists' } : { kind: 'matches', etag: etag.replace(/^"(.*)"$/, '$1') };
   return { key, version, etag, condition };

@@ -52,7 +52,7 @@ function ownedBy(name: string, ownerId: string): HeaderRule {
     name,
     harmless: [account, ownerId],
     code: 'AccessDenied',
-    reason: `names another owner than that of all buckets here, "${account}".`,
+    reason: `does not match the owner of all buckets, "${account}".`,
   };
 }
 
@@ -68,7 +68,7 @@ export function headerRules(ownerId: string): readonly HeaderRule[] {
       name: 'x-amz-storage-class',
       harmless: ['', ...STORAGE_CLASSES],
       code: 'InvalidStorageClass',
-      reason: `names no storage class that objects can have here, expected ${STORAGE_CLASSES.slice(0, 6).join(', ')}.`,
+      reason: `is not a supported storage class, expected ${STORAGE_CLASSES.slice(0, 6).join(', ')}.`,
     },
     {
       name: 'x-amz-website-redirect-location',

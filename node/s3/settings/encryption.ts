@@ -48,8 +48,7 @@ function toText(configuration: XmlElement, hasKeyService: boolean): string {
     const message = 'a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse';
     throw invalidArgument('KMSMasterKeyID', key, message);
   }
-  if (key !== undefined && !/^[!-~]{0,2048}$/.test(key))
-    throw invalidArgument('KMSMasterKeyID', key, 'expected the name of a key, without blanks');
+  if (key !== undefined && !/^[!-~]{0,2048}$/.test(key)) throw invalidArgument('KMSMasterKeyID', key, 'expected a key name without spaces');
   const lines: Line[] = [[algorithm]];
   if (key !== undefined && key !== '') lines.push(['key', key]);
   if (rule.boolean('BucketKeyEnabled') === true) lines.push([BUCKET_KEY]);

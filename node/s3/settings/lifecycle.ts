@@ -122,7 +122,7 @@ function predicates(filter: XmlElement): RuleLines {
   if (new Set(tags.map(({ key }) => key)).size < tags.length) throw invalidRequest('Duplicate Tag Keys are not allowed.');
   const [above, below] = [size(filter, 'ObjectSizeGreaterThan', 0), size(filter, 'ObjectSizeLessThan', 1)];
   if (above !== undefined && below !== undefined && above + 1 >= below) {
-    throw invalidRequest(`ObjectSizeLessThan is ${below}, expected more than ${above + 1}: no size lies above ${above} and below it.`);
+    throw invalidRequest(`ObjectSizeLessThan is ${below}, expected more than ${above + 1}: no object size is in this range.`);
   }
   return [
     ...(prefix === undefined ? [] : ([['prefix', checkedPrefix(prefix)]] as const)),
@@ -148,7 +148,10 @@ function actionLines(rule: XmlElement): RuleLines {
     const [transition] = rule.all(name);
     if (transition === undefined) continue;
     const storageClass = transition.text('StorageClass') ?? '';
-    throw new S3Error('NotImplemented', `${name} to ${storageClass} is not implemented here: all objects are stored alike. Leave it out.`);
+    throw new S3Error(
+      'NotImplemented',
+      `${name} to ${storageClass} is not implemented here: there is only one storage class. Remove the action.`,
+    );
   }
   if (ACTIONS.every((name) => rule.all(name).length === 0)) throw invalidRequest('At least one action needs to be specified in a rule');
   return [...expirationLines(rule), ...noncurrentLines(rule), ...uploadLines(rule)];
@@ -177,7 +180,7 @@ function noncurrentLines(rule: XmlElement): RuleLines {
   const action = rule.only(name);
   const [days, newer] = [action.only('NoncurrentDays').ownText(), action.text('NewerNoncurrentVersions')];
   if (newer !== undefined && rule.all('Filter').length === 0)
-    throw invalidRequest('NewerNoncurrentVersions needs a Filter in the place of Prefix.');
+    throw invalidRequest('NewerNoncurrentVersions requires a Filter instead of Prefix.');
   return [
     ['noncurrent-days', positive(name, ['NoncurrentDays', days])],
     ...(newer === undefined
@@ -216,8 +219,7 @@ function numberOf([name, text]: readonly [string, string], [least, most]: readon
 /** Milliseconds since 1970 of a date, which has to be a midnight. */
 function midnight(text: string): number {
   const timeMs = readDateTime(text)?.timeMs;
-  if (timeMs === undefined)
-    throw malformedXml(`Date is ${JSON.stringify(text)}, expected a day of the calendar, such as 2026-12-31T00:00:00Z.`);
+  if (timeMs === undefined) throw malformedXml(`Date is ${JSON.stringify(text)}, expected a valid date, such as 2026-12-31T00:00:00Z.`);
   if (timeMs % DAY_MS !== 0 || timeMs < 0) throw invalidArgument('Date', text, "'Date' must be at midnight GMT");
   return timeMs;
 }

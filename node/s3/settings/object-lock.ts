@@ -59,7 +59,10 @@ export function readMode(retention: XmlElement): string {
 function toText(configuration: XmlElement): string {
   const enabled = configuration.text('ObjectLockEnabled')?.trim();
   if (enabled !== 'Enabled') {
-    throw new S3Error('MalformedXML', `ObjectLockEnabled is ${JSON.stringify(enabled ?? '')}, expected Enabled: a lock stays.`);
+    throw new S3Error(
+      'MalformedXML',
+      `ObjectLockEnabled is ${JSON.stringify(enabled ?? '')}, expected Enabled: Object Lock cannot be disabled.`,
+    );
   }
   if (configuration.all('Rule').length === 0) return LOCK_ENABLED;
   const rule = configuration.only('Rule');

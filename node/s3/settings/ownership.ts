@@ -88,7 +88,7 @@ export async function changeBucketAccess(
     const text = accessText(bucket, await change(parseAccess(found?.text)));
     if (text === found?.text || (await writeIfUnchanged(bucket, primitives, { setting: ACCESS_SETTING, found, text }))) return;
   }
-  throw new S3Error('OperationAborted', 'Others keep changing ownership or ACL of this bucket. Nothing was changed; try again.');
+  throw new S3Error('OperationAborted', 'Other requests are changing the ownership or ACL of this bucket. Nothing was changed; try again.');
 }
 
 /** Throws AccessDenied for a list that the bucket's settings block. */

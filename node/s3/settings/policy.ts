@@ -74,7 +74,7 @@ function readText(body: Buffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body).replace(/^[ \t\r\n]+/, '');
   } catch {
-    throw new S3Error('MalformedPolicy', 'This policy contains invalid Json', { Detail: 'The body is no valid UTF-8.' });
+    throw new S3Error('MalformedPolicy', 'This policy contains invalid Json', { Detail: 'The body is not valid UTF-8.' });
   }
 }
 

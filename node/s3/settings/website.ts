@@ -82,7 +82,7 @@ function elementOf(lines: string, keywords: Keywords): XmlValue {
 
 function redirectAll(website: XmlElement): string {
   const other = website.children.find(({ name }) => name !== 'RedirectAllRequestsTo');
-  if (other !== undefined) throw malformedXml(`${other.name} stands beside RedirectAllRequestsTo, expected one of them.`);
+  if (other !== undefined) throw malformedXml(`${other.name} cannot be combined with RedirectAllRequestsTo.`);
   const target = website.only('RedirectAllRequestsTo');
   target.only('HostName');
   return linesOf(target, ALL_REQUESTS);
@@ -169,7 +169,7 @@ function checked(name: string, value: string): string {
 }
 
 function status(name: string, value: string): number {
-  if (!/^\d{1,9}$/.test(value)) throw malformedXml(`${name} is ${JSON.stringify(value)}, expected a status of HTTP.`);
+  if (!/^\d{1,9}$/.test(value)) throw malformedXml(`${name} is ${JSON.stringify(value)}, expected an HTTP status code.`);
   return Number(value);
 }
 

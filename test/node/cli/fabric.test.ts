@@ -118,7 +118,7 @@ test('a port without a cable, and devices that a pod did not get, stop nothing w
   const findings = judgeMachine({ ...sound, devices: [device, ...others] }, tools);
   assert.deepEqual(
     findings.map(({ kind, what }) => `${kind}: ${what}`),
-    ['excludes: mlx5_1 is DOWN', 'excludes: mlx5_2 is on this machine, but this process has no file for it in /dev/infiniband'],
+    ['excludes: mlx5_1 is DOWN', 'excludes: mlx5_2 exists on this host, but this process has no device file for it in /dev/infiniband'],
   );
 });
 
@@ -146,7 +146,7 @@ test('other nodes are asked for the size of their frames, and the one that diffe
   assert.ok(own !== undefined && other !== undefined);
   const others = await askOthers({ ...config, nodes: [own, { ...other, address: '127.0.0.1', admin_port: adminPort }] });
   const [finding] = judgeMachine(sound, tools, { devices: [], others });
-  assert.equal(finding?.what, 'frames have different sizes: 1500 bytes (eth5 of 127.0.0.1) and 9000 bytes (eth1 here)');
+  assert.equal(finding?.what, 'MTUs differ: 1500 bytes (eth5 of 127.0.0.1) and 9000 bytes (eth1 here)');
 });
 
 test('frames are read of cards and of RoCE without one', (t) => {

@@ -17,7 +17,7 @@ test('a command that a node names in its log works as printed where only the sto
     spawnSync(process.execPath, [link, ...words], { encoding: 'utf8' });
   const identified = openlake('drive', 'identify', folder.path);
   assert.equal(identified.stdout, `${folder.path} is blank\n`, identified.stderr);
-  assert.match(openlake('bench', '--help').stdout, /^openlake bench OPERATION/);
+  assert.match(openlake('bench', '--help').stdout, /^Usage: openlake bench OPERATION/);
   const unknown = openlake('up');
   assert.equal(unknown.status, 2);
   assert.match(unknown.stderr, /the command is 'up': in a storage node expected one of bench, bucket, drive, fabric/);

@@ -47,7 +47,7 @@ test('keys are made once, and those of the environment come first', () => {
   assert.deepEqual(findKeys({ AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }), { accessKey: 'a', secretKey: 'b' });
   assert.throws(() => findKeys({ ...environment, AWS_ACCESS_KEY_ID: 'a' }), /AWS_SECRET_ACCESS_KEY is missing/);
   writeFileSync(file, '{"accessKey": 7}');
-  assert.throws(() => findKeys(environment), /holds no keys: remove it/);
+  assert.throws(() => findKeys(environment), /contains no credentials: delete it/);
 });
 
 test('what is printed can be pasted, also where all addresses are served', () => {

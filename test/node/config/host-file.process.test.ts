@@ -100,7 +100,7 @@ test('what has no meaning here is named and ignored; what would break a promise 
     's3_port is ignored: the port of s3_addr counts',
     'kv_slab is ignored: there is no mode "kv"',
     'rdma is ignored: nodes find their RDMA devices automatically',
-    'memory_pool is ignored but for its size_bytes',
+    'memory_pool is ignored except for size_bytes',
   ]);
   const joined = parseNodeConfig(
     hostText({ disks: [1, 1, 1, 1], top: { capacity_bytes: '"2TiB"', data_dirs: '"/data/disk0,/data/disk1"' } }),
@@ -117,8 +117,8 @@ test('what has no meaning here is named and ignored; what would break a promise 
   assert.deepEqual(refused, [
     'mode = "kv": expected "storage": there is no mode "kv" here, keys and values are objects',
     'transport = "rdma": expected "h2" or no such key: nodes choose between TCP and RDMA automatically',
-    'rpc_tls.key_path is missing: expected the path of a file, with a "/" in front or an ending',
-    's3_tls.key_path is missing: expected the path of a file, with a "/" in front or an ending',
+    'rpc_tls.key_path is missing: expected the path of a file, with a leading "/" or a file extension',
+    's3_tls.key_path is missing: expected the path of a file, with a leading "/" or a file extension',
   ]);
 });
 
@@ -132,7 +132,7 @@ test('TLS between nodes is kept, or refused', () => {
     ca_file: '/tls/ca.crt',
   });
   assert.deepEqual(problemsOf(hostText({ tables: `[rpc_tls]\n${files}` })), [
-    'rpc_tls.client_ca is missing: expected the file of the authorities that issue the certificates of all nodes',
+    'rpc_tls.client_ca is missing: expected the file of the CAs that issue the certificates of all nodes',
   ]);
 });
 
@@ -140,7 +140,7 @@ test('TLS with clients is kept', () => {
   const parsed = parseNodeConfig(hostText({ tables: '[s3_tls]\ncert_path = "/s3.crt"\nkey_path = "/s3.key"\nclient_ca = "/ca.crt"\n' }));
   assert.ok(parsed.kind === 'ok');
   assert.deepEqual(parsed.config.s3_tls, { mode: 'require', certificate_file: '/s3.crt', key_file: '/s3.key' });
-  assert.deepEqual(parsed.hostWarnings, ['s3_tls.client_ca is ignored: clients prove themselves by signatures']);
+  assert.deepEqual(parsed.hostWarnings, ['s3_tls.client_ca is ignored: clients authenticate with request signatures']);
 });
 
 test('files that [rpc_tls] names are read and judged; a key in place of its file is not shown', () => {
@@ -182,10 +182,14 @@ const mistakes: readonly (readonly [string, HostText, string])[] = [
   [
     'one folder in another',
     { top: { data_dirs: '["/a", "/a/b"]' } },
-    'data_dirs[1] = "/a/b": expected a place of its own, neither equal to nor inside data_dirs[0] (/a)',
+    'data_dirs[1] = "/a/b": expected a separate path, neither equal to nor inside data_dirs[0] (/a)',
   ],
-  ['one port for two', { top: { s3_addr: '"10.0.0.1:9100"' } }, 'rpc_addr = "10.0.0.1:9100": expected another endpoint than s3_addr'],
-  ['a misspelt key', { top: { regoin: '"x"' } }, 'regoin is no key here: expected region (the nearest known key)'],
+  [
+    'one port for two',
+    { top: { s3_addr: '"10.0.0.1:9100"' } },
+    'rpc_addr = "10.0.0.1:9100": expected an endpoint that differs from s3_addr',
+  ],
+  ['a misspelt key', { top: { regoin: '"x"' } }, 'regoin is an unknown key: expected region (the nearest known key)'],
   ['an id that is not listed', { top: { self_id: '7' } }, 'self_id = 7: expected an id listed in [[nodes]] (0, 1, 2, 3)'],
   [
     'a file of another host',
@@ -216,7 +220,7 @@ const mistakes: readonly (readonly [string, HostText, string])[] = [
   [
     'the admin port taken',
     { top: { s3_addr: '"10.0.0.1:9101"' } },
-    'nodes[0].admin_port = 9101: expected another port than those of s3_addr and rpc_addr, in all files',
+    'nodes[0].admin_port = 9101: expected a port that differs from those of s3_addr and rpc_addr, in all files',
   ],
 ];
 
@@ -241,7 +245,7 @@ test('files that disagree are told apart, and no secret is', () => {
     'default_parity_count = 1 there, 2 here',
   ]);
   assert.deepEqual(there({ self: 1, credentials: [['openlake', 'another-secret']] }), [
-    'other credentials there than here (compared by their hash)',
+    'credentials differ between the hosts (compared by hash)',
   ]);
   assert.deepEqual(there({ disks: [2, 2, 2, 2, 4] }), [
     'disk_count of node 4 = 4 there, not set here',
@@ -252,7 +256,7 @@ test('files that disagree are told apart, and no secret is', () => {
 test('a cluster that was formed stays as it is', () => {
   const record = recordOf(configOf(hostText()));
   assert.deepEqual(problemsOf(hostText({ disks: [2, 2, 2, 2, 4] }), record), [
-    'disk_count of node 4 = "4": expected no such node: a cluster that was formed takes no further hosts yet',
+    'disk_count of node 4 = "4": expected no such node: hosts cannot be added to an existing cluster',
   ]);
   assert.deepEqual(problemsOf(hostText({ top: { default_parity_count: '1' } }), record), [
     'default_parity_count = "1": expected 2, with which the cluster was formed',

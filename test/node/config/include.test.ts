@@ -60,7 +60,7 @@ test('what cannot be followed is the one problem that is named', () => {
   }
   // After the first table the word is a key like any other.
   const late = parseNodeConfig(`${renderNodeConfig(config)}include = "x.toml"\n`);
-  assert.match(late.kind === 'ok' ? '' : late.problems.map(describeProblem).join(), /^sets\[0\]\.include is no key here/);
+  assert.match(late.kind === 'ok' ? '' : late.problems.map(describeProblem).join(), /^sets\[0\]\.include is an unknown key/);
 });
 
 test('a mistake in the included file is named by its own line', () => {

@@ -52,14 +52,14 @@ test('absent keys get their defaults', () => {
 
 test('an unknown key names the nearest known one', () => {
   assert.deepEqual(problemsOf(edited((text) => text.replace('head_timeout_ms', 'head_timout_ms'))), [
-    'limits.head_timout_ms is no key here: expected head_timeout_ms (the nearest known key)',
+    'limits.head_timout_ms is an unknown key: expected head_timeout_ms (the nearest known key)',
   ]);
 });
 
 test('a key that stands in the wrong table is told where it belongs', () => {
   assert.deepEqual(problemsOf(edited((text) => text.replace('[secrets]\n', ''))), [
-    'layout.admin_token is no key here: expected secrets.admin_token',
-    'layout.peer_secrets is no key here: expected secrets.peer_secrets',
+    'layout.admin_token is an unknown key: expected secrets.admin_token',
+    'layout.peer_secrets is an unknown key: expected secrets.peer_secrets',
     'secrets.peer_secrets is missing: expected a list from 1 to 2 entries',
     'secrets.admin_token is missing: expected 16 to 128 printable characters without spaces',
   ]);
@@ -90,18 +90,16 @@ test('a missing key is named', () => {
 });
 
 test('text that is not TOML is named by its line', () => {
-  assert.deepEqual(problemsOf('[secrets]\nadmin_token = "abc\n'), [
-    'line 2, column 19: expected TOML (the quote that ends the string is missing)',
-  ]);
+  assert.deepEqual(problemsOf('[secrets]\nadmin_token = "abc\n'), ['line 2, column 19: expected TOML (the closing quote is missing)']);
   assert.deepEqual(problemsOf('[secrets]\nadmin_token: "abc"\n'), ['line 2, column 12: expected TOML (illegal character in key)']);
 });
 
 test('what came along with pasted text is named', () => {
   assert.deepEqual(problemsOf('[log]\nlevel = “info”\n'), [
-    'line 2, column 9: expected TOML (a typographic quote; a string stands in " or \')',
+    'line 2, column 9: expected TOML (a typographic quote; enclose strings in " or \')',
   ]);
-  assert.deepEqual(problemsOf('[log]\nlevel =\u00a0"info"\n'), ['line 2, column 8: expected TOML (a special space; type a plain one)']);
-  assert.deepEqual(problemsOf('# all gone\n'), ['the whole file says nothing: expected the configuration of a node; was it cut off?']);
+  assert.deepEqual(problemsOf('[log]\nlevel =\u00a0"info"\n'), ['line 2, column 8: expected TOML (a non-ASCII space; use a plain space)']);
+  assert.deepEqual(problemsOf('# all gone\n'), ['the whole file is empty: expected the configuration of a node; was the file truncated?']);
 });
 
 test('text that would take long to parse is refused by its length or depth', () => {
@@ -123,8 +121,8 @@ test('overlapping drives are refused', () => {
     { path: '/data/d00', mount_check: 'directory' as const },
   ];
   assert.deepEqual(problemsOf(renderNodeConfig({ ...twice, drives })), [
-    'drives[1].path = "/data//d0/": expected a place of its own, neither equal to nor inside drives[0] (/data/d0)',
-    'drives[2].path = "/data/d0/inner": expected a place of its own, neither equal to nor inside drives[0] (/data/d0)',
+    'drives[1].path = "/data//d0/": expected a separate path, neither equal to nor inside drives[0] (/data/d0)',
+    'drives[2].path = "/data/d0/inner": expected a separate path, neither equal to nor inside drives[0] (/data/d0)',
   ]);
 });
 

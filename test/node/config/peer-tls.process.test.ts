@@ -63,17 +63,17 @@ test('keys of every usual kind are taken', () => {
 
 test('every mistake that shows from here names its file, and what to do', () => {
   const cases: readonly (readonly [CertificateWish, Change, string])[] = [
-    [HERE, { parts: { certificate: 'nothing' } }, 'certificate_file = "tls.crt": expected a certificate in PEM, then those between'],
+    [
+      HERE,
+      { parts: { certificate: 'nothing' } },
+      'certificate_file = "tls.crt": expected a certificate in PEM, followed by its intermediate',
+    ],
     [
       HERE,
       { parts: { authority: '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n' } },
-      'ca_file = "ca.crt": expected certificates of authorities in PEM (',
+      'ca_file = "ca.crt": expected CA certificates in PEM (',
     ],
-    [
-      HERE,
-      { parts: { authority: ours.issue(HERE).certificate } },
-      'ca_file = "ca.crt": expected certificates of authorities only; that of CN=leaf-',
-    ],
+    [HERE, { parts: { authority: ours.issue(HERE).certificate } }, 'ca_file = "ca.crt": expected only CA certificates; CN=leaf-'],
     [HERE, { parts: { key: 'nothing' } }, 'key_file = "tls.key": expected a private key in PEM, without a passphrase'],
     [
       HERE,
@@ -83,7 +83,7 @@ test('every mistake that shows from here names its file, and what to do', () => 
     [
       HERE,
       { parts: { authority: other.pem } },
-      'certificate_file = "tls.crt": expected a certificate that an authority of ca_file issued; this one is by CN=ours',
+      'certificate_file = "tls.crt": expected a certificate issued by a CA in ca_file; this one was issued by CN=ours',
     ],
     [
       { names: 'IP:10.0.0.9,DNS:a.example' },
@@ -98,7 +98,7 @@ test('every mistake that shows from here names its file, and what to do', () => 
     [
       { ...HERE, extension: 'extendedKeyUsage=serverAuth' },
       {},
-      'expected a certificate whose extended key usage holds clientAuth and serverAuth',
+      'expected a certificate whose extended key usage includes clientAuth and serverAuth',
     ],
   ];
   for (const [wish, change, text] of cases) {

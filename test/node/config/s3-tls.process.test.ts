@@ -58,7 +58,7 @@ test('every mistake names its file, and what to do', () => {
   const cases: readonly (readonly [S3TlsConfig | (() => S3TlsConfig), string])[] = [
     [
       () => place(USUAL, { certificate: 'nothing' }),
-      's3_tls.certificate_file = "tls.crt": expected a certificate in PEM, then those between',
+      's3_tls.certificate_file = "tls.crt": expected a certificate in PEM, followed by its intermediate',
     ],
     [() => place(USUAL, { key: 'nothing' }), 's3_tls.key_file = "tls.key": expected a private key in PEM, without a passphrase'],
     [
@@ -67,7 +67,7 @@ test('every mistake names its file, and what to do', () => {
     ],
     [
       () => place({ ...USUAL, extension: 'extendedKeyUsage=clientAuth' }),
-      's3_tls.certificate_file = "tls.crt": expected a certificate whose extended key usage holds serverAuth, or is absent',
+      's3_tls.certificate_file = "tls.crt": expected a certificate whose extended key usage includes serverAuth, or is absent',
     ],
     [
       { mode: 'require', certificate_file: '/none', key_file: '/none' },

@@ -153,7 +153,7 @@ function compare(choice: Choice): boolean {
   const reason = ask(mistakes.length === 0 ? rewriteCertificates(parts) : parts);
   const said = `seed ${seed}, ${JSON.stringify(choice)}: ${JSON.stringify(mistakes)}, and the data plane: ${reason ?? 'good'}`;
   // The data plane would trust any certificate as an authority's.
-  const isStricter = choice.oddity === 'authority of version 1' && mistakes.some(({ expected }) => expected.endsWith('may not issue any'));
+  const isStricter = choice.oddity === 'authority of version 1' && mistakes.some(({ expected }) => expected.endsWith('is not a CA'));
   assert.equal(mistakes.length === 0, reason === undefined && !isStricter, said);
   assert.ok(
     mistakes.every(({ part, expected }) => part in parts && expected.length > 20),
@@ -244,7 +244,7 @@ test('a text may be saved, joined and copied in any usual way', () => {
   const cut = { ...usual, certificate: usual.certificate.slice(0, -40) };
   assert.deepEqual(
     judge(cut).map(({ expected }) => expected),
-    ['a certificate in PEM, then those between it and the authority (CERTIFICATE, number 2 in the text, has no end)'],
+    ['a certificate in PEM, followed by its intermediate CAs (CERTIFICATE, number 2 in the text, has no END line)'],
   );
 });
 

@@ -32,7 +32,7 @@ test('a wrong configuration ends with 2 and names every problem', async () => {
   writeFileSync(file, renderNodeConfig(config).replace('memory_bytes = 268435456', 'memory_byte = 268435456\ncolour = "red"'));
   const { status, text } = runMain('--config', file);
   assert.equal(status, 2);
-  assert.match(text, /io\.memory_byte is no key here: expected memory_bytes/);
+  assert.match(text, /io\.memory_byte is an unknown key: expected memory_bytes/);
   assert.match(text, /io\.colour/);
   const missing = runMain('--config', '/nowhere/node.toml');
   assert.deepEqual([missing.status, missing.text.includes('/nowhere/node.toml')], [2, true]);

@@ -34,7 +34,7 @@ test('keys come from where the provider says', async () => {
 test('a provider with an own authority is trusted by a thumbprint, and only under its name', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
-  await assert.rejects(fetchProviderKeys(issuer.url, soon(), ['a'.repeat(40)]), /has a certificate of an unknown authority/);
+  await assert.rejects(fetchProviderKeys(issuer.url, soon(), ['a'.repeat(40)]), /has a certificate from an unknown CA/);
   assert.deepEqual(issuer.asked, []);
   for (const sent of [issuer.certificate, readFileSync(issuer.authority, 'utf8')]) {
     assert.equal(await fetchProviderKeys(issuer.url, soon(), ['b'.repeat(40), print(sent).toUpperCase()]), issuer.keys);
@@ -44,8 +44,8 @@ test('a provider with an own authority is trusted by a thumbprint, and only unde
 });
 
 for (const [what, documents, message] of [
-  ['of another issuer', { [DISCOVERY]: '{"issuer":"https://a.example"}' }, /is about the issuer "https:\/\/a\.example"$/],
-  ['that is no JSON', { [DISCOVERY]: '<html>' }, /has no JSON object$/],
+  ['of another issuer', { [DISCOVERY]: '{"issuer":"https://a.example"}' }, /names a different issuer, "https:\/\/a\.example"$/],
+  ['that is no JSON', { [DISCOVERY]: '<html>' }, /did not return a JSON object$/],
   ['that never ends', { [DISCOVERY]: ' '.repeat(300_000) }, /returned more than 262144 bytes$/],
 ] as const) {
   test(`a document ${what} is refused`, async () => {

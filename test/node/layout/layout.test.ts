@@ -92,7 +92,7 @@ test('layout refuses drives that do not fill whole sets, and a node listed twice
     ],
     drivesPerNode: 2,
   };
-  assert.throws(() => layoutPool(twice), /a node id stands twice in 5, 5/);
+  assert.throws(() => layoutPool(twice), /duplicate node id in 5, 5/);
 });
 
 test('layout hash depends on epoch, coding, slots and weight, not on the order of sets', () => {

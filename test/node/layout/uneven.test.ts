@@ -81,18 +81,18 @@ function describeCluster(drives: readonly number[], coding: Coding): readonly st
 test('what may be away is said in words', () => {
   assert.deepEqual(describeCluster([2, 2, 2, 2], { data: 2, parity: 2 }), [
     '8 disks of 4 nodes in 2 sets of 2 data + 2 parity shards',
-    '50 % of the space is for data, the rest for what restores it',
-    'may be away while objects are written: 1 node, or 1 disk of each set',
-    'may be away while objects are read: 2 nodes, or 2 disks of each set',
+    '50 % of the raw capacity is usable, the rest holds parity',
+    'writes tolerate the loss of: 1 node, or 1 disk of each set',
+    'reads tolerate the loss of: 2 nodes, or 2 disks of each set',
   ]);
   assert.deepEqual(describeCluster([4], { data: 3, parity: 1 }).slice(2), [
-    'may be away while objects are written: 1 disk of each set',
-    'may be away while objects are read: 1 disk of each set',
-    'reads and writes stop while a node is away: all disks are on one node, with 1 parity shard',
+    'writes tolerate the loss of: 1 disk of each set',
+    'reads tolerate the loss of: 1 disk of each set',
+    'reads and writes stop while a node is down: all disks are on one node, with 1 parity shard',
   ]);
   assert.deepEqual(describeCluster([4, 4], { data: 2, parity: 2 }).slice(2), [
-    'may be away while objects are written: 1 disk of each set',
-    'may be away while objects are read: 1 node, or 2 disks of each set',
-    'writes stop while a node is away: up to 2 of the 4 disks of a set are on one node, with 2 parity shards',
+    'writes tolerate the loss of: 1 disk of each set',
+    'reads tolerate the loss of: 1 node, or 2 disks of each set',
+    'writes stop while a node is down: up to 2 of the 4 disks of a set are on one node, with 2 parity shards',
   ]);
 });

@@ -122,14 +122,14 @@ const refused: readonly (readonly [document: string, message: string, detail: Re
   [
     policyWith({}).replace('"Allow"', '"Allow","Effect":"Deny"'),
     'Statement/policy already has instance of Effect',
-    /"Effect" stands twice/,
+    /"Effect" appears twice/,
   ],
   [
     policyWith({ Condition: 'C' }).replace('"C"', '{"Bool":{"aws:SecureTransport":"true"},"B\\u006fol":{}}'),
     'Statement/policy already has instance of Bool',
     /twice/,
   ],
-  [policyWith({ Resource: 'R' }).replace('"R"', '"arn:aws:s3:::b/\\uD83D"'), 'This policy contains invalid Json', /half a character/],
+  [policyWith({ Resource: 'R' }).replace('"R"', '"arn:aws:s3:::b/\\uD83D"'), 'This policy contains invalid Json', /unpaired surrogate/],
   ['{}', 'Missing required field Statement', /no Statement/],
   ['{"Statement":[]}', 'Could not parse the policy: Statement is empty!', /empty list/],
   ['{"Statement":["a"]}', 'Invalid policy syntax.', /Statement 1 is "a", expected an object/],
@@ -150,7 +150,7 @@ const refused: readonly (readonly [document: string, message: string, detail: Re
       [policyWith({ Principal: principal }), 'Invalid principal in policy', new RegExp(`arn:aws:iam::${ACCOUNT}:root`)] as const,
   ),
   ...[`arn:aws:iam::${ACCOUNT}:user/Bob`, `arn:aws:iam::${ACCOUNT}:user/*`, 'arn:aws:iam::123456789012:user/Ann'].map(
-    (name) => [policyWith({ Principal: { AWS: name } }), 'Invalid principal in policy', /expected "\*", or somebody/] as const,
+    (name) => [policyWith({ Principal: { AWS: name } }), 'Invalid principal in policy', /expected "\*", or a principal/] as const,
   ),
   [policyWith({ Principal: { CanonicalUser: 'other' } }), 'Invalid principal in policy', /"other"/],
   [policyWith({ Principal: { Service: 'delivery.logs.amazonaws.com' } }), 'Invalid principal in policy', /"delivery/],

@@ -43,7 +43,7 @@ for (const [document, message, detail] of [
   [userPolicy({ Resource: 's3::b/*' }), 'Partition "" is not valid for resource "arn::b/*:*:*:*".', /"s3::b/],
   [userPolicy({ Resource: 'arn:awss3::b/*' }), 'The policy failed legacy parsing', /awss3/],
   [userPolicy({ Resource: 'arn:aws2:s3:::b/*' }), 'Partition "aws2" is not valid for resource "arn:aws2:s3:::b/*".', /aws2/],
-  [JSON.stringify({ Statement: [statement, statement] }), 'Statement IDs (SID) in a single policy must be unique.', /"a" stands twice/],
+  [JSON.stringify({ Statement: [statement, statement] }), 'Statement IDs (SID) in a single policy must be unique.', /"a" appears twice/],
   [
     userPolicy({ Condition: { Null: { 'kms:ViaService': 'true' } } }),
     'missing: The condition key kms:ViaService is not implemented here.',

@@ -105,7 +105,7 @@ test('a policy that is refused changes nothing, and the error says what is wrong
   }
   const { send: sendBytes } = memoryRouter(new Map([['b', emptyBucket()]]));
   const latin = { ...controlRequest('PUT', '/b?policy'), body: Buffer.from(policyWith({ Sid: 'é' }), 'latin1') };
-  assert.equal(documentOf(await sendBytes(latin))['Detail'], 'The body is no valid UTF-8.');
+  assert.equal(documentOf(await sendBytes(latin))['Detail'], 'The body is not valid UTF-8.');
 });
 
 test('a bucket can refuse public policies; one that it has already stays', async () => {

@@ -79,7 +79,7 @@ for (const [name, inside, code, message] of [
   ['a folder as suffix', '<IndexDocument><Suffix>a/b</Suffix></IndexDocument>', 'InvalidArgument', /^The IndexDocument Suffix/],
   ['an error document without key', `${INDEX}<ErrorDocument/>`, 'InvalidArgument', /^The ErrorDocument Key/],
   ['an element that S3 has not', `${INDEX}<Listing>on</Listing>`, 'MalformedXML', /Listing/],
-  ['a redirect for all beside others', `${all('<HostName>a</HostName>')}${INDEX}`, 'MalformedXML', /IndexDocument stands beside/],
+  ['a redirect for all beside others', `${all('<HostName>a</HostName>')}${INDEX}`, 'MalformedXML', /IndexDocument cannot be combined with/],
   ['a redirect for all to nowhere', all('<Protocol>http</Protocol>'), 'MalformedXML', /HostName/],
   ['a host that is none', all('<HostName>a b</HostName>'), 'InvalidArgument', /HostName is "a b"/],
   ['another protocol', redirect('<Protocol>ftp</Protocol>'), 'InvalidRequest', /^Invalid protocol/],

@@ -43,7 +43,7 @@ test('an unknown field names the nearest known one', () => {
     problemsOf(({ pool }) => {
       pool['erasuer'] = pool['erasure'];
     }),
-    ['spec.pools[0].erasuer is no key here: expected erasure (the nearest known key)'],
+    ['spec.pools[0].erasuer is an unknown key: expected erasure (the nearest known key)'],
   );
 });
 

@@ -75,7 +75,7 @@ test('a policy may be text or YAML', () => {
 for (const [text, named] of [
   ['quota: { maxBytes: much }', 'spec.quota.maxBytes = "much": expected bytes such as 500Gi, 2Ti or 1000000000'],
   ['bucketName: A', 'spec.bucketName = "A": expected a bucket name of 3 to 63 lowercase letters, digits, "-" or "."'],
-  ['versionning: Enabled', 'spec.versionning is no key here: expected versioning (the nearest known key)'],
+  ['versionning: Enabled', 'spec.versionning is an unknown key: expected versioning (the nearest known key)'],
 ] as const) {
   test(`${text} is refused`, () => assert.deepEqual(specOf(text).problems, [named]));
 }

@@ -73,21 +73,21 @@ test('every mistake names the Secret, its key and what was expected', () => {
       { data: { 'ca.crt': '' } },
       'wrong CertificateInvalid: Secret default/lake-tls: key ca.crt is missing: expected the CA certificate there, or in the Secret of spec.tls.peer.caSecretRef',
     ],
-    [{ data: { 'tls.crt': 'nothing' } }, 'key tls.crt: expected a certificate in PEM, then those between it and the authority'],
+    [{ data: { 'tls.crt': 'nothing' } }, 'key tls.crt: expected a certificate in PEM, followed by its intermediate CAs'],
     [
       { data: { 'tls.key': ours.issue({ names: 'DNS:a' }).key } },
       'key tls.key: expected the key of the first certificate in tls.crt; replace both together',
     ],
-    [{ data: { 'ca.crt': other.pem } }, 'key tls.crt: expected a certificate that an authority of ca.crt issued; this one is by CN=ours'],
+    [{ data: { 'ca.crt': other.pem } }, 'key tls.crt: expected a certificate issued by a CA in ca.crt; this one was issued by CN=ours'],
     [
       { peer: { caSecretRef: { name: 'authorities' } }, further: [{ name: 'authorities', labels: {}, data: { 'ca.crt': other.pem } }] },
-      'expected a certificate that an authority of authorities/ca.crt issued; this one is by CN=ours',
+      'expected a certificate issued by a CA in authorities/ca.crt; this one was issued by CN=ours',
     ],
     [{ wish: { names: 'DNS:a.example' } }, `expected a certificate for the name ${NAME}; its subject alternative names: DNS:a.example`],
     [{ wish: { names: 'DNS:node-0.a,DNS:node-2.a' }, peer: { name: 'node-{id}.a' } }, 'expected a certificate for the name node-1.a;'],
     [
       { wish: { names: `DNS:${NAME}`, extension: 'extendedKeyUsage=serverAuth' } },
-      'whose extended key usage holds clientAuth and serverAuth',
+      'whose extended key usage includes clientAuth and serverAuth',
     ],
     [
       { wish: { names: `DNS:${NAME}`, validity: EXPIRED } },
