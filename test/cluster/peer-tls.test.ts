@@ -155,9 +155,9 @@ test('certificates and their authority change under load without a failed reques
 test('a node by another authority is refused, all sides say why, and the others serve on', async () => {
   await stop(3);
   start(3, { ...(configs[3] as NodeConfig), peer_tls: certify(3, { by: other, trusted: ours.pem + other.pem }) });
-  const text = "it was not issued by an authority of this node's ca_file";
+  const text = "it is not signed by a CA in this node's ca_file";
   await until(async () => (await setsOf(0)).includes(text), `${text} in the sets of node 0: ${await setsOf(0)}`);
-  const theirs = "it was not issued by an authority of the other side's ca_file";
+  const theirs = "it is not signed by a CA in the peer's ca_file";
   await until(async () => (await setsOf(3)).includes(theirs), `${theirs} in the sets of node 3`);
   assert.ok(await metric(0, /^openlake_peer_connected\{peer="3"\} 0$/m));
   await roundTrip(randomBytes(300_000));
@@ -166,7 +166,7 @@ test('a node by another authority is refused, all sides say why, and the others 
 test('an expired certificate is refused until it is renewed, which takes no restart', async () => {
   await stop(3);
   const node = start(3, { ...(configs[3] as NodeConfig), peer_tls: certify(3, { wish: { ...HERE, validity: EXPIRED } }) });
-  await until(async () => (await setsOf(0)).includes('days ago by the clock of this node; renew it'), 'node 0 to say that it expired');
+  await until(async () => (await setsOf(0)).includes("ago according to this node's clock; renew it"), 'node 0 to say that it expired');
   await until(async () => node.log.includes('the certificate of this node has expired'), 'the node to say so itself');
   await roundTrip(randomBytes(300_000));
   certify(3);
@@ -214,7 +214,7 @@ test('TLS comes to a running cluster node by node, and goes again', async () => 
   const { peer_tls: _none, ...plain } = configs[3] as NodeConfig;
   await stop(3);
   start(3, plain);
-  await until(async () => (await setsOf(3)).includes('give node 3 a [peer_tls] table too'), 'node 3 to say what it needs');
-  await until(async () => (await setsOf(0)).includes('give this node a [peer_tls] table too'), 'node 0 to show the same');
+  await until(async () => (await setsOf(3)).includes('add a [peer_tls] table on node 3'), 'node 3 to say what it needs');
+  await until(async () => (await setsOf(0)).includes('add a [peer_tls] table here'), 'node 0 to show the same');
   await roundTrip(randomBytes(100_000));
 });

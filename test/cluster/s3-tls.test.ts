@@ -148,7 +148,7 @@ test('requests without TLS are refused until they are accepted; probes need none
   const plain = (route: string): Promise<Response> => fetch(`http://${config.listen.s3}${route}`);
   const refused = await plain(`/${Bucket}/parts`);
   assert.equal(refused.status, 400);
-  assert.match(await refused.text(), /<Code>InvalidRequest<\/Code><Message>This server takes requests over TLS only/);
+  assert.match(await refused.text(), /<Code>InvalidRequest<\/Code><Message>This server requires TLS/);
   for (const route of ['/-/live', '/-/ready']) assert.equal((await plain(route)).status, 200);
   node.writeConfig({ ...config, s3_tls: { ...(config.s3_tls as NonNullable<NodeConfig['s3_tls']>), mode: 'accept' } });
   await until(async () => (await plain(`/${Bucket}/parts`)).status === 403, 'plain requests to be judged by their signature');

@@ -56,7 +56,7 @@ test('the card that the kernel would take is used, and the other one when it fai
   assert.equal(moveObjects(machines, config), false, 'who is under way finds out');
   assert.ok(moveObjects(machines, config), node.log);
   assert.deepEqual(devicesInUse(machines, config), ['card2']);
-  await until(async () => node.log.includes('did not get it reason="there was no connection'), 'the log to tell the reason');
+  await until(async () => node.log.includes('did not get it reason="timed out connecting'), 'the log to tell the reason');
 });
 
 test('a card that the configuration names is used although the kernel would take another one', { skip }, async () => {
@@ -74,7 +74,10 @@ test('a node that must have a card says what there is instead, and does not star
   using folder = temporaryFolder();
   const cases: readonly (readonly [NonNullable<NodeConfig['network']>, RegExp])[] = [
     [{ rdma: 'required' }, /rdma = "required", but libfabric \S+ without an RDMA device/],
-    [{ rdma: 'required', rdma_devices: ['mlx5_0'] }, /network\.rdma_devices allows only mlx5_0, and there are card1, card2, lan, lo/],
+    [
+      { rdma: 'required', rdma_devices: ['mlx5_0'] },
+      /network\.rdma_devices allows only mlx5_0, and the available devices are card1, card2, lan, lo/,
+    ],
   ];
   for (const [network, reason] of cases) {
     await using node = new NodeProcess(folder.path, await configOf(folder.path, network), { under: machines.node.under });

@@ -1,5 +1,5 @@
-//! Structures of libfabric's binary interface, as its headers declare them. Most begin with a table of functions, which the headers' inline
-//! functions call. Tables and attributes only ever grow at their end, so a shorter declaration fits every later release.
+//! The structures of libfabric's ABI, as its headers declare them. Most begin with a function table that the headers' inline functions
+//! call. Tables and attributes only grow at the end, so a shorter declaration is compatible with later releases.
 
 use std::ffi::{c_char, c_int, c_void};
 

@@ -1,8 +1,8 @@
-//! Socket addresses as libfabric has them: the bytes of C's `sockaddr_in` and `sockaddr_in6`.
+//! Socket addresses in libfabric's format: the bytes of C's `sockaddr_in` and `sockaddr_in6`.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-/// Reads an address; `None` if it is shorter than its family says, as the library would read on.
+/// Parses an address. Returns `None` if it is too short for its family, because libfabric would read past its end.
 pub(crate) fn parse(bytes: &[u8]) -> Option<SocketAddr> {
     let family = i32::from(u16::from_ne_bytes(*bytes.first_chunk()?));
     let port = u16::from_be_bytes(*bytes.get(2..)?.first_chunk()?);

@@ -14,12 +14,12 @@ pub struct Device {
 }
 
 impl Device {
-    /// Whether it reads and writes memory by itself. All others leave that to the processor.
+    /// Whether it performs RDMA in hardware. Other devices emulate it on the CPU.
     pub fn is_nic(&self) -> bool {
         self.provider == NICS
     }
 
-    /// The card itself: the library also lists cards by ways to use them, such as `mlx5_0-dgram`.
+    /// The physical NIC. libfabric also lists variants of a NIC, such as `mlx5_0-dgram`.
     pub(crate) fn by_its_nic(self) -> Device {
         if !self.provider.starts_with("verbs") {
             return self;

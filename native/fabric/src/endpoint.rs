@@ -1,4 +1,4 @@
-//! One endpoint of libfabric with all that belongs to it.
+//! A libfabric endpoint with its domain, completion queue and address vector.
 
 use crate::abi::{self, AddressVector, CompletionError, CompletionQueue, Domain, Fabric, Info, MemoryRegion, Object};
 use crate::devices::{Device, Use};
@@ -10,10 +10,10 @@ use std::ffi::{c_int, c_void};
 use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 
-/// Transfers that an endpoint can have under way. The library has memory ready for each.
+/// The maximum number of transfers in flight on an endpoint. libfabric preallocates memory for each.
 pub(crate) const TRANSFERS: usize = 256;
 
-/// An endpoint. Nobody can reach memory of this process by it that was not registered.
+/// An endpoint. Only registered memory is accessible through it.
 pub(crate) struct Endpoint {
     library: Arc<Library>,
     in_use: Use,
@@ -30,11 +30,16 @@ pub(crate) struct Endpoint {
 impl Endpoint {
     /// Opens an endpoint with the first provider that is there.
     pub(crate) fn open(library: &Arc<Library>, wire: Wire, purpose: Purpose) -> Result<Endpoint, FabricError> {
-        Endpoint::open_beside(library, wire, purpose, &[])
+        Endpoint::open_alternative(library, wire, purpose, &[])
     }
 
     /// As `open`, if possible over none of the devices named last.
-    pub(crate) fn open_beside(library: &Arc<Library>, wire: Wire, purpose: Purpose, shunned: &[String]) -> Result<Endpoint, FabricError> {
+    pub(crate) fn open_alternative(
+        library: &Arc<Library>,
+        wire: Wire,
+        purpose: Purpose,
+        shunned: &[String],
+    ) -> Result<Endpoint, FabricError> {
         let mut failures = Vec::new();
         for provider in library.providers(wire) {
             let mut shunned = shunned.to_vec();
@@ -53,7 +58,7 @@ impl Endpoint {
                         break;
                     }
                 };
-                // SAFETY: the library returned it, and nobody else has it.
+                // SAFETY: the library returned it, and this is the only pointer to it.
                 let name = device_of(unsafe { &*info }).name;
                 match Endpoint::open_by(library, info) {
                     Ok(endpoint) => return Ok(endpoint),
@@ -67,14 +72,14 @@ impl Endpoint {
             }
         }
         if failures.is_empty() {
-            failures.push("the client can only be reached over TCP, and network.rdma demands a card".to_owned());
+            failures.push("the client is reachable only over TCP, and network.rdma requires an RDMA NIC".to_owned());
         }
         Err(FabricError(failures.join("; ")))
     }
 
     /// `info` becomes the endpoint's.
     fn open_by(library: &Arc<Library>, info: *mut Info) -> Result<Endpoint, FabricError> {
-        // SAFETY: the library returned it, and nobody else has it.
+        // SAFETY: the library returned it, and this is the only pointer to it.
         let device = device_of(unsafe { &*info });
         let provider = device.provider.clone();
         let mut endpoint = Endpoint {
@@ -176,7 +181,7 @@ impl Endpoint {
         // SAFETY: the endpoint is open, and gets the true size of the buffer.
         let code = unsafe { ((*(*self.endpoint).connections).name)(self.endpoint.cast(), name.as_mut_ptr().cast(), &raw mut length) };
         if code != 0 || length > name.len() {
-            return Err(self.error("asking the endpoint for its name", code as isize));
+            return Err(self.error("getting the endpoint's name", code as isize));
         }
         name.truncate(length);
         Ok(name)
@@ -185,10 +190,11 @@ impl Endpoint {
     /// Lets others at memory. `number`: one that no other region of this endpoint has.
     ///
     /// # Safety
-    /// The memory must stay, and be nobody else's, until the region is closed by [`Endpoint::withdraw`].
+    /// The memory must stay valid and otherwise unused until [`Endpoint::withdraw`] closes the region.
     pub(crate) unsafe fn offer(
         &self,
-        (start, length): (*mut u8, usize),
+        start: *mut u8,
+        length: usize,
         access: Access,
         number: u64,
     ) -> Result<*mut MemoryRegion, FabricError> {
@@ -232,7 +238,7 @@ impl Endpoint {
         }
     }
 
-    /// Nobody reaches the memory any more.
+    /// Deregisters the memory, which ends remote access.
     ///
     /// # Safety
     /// `region` comes from [`Endpoint::offer`], and was not withdrawn.
@@ -242,7 +248,7 @@ impl Endpoint {
         unsafe { ((*(*object).operations).close)(object) };
     }
 
-    /// Whether the descriptor will tell of all that comes. If not, there is something to read already.
+    /// Whether the descriptor will signal the next completion. If not, a completion is already available.
     pub(crate) fn may_sleep(&self) -> bool {
         let mut object: *mut Object = self.queue.cast();
         // SAFETY: fabric and queue are open, and the list has one entry.
@@ -261,16 +267,16 @@ impl Endpoint {
             insert(self.addresses, name.as_ptr().cast(), 1, &raw mut number, 0, std::ptr::null_mut())
         };
         if inserted != 1 {
-            return Err(FabricError("the address of the window's endpoint is not valid".to_owned()));
+            return Err(FabricError("the endpoint address of the memory region is invalid".to_owned()));
         }
         Ok(number)
     }
 
-    /// Begins to write into a window, or to read from it. Returns 0, or an error such as [`abi::TRY_AGAIN`].
+    /// Starts a write to or a read from a remote region. Returns 0, or an error such as [`abi::TRY_AGAIN`].
     ///
     /// # Safety
-    /// If 0 is returned, `memory` and `context` (64 bytes) must stay as they are until the operation completes or this endpoint is dropped;
-    /// memory that is read into must not be used by anybody else.
+    /// If 0 is returned, `memory` and `context` (64 bytes) must stay unchanged until the operation completes or this endpoint is
+    /// dropped. The target of a read must not be accessed in that time.
     pub(crate) unsafe fn begin(&self, memory: Span, at: RemoteSpan, context: *mut c_void) -> isize {
         let RemoteSpan { endpoint, address, key } = at;
         let nothing = std::ptr::null_mut();
@@ -339,13 +345,13 @@ pub(crate) struct Completion {
 /// Memory of this process.
 #[derive(Clone, Copy)]
 pub(crate) enum Span {
-    /// To be written into a window.
+    /// The source of a write.
     Source(*const u8, usize),
-    /// To be filled from a window.
+    /// The target of a read.
     Target(*mut u8, usize),
 }
 
-/// Memory behind a window.
+/// A position in a remote region.
 #[derive(Clone, Copy)]
 pub(crate) struct RemoteSpan {
     /// The number of its endpoint.

@@ -1,4 +1,4 @@
-//! The windows that one core has to do with.
+//! One core's access to remote memory regions, with a cache of endpoints.
 
 use crate::devices::Device;
 use crate::endpoint::{Endpoint, RemoteSpan};
@@ -18,28 +18,28 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Hosts whose windows a core keeps an endpoint for. The one that was idle the longest goes first.
+/// The maximum number of hosts with a cached endpoint. The least recently used one is evicted first.
 const HOSTS: usize = 512;
 
-/// Names of endpoints that the library is told of, before an endpoint of our own is replaced.
+/// The number of remote addresses after which a local endpoint is replaced.
 const NAMES: usize = 1024;
 
-/// A device over which a host could not be reached is the last choice there for so long.
+/// How long a device that failed to reach a host is the last choice for that host.
 const SHUNNED: Duration = Duration::from_secs(60);
 
-/// An endpoint of our own for the windows of one host, so that a host that is stuck holds up no other.
+/// The local endpoint for one remote host. Separate endpoints keep a stalled host from blocking others.
 struct Host {
     transfers: Rc<Transfers>,
     device: Device,
     names: RefCell<HashMap<Vec<u8>, u64>>,
     /// Set by the first error: connections may be left over from a process that is gone.
     spoilt: Cell<bool>,
-    /// Its device stands in for one that failed, which is tried again then.
+    /// If its device is a fallback, the time at which the failed device is retried.
     until: Option<Instant>,
     used: Cell<u64>,
 }
 
-/// Where windows are: what their endpoint speaks, and its address.
+/// The wire protocol and address of a remote endpoint.
 type Route = (Wire, Option<IpAddr>);
 
 /// A device that failed on the way to a host.
@@ -49,7 +49,7 @@ struct Failure {
     noted: Instant,
 }
 
-/// Reaches windows over libfabric, for one core.
+/// Accesses remote memory regions through libfabric, for one core.
 pub struct Fabric {
     runtime: Runtime,
     library: Arc<Library>,
@@ -83,7 +83,7 @@ impl Fabric {
             self.hosts.borrow_mut().remove(&route);
         }
         let failed = self.failed_devices(route);
-        let endpoint = Endpoint::open_beside(&self.library, wire, Purpose::Reach(target), &failed)?;
+        let endpoint = Endpoint::open_alternative(&self.library, wire, Purpose::Reach(target), &failed)?;
         let host = Rc::new(Host {
             device: endpoint.device().clone(),
             transfers: Transfers::new(&self.runtime, endpoint)?,
@@ -97,14 +97,14 @@ impl Fabric {
         if hosts.len() > HOSTS
             && let Some(idle) = hosts.iter().min_by_key(|(_, host)| host.used.get()).map(|(route, _)| *route)
         {
-            // Windows that are open keep theirs.
+            // Open regions keep their endpoint alive.
             hosts.remove(&idle);
         }
         Ok(host)
     }
 
-    /// Remembers the device of a host that is to be replaced, if the device may be the cause. With TCP, a client that ended looks the same as
-    /// one that broke a connection, so only silence counts.
+    /// Records the device of a failed endpoint if the device may be the cause. With TCP, a client that exited cannot be distinguished from
+    /// a broken connection, so only timeouts count.
     fn note_failure(&self, route: Route, host: &Host) {
         if host.spoilt.get() && (host.device.is_nic() || host.transfers.was_silent()) {
             self.failures.borrow_mut().push(Failure {

@@ -1,13 +1,13 @@
-//! Remote memory: writes into windows that other processes registered, and reads from them, without a word of theirs.
+//! One-sided RDMA reads and writes of memory regions that other processes have registered.
 //!
-//! libfabric moves the bytes: over InfiniBand and RoCE, EFA, shared memory or plain TCP. It is loaded when a node runs, so that a node also
-//! works where it is missing. `docs/internals/decisions/0028-libfabric.md` says why it and not the verbs beneath it.
+//! libfabric performs the transfers over InfiniBand, RoCE, shared memory or TCP. It is loaded at run time, so that a node also works
+//! without it. `docs/internals/decisions/0028-libfabric.md` explains why it is used instead of verbs.
 //!
 //! ```text
-//! fabric.rs       the windows of one core: an endpoint for each way to reach them, and the addresses behind it
-//! pool.rs         windows of this process that serve again and again
-//! offered.rs      windows of this process
-//!   transfers.rs    reads and writes under way, completed by the core's own event loop
+//! fabric.rs       one core's access to remote regions, with an endpoint for each route
+//! pool.rs         reuses registered regions
+//! offered.rs      registers local memory for remote access
+//!   transfers.rs    reads and writes in flight, completed by the core's event loop
 //!     endpoint.rs     the objects of libfabric, in the order in which they must be closed
 //!       provider.rs     which provider and device they are made with
 //!         library.rs      the loaded library
@@ -16,9 +16,9 @@
 //! address.rs      addresses as the library has them
 //! verbs.rs        connections that clients make themselves, by the verbs beneath
 //!   queue_pair.rs   what others see of them
-//! own_window.rs, window.rs   windows of this process and of others, for those who only need that
+//! local_region.rs, region.rs   the traits for local and remote regions
 //! simulated.rs    the same for simulated nodes
-//! wire.rs         the wire protocols that a window can be reached by
+//! wire.rs         the wire protocols of endpoints
 //! ```
 
 mod abi;

@@ -1,4 +1,4 @@
-//! The loaded library.
+//! Loads libfabric at run time and discovers its devices.
 
 use crate::abi::{self, Fabric, FabricAttributes, Info};
 use crate::devices::{Device, Uses};
@@ -77,14 +77,13 @@ pub struct Library {
     allowed: Vec<String>,
     /// What was found when it was loaded.
     found: Vec<Device>,
-    /// Whether only cards that do RDMA may be used, and shared memory.
+    /// Whether only RDMA NICs and shared memory may be used.
     only_nics: bool,
     pub(crate) uses: Uses,
 }
 
 impl Library {
-    /// Loads the library, or says why that is impossible. It looks for hardware of every kind, which takes up to a second.
-    /// `allowed`: names of devices that may be used; none: any.
+    /// Loads libfabric and probes for hardware, which takes up to a second. `allowed` lists the permitted devices; if empty, all are.
     pub fn load(allowed: Vec<String>) -> Result<Library, FabricError> {
         let file = SharedLibrary::load(&NAMES)?;
         let find = |name| file.find(name);
@@ -104,21 +103,21 @@ impl Library {
                 uses: Uses::default(),
             }
         };
-        // The first question makes every provider look for its hardware. It is asked here, so that no core has to wait for that.
+        // The first query makes every provider probe for its hardware. Run it here, so that no data core blocks on it.
         library.found = library.look();
         Ok(library)
     }
 
-    /// From here on TCP takes the place of no card. Fails if there is no card that may be used.
+    /// Disables the fallback to TCP. Fails if there is no allowed NIC.
     pub fn only_nics(mut self) -> Result<Library, FabricError> {
         self.only_nics = true;
         if self.found.iter().any(|device| device.is_nic() && self.allows(&device.name)) {
             return Ok(self);
         }
-        Err(FabricError(format!("{} finds no RDMA device that may be used", self.describe())))
+        Err(FabricError(format!("{} found no allowed RDMA device", self.describe())))
     }
 
-    /// What it is, and which cards it can use.
+    /// The library version and the usable NICs.
     pub fn describe(&self) -> String {
         let names = |wanted: &dyn Fn(&Device) -> bool| {
             let names: BTreeSet<&str> = self
@@ -135,13 +134,13 @@ impl Library {
             format!("{release} with {nics}")
         } else if names(&|device| self.allows(&device.name)).is_empty() {
             let (allowed, all) = (self.allowed.join(", "), names(&|device| device.name != "shm"));
-            format!("{release}, but network.rdma_devices allows only {allowed}, and there are {all}")
+            format!("{release}, but network.rdma_devices allows only {allowed}, and the available devices are {all}")
         } else {
-            format!("{release} without an RDMA device, so over TCP and shared memory")
+            format!("{release} without an RDMA device, using TCP and shared memory")
         }
     }
 
-    /// Cards that may be used, and whatever else was, each with its open endpoints.
+    /// The allowed NICs and any other device that was used, with the number of open endpoints on each.
     pub fn devices(&self) -> BTreeMap<Device, usize> {
         let mut devices = self.uses.counts();
         for device in self.found.iter().filter(|device| device.is_nic() && self.allows(&device.name)) {
@@ -240,7 +239,7 @@ impl Library {
         // SAFETY: the strings live until the call returns; `wishes` is promised by the caller.
         match unsafe { (self.get_info)(self.version.min(VERSION), host, port, flags, wishes, &raw mut found) } {
             0 => Ok(found),
-            code => Err(self.error("no provider fits", code as isize)),
+            code => Err(self.error("no provider matches", code as isize)),
         }
     }
 
@@ -259,7 +258,7 @@ impl Library {
 }
 
 fn no_memory() -> FabricError {
-    FabricError("libfabric has no memory left".to_owned())
+    FabricError("libfabric is out of memory".to_owned())
 }
 
 /// The device of a description that the library returned.

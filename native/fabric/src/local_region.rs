@@ -1,11 +1,11 @@
-//! Memory of this process that others may write into.
+//! Local memory regions that other processes may access.
 
 use crate::library::FabricError;
 use crate::region::RemoteRegion;
 use bytes::Bytes;
 use openlake_io::Instant;
 
-/// What others may do with a window.
+/// The remote access that a region permits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     Write,
@@ -14,9 +14,9 @@ pub enum Access {
 
 /// Offers memory to others.
 pub trait LocalRegions {
-    /// A window of `length` bytes, until it is dropped. An error says why there is none now.
+    /// Registers a region of `length` bytes until it is dropped.
     fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError>;
-    /// Whether others could fill a window in time. If not, another network card may do better.
+    /// Reports whether a peer filled a region in time. After a failure, another NIC may be chosen.
     fn heard(&self, region: &dyn LocalRegion, in_time: bool);
     /// The time of whatever clock.
     fn now(&self) -> Instant;
@@ -26,7 +26,7 @@ pub trait LocalRegions {
 pub trait LocalRegion {
     /// What others have to know.
     fn remote(&self) -> &RemoteRegion;
-    /// The first `length` bytes, which stay as they are. Only for a window that nobody writes into any more.
+    /// The first `length` bytes. Call this only when no remote write can still arrive.
     fn bytes(&self, length: usize) -> Bytes;
     /// Whether all of those bytes were dropped, so that others may write here again.
     fn is_free(&mut self) -> bool;

@@ -1,4 +1,4 @@
-//! Memory of this process that others read and write.
+//! Registers local memory with libfabric for remote reads and writes.
 
 use crate::abi::MemoryRegion;
 use crate::devices::Device;
@@ -16,7 +16,7 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Offers windows at one address. Its endpoint works only while the core's event loop turns.
+/// Offers memory regions at one address. Its endpoint makes progress only while the core's event loop runs.
 pub struct Offers {
     transfers: Rc<Transfers>,
     wire: Wire,
@@ -31,7 +31,8 @@ impl Offers {
     pub fn new(
         runtime: &Runtime,
         library: &Arc<Library>,
-        (wire, address): (Wire, Option<IpAddr>),
+        wire: Wire,
+        address: Option<IpAddr>,
         access: Access,
     ) -> Result<Offers, FabricError> {
         let endpoint = Endpoint::open(library, wire, Purpose::Offer(address))?;
@@ -63,7 +64,7 @@ impl Offers {
             // SAFETY: the buffer belongs to the result, and stays until the region is withdrawn. Its bytes are read only when others have
             // finished writing.
             unsafe {
-                let region = endpoint.offer((start, length), self.access, self.numbers.get())?;
+                let region = endpoint.offer(start, length, self.access, self.numbers.get())?;
                 Ok((region, endpoint.place(region, start)))
             }
         })?;
@@ -90,7 +91,7 @@ pub struct OfferedRegion {
     remote: RemoteRegion,
 }
 
-/// Bytes of a window.
+/// The bytes of a region.
 struct View {
     memory: Arc<AlignedBuffer>,
     length: usize,

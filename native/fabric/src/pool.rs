@@ -1,7 +1,7 @@
-//! Windows that serve again and again: with most network cards, registering memory takes as long as filling it.
+//! A pool of registered memory regions. On most NICs, registering memory takes as long as filling it.
 //!
-//! A window serves again only when its writer has said that it is done. Any other is kept until nothing can be on its way there any more, and then
-//! withdrawn. Withdrawing it at once would not do: providers remember registrations, so a late write could still get through to its memory.
+//! A region is reused only after its writer has reported completion. Any other region is quarantined until no write can still be in flight,
+//! and then deregistered. Immediate deregistration is unsafe: providers cache registrations, so a late write could still reach the memory.
 
 use crate::local_region::{LocalRegion, LocalRegions};
 use crate::region::RemoteRegion;
@@ -15,23 +15,23 @@ use std::time::Duration;
 /// Sizes are powers of two from here on.
 const LEAST_BYTES: usize = 64 << 10;
 
-/// Longer than any writer goes on, with connecting, silence and stragglers.
+/// Longer than any write can last, including connection setup, timeouts and delayed packets.
 const LATEST: Duration = Duration::from_secs(30);
 
-/// So many idle windows of a size are looked at. Of most, the bytes are with a client that takes its time.
+/// The number of idle regions of one size that are checked. Most are still referenced by the response to a slow client.
 const LOOKED_AT: usize = 8;
 
 type Abandoned = (Instant, usize, Box<dyn LocalRegion>);
 
-/// The windows of one core.
+/// The region pool of one core.
 pub struct RegionPool {
     source: Rc<dyn LocalRegions>,
     limit_bytes: usize,
-    /// Of all windows, those in use too.
+    /// The total size of all regions, including those in use.
     bytes: Cell<usize>,
     /// By size. The bytes of some may still be read.
     idle: RefCell<BTreeMap<usize, VecDeque<Box<dyn LocalRegion>>>>,
-    /// Those that somebody may still write into, with their sizes, and since when nobody waits for that.
+    /// The quarantined regions, which a peer may still write into.
     abandoned: RefCell<VecDeque<Abandoned>>,
 }
 
@@ -46,7 +46,7 @@ impl RegionPool {
         })
     }
 
-    /// A window of at least `length` bytes; `None`: there is no room for it, or no way to it.
+    /// A region of at least `length` bytes. Returns `None` if the pool is full or registration fails.
     pub fn take(self: &Rc<Self>, length: usize) -> Option<PooledRegion> {
         self.withdraw_abandoned();
         let size = length.max(LEAST_BYTES).checked_next_power_of_two()?;
@@ -95,7 +95,7 @@ impl RegionPool {
         }
     }
 
-    /// Makes room for windows of other sizes.
+    /// Frees memory for regions of other sizes.
     fn withdraw_idle(&self) {
         for (size, regions) in self.idle.borrow_mut().iter_mut() {
             let before = regions.len();
@@ -105,7 +105,7 @@ impl RegionPool {
     }
 }
 
-/// A window in use. After it was dropped, it serves for nothing else.
+/// A region in use. If it is dropped without being finished or given back, it is never reused.
 pub struct PooledRegion {
     pool: Rc<RegionPool>,
     remote: RemoteRegion,
@@ -119,7 +119,7 @@ impl PooledRegion {
         &self.remote
     }
 
-    /// Its first `length` bytes, of which the writer says that they are there; `None`: it is not as long.
+    /// The first `length` bytes, after the writer has reported completion. Returns `None` if the region is shorter.
     pub fn finish(mut self, length: usize) -> Option<Bytes> {
         let region = self.region.take_if(|_| length <= self.size)?;
         let bytes = region.bytes(length);
@@ -128,7 +128,7 @@ impl PooledRegion {
         Some(bytes)
     }
 
-    /// Nobody wrote into it, or will.
+    /// Returns a region that was not and will not be written to.
     pub fn give_back(mut self) {
         if let Some(region) = self.region.take() {
             self.keep(region);

@@ -1,7 +1,7 @@
-//! Which provider and which device an endpoint is made with.
+//! Selects the provider and device for an endpoint.
 //!
-//! The kernel's route to a client leads over one device. If that one must not be used, or failed a moment ago, the others are tried by their
-//! own addresses. They reach the client where the kernel has routes for each of these, as on machines with several cards.
+//! The device on the Linux kernel's route to the client is preferred. If it is not allowed or has recently failed, the others are tried by
+//! their own addresses. That works where each has a route to the client, as on hosts with several NICs.
 
 use crate::abi::{self, Info};
 use crate::address;
@@ -14,9 +14,9 @@ use std::net::{IpAddr, SocketAddr};
 /// What an endpoint is for.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
-    /// Reads and writes windows at this address; at none for shared memory.
+    /// Reads and writes regions at this address, which is `None` for shared memory.
     Reach(Option<SocketAddr>),
-    /// Has windows itself, at this address.
+    /// Offers regions at this address.
     Offer(Option<IpAddr>),
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Search<'s> {
 }
 
 impl Search<'_> {
-    /// The best description. Whoever gets it frees it.
+    /// The best match. The caller frees it.
     pub(crate) fn run(&self) -> Result<*mut Info, FabricError> {
         let first = self.choose(None, self.shunned);
         let found = first.or_else(|reason| {
@@ -52,9 +52,9 @@ impl Search<'_> {
             Purpose::Offer(own) => (own.map(|own| SocketAddr::new(own, 0)), abi::SOURCE),
         };
         let list = self.ask(own, address, if address.is_some() { flags } else { 0 })?;
-        let mut reason = "nothing fits".to_owned();
+        let mut reason = "no provider matches".to_owned();
         for info in list.infos() {
-            match self.judge(info, shunned) {
+            match self.check(info, shunned) {
                 Ok(()) => return self.library.copy(info),
                 Err(text) => reason = text,
             }
@@ -62,20 +62,20 @@ impl Search<'_> {
         Err(FabricError(reason))
     }
 
-    fn judge(&self, info: &Info, shunned: &[String]) -> Result<(), String> {
+    fn check(&self, info: &Info, shunned: &[String]) -> Result<(), String> {
         let name = device_of(info).name;
         // SAFETY: a description has all its attributes.
         let (protocol, version) = unsafe { ((*info.endpoint).protocol, (*info.endpoint).protocol_version) };
         if !self.library.allows(&name) {
             let allowed = self.library.allowed().join(", ");
-            return Err(format!("{name} leads there, and network.rdma_devices allows only {allowed}"));
+            return Err(format!("the route uses {name}, and network.rdma_devices allows only {allowed}"));
         }
         if shunned.contains(&name) {
-            return Err(format!("{name} leads there, over which nothing arrived a moment ago"));
+            return Err(format!("the route uses {name}, on which a transfer recently timed out"));
         }
         if (protocol, version) != (self.wire.protocol(), 1) {
             return Err(format!(
-                "it speaks protocol {protocol} in version {version}, and the window's endpoint {:?} in version 1",
+                "the provider uses protocol {protocol} version {version}, but the remote endpoint uses {:?} version 1",
                 self.wire
             ));
         }
@@ -103,7 +103,7 @@ impl Search<'_> {
     /// All that the provider has. `own`: the address that the endpoint must have. `address`: one that it must reach, or with `abi::SOURCE`
     /// among the flags its own.
     fn ask(&self, own: Option<IpAddr>, address: Option<SocketAddr>, flags: u64) -> Result<List<'_>, FabricError> {
-        let name = CString::new(self.provider).map_err(|_| FabricError("the provider's name has a zero byte".to_owned()))?;
+        let name = CString::new(self.provider).map_err(|_| FabricError("the provider name contains a NUL byte".to_owned()))?;
         let wishes = self.library.new_info()?;
         let capabilities = match self.purpose {
             Purpose::Reach(_) => abi::READ | abi::WRITE,
@@ -155,7 +155,7 @@ impl List<'_> {
 
 impl Drop for List<'_> {
     fn drop(&mut self) {
-        // SAFETY: the list came from the library, and nobody uses it any more.
+        // SAFETY: the list came from the library and is no longer used.
         unsafe { (self.library.free_info)(self.first) };
     }
 }

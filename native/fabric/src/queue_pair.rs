@@ -1,7 +1,7 @@
-//! Queue pairs: reliable connections of a network card, each between this process and one other.
+//! Queue pairs: reliable RDMA connections between this process and one other.
 //!
-//! Clients whose library connects queue pairs itself tell the numbers of theirs by other means, and are told those of ours. Then one side
-//! writes into memory of the other.
+//! Some client libraries connect queue pairs themselves, and exchange the addresses out of band. One side then writes into the other's
+//! memory.
 
 use crate::library::FabricError;
 use crate::region::Unreachable;
@@ -18,7 +18,7 @@ pub struct PairAddress {
     pub gid: Gid,
     /// By which InfiniBand finds the port.
     pub lid: u16,
-    /// The port's number on its card.
+    /// The port number on the NIC.
     pub port: u8,
     /// The number of the queue pair, of 24 bits.
     pub number: u32,
@@ -45,7 +45,7 @@ pub enum Direction {
 pub struct PairRequest {
     /// Whose transfer it is for. No user gets all of the memory.
     pub user: String,
-    /// The port that it will be connected to; `None`: the card's own.
+    /// The port that it will be connected to. `None` means the NIC's own port.
     pub peer: Option<Gid>,
     pub direction: Direction,
     /// How much will be written.
@@ -73,7 +73,7 @@ pub type Connecting = LocalBoxFuture<'static, Result<Box<dyn Connection>, Fabric
 
 /// Makes queue pairs.
 pub trait QueuePairs {
-    /// Makes one. Nobody can reach it yet.
+    /// Creates an unconnected queue pair.
     fn make(&self, wish: PairRequest) -> MakingPair<'_>;
 }
 
@@ -97,8 +97,8 @@ pub struct Arrival {
 
 /// A queue pair that is connected. If it is dropped, it is closed a moment later.
 pub trait Connection {
-    /// Writes into the peer's memory, behind all earlier writes. With a mark it is the last one: done when everything has arrived, and the peer
-    /// is told the mark.
+    /// Writes into the peer's memory, after all earlier writes. A write with a mark (immediate data) is the last one: it completes when
+    /// everything has arrived, and the peer receives the mark.
     fn write(&mut self, to: PairMemory, bytes: Bytes, mark: Option<u32>) -> LocalBoxFuture<'_, Result<(), FabricError>>;
     /// Waits until the peer has written.
     fn arrival(&mut self) -> LocalBoxFuture<'_, Result<Arrival, FabricError>>;

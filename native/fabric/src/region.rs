@@ -1,4 +1,4 @@
-//! Windows: memory that another process registered, and told the address of.
+//! Remote memory regions: memory that another process has registered for RDMA.
 
 use crate::address;
 use crate::library::FabricError;
@@ -8,17 +8,17 @@ use futures_util::future::{LocalBoxFuture, ready};
 use std::net::{IpAddr, SocketAddr};
 use std::rc::Rc;
 
-/// Where a window is.
+/// The descriptor of a remote memory region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RemoteRegion {
-    /// What the other side's endpoint speaks.
+    /// The wire protocol of the remote endpoint.
     pub wire: Wire,
     /// The endpoint's name, as libfabric has it.
     pub endpoint: Vec<u8>,
     /// The address of its first byte, or 0 where addresses are offsets.
     pub address: u64,
     pub length: u64,
-    /// What the other side's provider demands of whoever uses it.
+    /// The remote key that authorizes access.
     pub key: u64,
 }
 
@@ -40,11 +40,10 @@ impl RemoteRegion {
         self.address_of_endpoint().ok()?.1.map(|address| address.ip().to_canonical())
     }
 
-    /// The endpoint's name as the library reads it, and the address in it. Whatever is shorter than it says is refused, as the library would
-    /// read on.
+    /// The endpoint's name in libfabric's format, and its address. A truncated name is rejected, because libfabric would read past its end.
     pub(crate) fn address_of_endpoint(&self) -> Result<(Vec<u8>, Option<SocketAddr>), FabricError> {
         let name = &self.endpoint[..];
-        let invalid = || FabricError("the name of the window's endpoint is no address".to_owned());
+        let invalid = || FabricError("the endpoint name of the memory region is not a valid address".to_owned());
         if self.wire == Wire::Shm {
             let text = name.strip_suffix(&[0]).unwrap_or(name);
             if text.is_empty() || text.contains(&0) {
@@ -57,16 +56,16 @@ impl RemoteRegion {
     }
 }
 
-/// A window, as soon as it can be used.
+/// Resolves when a region is ready for use.
 pub type Opening<'a> = LocalBoxFuture<'a, Result<Rc<dyn Region>, FabricError>>;
 
-/// Reaches windows.
+/// Opens remote memory regions.
 pub trait Regions {
-    /// Prepares the use of a window. Nothing is sent yet.
+    /// Prepares access to a region. Nothing is sent yet.
     fn open<'a>(&'a self, region: &'a RemoteRegion) -> Opening<'a>;
 }
 
-/// Where no window can be reached, and why.
+/// The implementation for a node without RDMA. Holds the reason.
 pub struct Unreachable(pub String);
 
 impl Regions for Unreachable {
@@ -75,9 +74,9 @@ impl Regions for Unreachable {
     }
 }
 
-/// A window that can be written and read.
+/// A memory region that can be read and written.
 pub trait Region {
-    /// Writes bytes at an offset. Done when they are in the window.
+    /// Writes bytes at an offset. Completes when they have arrived in the region.
     fn write(&self, offset: u64, bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>>;
     /// Reads `length` bytes from an offset.
     fn read(&self, offset: u64, length: usize) -> LocalBoxFuture<'static, Result<Bytes, FabricError>>;
@@ -86,7 +85,7 @@ pub trait Region {
 /// Memory that was received whole.
 impl Region for Bytes {
     fn write(&self, _offset: u64, _bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>> {
-        Box::pin(ready(Err(FabricError("this memory can only be read".to_owned()))))
+        Box::pin(ready(Err(FabricError("the memory region is read-only".to_owned()))))
     }
 
     fn read(&self, offset: u64, length: usize) -> LocalBoxFuture<'static, Result<Bytes, FabricError>> {
@@ -94,7 +93,7 @@ impl Region for Bytes {
         let end = start.saturating_add(length);
         let read = (end <= self.len()).then(|| self.slice(start..end));
         Box::pin(ready(
-            read.ok_or_else(|| FabricError(format!("the memory has only {} bytes", self.len()))),
+            read.ok_or_else(|| FabricError(format!("the memory region has only {} bytes", self.len()))),
         ))
     }
 }

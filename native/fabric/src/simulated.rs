@@ -1,4 +1,4 @@
-//! Windows of simulated nodes: the memory of a whole cluster in one place, where transfers take time, get lost, and arrive late.
+//! Simulated RDMA: the memory regions of a whole cluster, with transfers that are delayed, lost or late.
 
 use crate::library::FabricError;
 use crate::local_region::{LocalRegion, LocalRegions};
@@ -21,12 +21,12 @@ const LATEST: Duration = Duration::from_secs(2);
 /// When a lost one counts as failed.
 const SILENCE: Duration = Duration::from_secs(13);
 
-/// How transfers fare, each in so many of a thousand cases.
+/// Fault rates, per thousand transfers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SimTransferFaults {
     /// Nothing arrives, and their sender hears of that late.
     pub lost: u64,
-    /// They take up to two seconds, and go on when nobody waits for them.
+    /// Transfers that take up to two seconds, and continue after they are canceled.
     pub late: u64,
     /// They fail at once.
     pub refused: u64,
@@ -37,14 +37,14 @@ pub struct SimTransferFaults {
 pub struct SimTransferCounts {
     pub transfers: u64,
     pub bytes: u64,
-    /// Those that reached a window that was withdrawn.
+    /// Transfers that reached a withdrawn region.
     pub too_late: u64,
 }
 
-/// A window's memory.
+/// The memory of a region.
 struct Memory {
     bytes: RefCell<Vec<u8>>,
-    /// Writes on their way into it.
+    /// The number of writes in flight to it.
     in_flight: Cell<u32>,
 }
 
@@ -57,12 +57,12 @@ struct Cluster {
     problems: RefCell<Vec<String>>,
 }
 
-/// The windows of all nodes of a simulated cluster.
+/// The regions of all nodes of a simulated cluster.
 #[derive(Clone, Default)]
 pub struct SimMemory(Rc<Cluster>);
 
 impl SimMemory {
-    /// What a node offers its windows by, and reaches those of others.
+    /// One node's access to local and remote regions.
     pub fn of_node(&self, runtime: &Runtime) -> Rc<SimRegions> {
         Rc::new(SimRegions {
             runtime: runtime.clone(),
@@ -76,13 +76,13 @@ impl SimMemory {
     pub fn counts(&self) -> SimTransferCounts {
         self.0.counts.get()
     }
-    /// Uses of memory that somebody was still writing into.
+    /// Each use of memory while a write to it was in flight.
     pub fn problems(&self) -> Vec<String> {
         self.0.problems.borrow().clone()
     }
 }
 
-/// A node's way to windows.
+/// One node's access to regions.
 pub struct SimRegions {
     runtime: Runtime,
     cluster: Rc<Cluster>,
@@ -127,7 +127,7 @@ impl LocalRegion for SimLocalRegion {
     }
     fn bytes(&self, length: usize) -> Bytes {
         if self.memory.in_flight.get() > 0 {
-            let text = format!("window {} is read while somebody writes into it", self.remote.key);
+            let text = format!("region {} is read during a remote write", self.remote.key);
             self.cluster.problems.borrow_mut().push(text);
         }
         Bytes::copy_from_slice(self.memory.bytes.borrow().get(..length).unwrap_or_default())
@@ -161,7 +161,7 @@ struct SimRegion {
 }
 
 impl SimRegion {
-    /// How long a transfer takes; `None`: it fails. The outer one: nobody ever hears of it again.
+    /// The duration of a transfer. The inner `None` is a failure, the outer one a transfer that never completes.
     fn fate(&self) -> Option<Option<Duration>> {
         let faults = self.cluster.faults.get();
         let draw = self.runtime.random_u64() % 1000;
@@ -177,7 +177,7 @@ impl SimRegion {
         }
     }
 
-    /// Does something with the window's memory once the transfer is there. It goes on when nobody waits for it any more.
+    /// Accesses the region's memory when the transfer arrives, even if it was canceled.
     fn transfer<T: 'static>(
         &self,
         bytes: usize,
@@ -192,7 +192,7 @@ impl SimRegion {
                 }
                 .boxed_local();
             }
-            Some(None) => return ready(Err(FabricError("the simulated card refused it".to_owned()))).boxed_local(),
+            Some(None) => return ready(Err(FabricError("the simulated NIC rejected the transfer".to_owned()))).boxed_local(),
             Some(Some(after)) => after,
         };
         let (sender, receiver) = oneshot::channel();
@@ -212,8 +212,8 @@ impl SimRegion {
             }
             cluster.counts.set(counts);
             drop(on_its_way);
-            // Whoever asked may have given up.
-            let _ = sender.send(moved.ok_or_else(|| FabricError("there is no such window".to_owned())));
+            // The caller may have stopped waiting.
+            let _ = sender.send(moved.ok_or_else(|| FabricError("no such memory region".to_owned())));
         });
         let gone = |_| Err(FabricError("the node is gone".to_owned()));
         receiver.map(move |outcome| outcome.unwrap_or_else(gone)).boxed_local()

@@ -1,7 +1,7 @@
-//! Reads and writes under way over one endpoint.
+//! The reads and writes in flight on one endpoint.
 //!
-//! Most providers do their work only while their completion queue is read. So a task reads it as long as anything is under way, and sleeps
-//! with the core until the queue's descriptor is readable.
+//! Most providers make progress only while their completion queue is polled. A task polls it while any transfer is in flight, and sleeps
+//! until the queue's descriptor is readable.
 
 use crate::abi;
 use crate::endpoint::{Completion, Endpoint, RemoteSpan, Span};
@@ -14,10 +14,10 @@ use std::rc::Rc;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-/// The other side's process is taken for dead if nothing arrives there for so long.
+/// The remote process is considered dead if no transfer completes for this long.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// What was sent before an endpoint was closed may still arrive for so long. Nobody hears of the failure before.
+/// Writes sent before an endpoint was closed may arrive for this long, so the failure is reported only afterward.
 const STRAGGLERS: Duration = Duration::from_secs(3);
 
 /// Between two looks at a queue that has no descriptor, or at one whose connection is being made.
@@ -32,7 +32,7 @@ pub(crate) enum Memory {
 enum State {
     Waiting(Option<Waker>),
     Done(Result<(), FabricError>),
-    /// Nobody waits any more, but the library still uses the memory.
+    /// The transfer was canceled, but libfabric still uses the memory.
     Abandoned,
 }
 
@@ -50,7 +50,7 @@ struct Slot {
 /// The transfers of an endpoint.
 pub(crate) struct Transfers {
     runtime: Runtime,
-    /// `None` once it failed. It stands before the slots, as their memory may only go after it.
+    /// `None` after a failure. It is declared before the slots, so that it is dropped before their memory.
     endpoint: RefCell<Option<Endpoint>>,
     watch: Option<Watch>,
     slots: RefCell<Vec<Option<Box<Slot>>>>,
@@ -77,7 +77,7 @@ impl Transfers {
         }))
     }
 
-    /// Lets the endpoint answer others as long as somebody else holds it. Windows that are offered need that.
+    /// Polls the endpoint while other references to it exist. Offered regions need that to make progress.
     pub(crate) async fn serve(self: Rc<Self>) {
         while Rc::strong_count(&self) > 1 && self.reap().is_ok() {
             self.wait().await;
@@ -114,7 +114,7 @@ impl Transfers {
         }
     }
 
-    /// Moves bytes, and returns when they are where they belong. If this is dropped, the transfer goes on.
+    /// Runs a transfer to completion. Dropping the future does not stop the transfer.
     pub(crate) async fn transfer(self: &Rc<Self>, memory: Memory, at: RemoteSpan) -> Result<Memory, FabricError> {
         let running = Running {
             index: self.insert(memory),
@@ -156,7 +156,7 @@ impl Transfers {
             index,
             begun: self.runtime.now(),
             memory,
-            // Until it has begun, the memory is nobody else's.
+            // libfabric does not use the memory until the transfer has started.
             state: State::Done(Err(closed())),
         }));
         index
@@ -192,9 +192,9 @@ impl Transfers {
                 abi::TRY_AGAIN if self.runtime.now().since(asked) < SILENCE => {}
                 abi::TRY_AGAIN => {
                     self.silent.set(true);
-                    return Err(FabricError("there was no connection to the window's endpoint in time".to_owned()));
+                    return Err(FabricError("timed out connecting to the remote endpoint".to_owned()));
                 }
-                code => return self.with_endpoint(|endpoint| Err(endpoint.error("the transfer could not begin", code))),
+                code => return self.with_endpoint(|endpoint| Err(endpoint.error("the transfer could not start", code))),
             }
             self.reap()?;
             self.runtime.sleep(PAUSE).await;
@@ -243,7 +243,7 @@ impl Transfers {
     }
 }
 
-/// Reads completions until nothing is under way.
+/// Polls for completions until no transfer is in flight.
 async fn progress(transfers: Rc<Transfers>) {
     let runtime = transfers.runtime.clone();
     let mut looked = runtime.now();
@@ -255,7 +255,7 @@ async fn progress(transfers: Rc<Transfers>) {
             looked = runtime.now();
             if transfers.is_stuck() {
                 transfers.silent.set(true);
-                break FabricError("nothing arrived at the window's endpoint for 10 s".to_owned());
+                break FabricError("no transfer to the remote endpoint completed for 10 s".to_owned());
             }
         }
         if transfers.in_flight.get() == 0 {

@@ -1,10 +1,10 @@
-//! Queue pairs by libibverbs, the library beneath all cards of InfiniBand and RoCE. `docs/internals/decisions/0031-queue-pairs.md` says why it stands
-//! beside libfabric.
+//! Queue pairs through libibverbs, the library for InfiniBand and RoCE NICs. `docs/internals/decisions/0031-queue-pairs.md` explains why it
+//! is needed in addition to libfabric.
 //!
 //! ```text
 //! connection.rs   a connected queue pair: its writes and completions, on a core's event loop
 //!   parts.rs        the objects of one queue pair, in the order in which they must be closed
-//!     ports.rs        which port of which card leads to a peer
+//!     ports.rs        selects the NIC and port for a peer
 //!       library.rs      the loaded library
 //!         abi.rs          its structures, as far as they are used
 //! room.rs         how many queue pairs there may be, and how much memory they may have
@@ -34,15 +34,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub struct Verbs(Arc<State>);
 
 struct State {
-    /// Names of cards or interfaces that may be used; none: any.
+    /// The allowed NICs or interfaces. If empty, all are allowed.
     allowed: Vec<String>,
     room: Arc<Room>,
-    /// Cards that are open.
+    /// The open NICs.
     nics: Mutex<Vec<Arc<Nic>>>,
 }
 
 impl Verbs {
-    /// `allowed`: names of cards or interfaces; none: any. `bytes`: what all queue pairs together may have as memory.
+    /// `allowed` lists NICs or interfaces; if empty, all are allowed. `bytes` limits the total memory of all queue pairs.
     pub fn new(allowed: Vec<String>, bytes: u64) -> Verbs {
         Verbs(Arc::new(State {
             allowed,
@@ -62,7 +62,7 @@ impl State {
         self.nics.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The port for a peer. Cards are looked for again if none of those that are open has one.
+    /// The port for a peer. Rescans the NICs if no open one has a suitable port.
     fn port(&self, wish: &PairRequest) -> Result<Port, FabricError> {
         let mut nics = self.nics();
         if let Ok(port) = choose(&nics, &self.allowed, wish.peer) {
@@ -80,7 +80,7 @@ impl State {
         match Parts::open(port, wish, share) {
             Ok(parts) => Ok(Box::new(WaitingPair::new(parts, wish.first_packet))),
             Err(error) => {
-                // The card may have been reset. The next one begins anew.
+                // The NIC may have been reset, so the next request reopens it.
                 self.nics().clear();
                 Err(unsupported(error))
             }

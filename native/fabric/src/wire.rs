@@ -1,6 +1,6 @@
-//! Wire protocols of libfabric. Two endpoints understand each other if both have the same one, whatever their providers are called.
+//! The wire protocols of libfabric. Two endpoints are compatible if they use the same protocol, even with different providers.
 
-/// The provider for cards that do RDMA.
+/// The provider for RDMA NICs.
 pub(crate) const NICS: &str = "verbs;ofi_rxm";
 
 /// A wire protocol, in the only version that exists of each.
@@ -34,7 +34,7 @@ impl Wire {
         }
     }
 
-    /// Providers that speak it, the fastest first.
+    /// The providers that implement it, fastest first.
     pub(crate) fn providers(self) -> &'static [&'static str] {
         match self {
             Wire::Rxm => &[NICS, "tcp;ofi_rxm"],

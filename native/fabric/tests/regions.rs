@@ -1,28 +1,27 @@
-//! Windows of this process, read and written over the providers of libfabric that need no hardware.
+//! Reads and writes local memory regions through the libfabric providers that need no hardware.
 
 use bytes::Bytes;
 use openlake_fabric::{Access, Fabric, Library, LocalRegion, Offers, Regions, Wire};
-use openlake_io::{AlignedBuffer, EngineKind, Runtime};
+use openlake_io::{AlignedBuffer, EngineKind, Runtime, skip_test};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 const LOCAL: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
-fn library() -> Arc<Library> {
-    Arc::new(Library::load(Vec::new()).expect("the tests install libfabric"))
-}
-
 fn pattern(length: usize) -> Bytes {
     (0..length).map(|index| (index * 31 + index / 251) as u8).collect()
 }
 
-/// Fills a window by pieces in any order, reads it back, and finds every byte in its place.
+/// Fills a region with pieces in any order, reads it back, and checks every byte.
 fn write_and_read(engine: EngineKind, wire: Wire) {
+    let library = match Library::load(Vec::new()) {
+        Ok(library) => Arc::new(library),
+        Err(error) => return skip_test(&error.to_string()),
+    };
     let runtime = Runtime::new(engine).expect("the engine works here");
-    let library = library();
     runtime.run(async {
         let address = (wire != Wire::Shm).then_some(LOCAL);
-        let offers = Offers::new(&runtime, &library, (wire, address), Access::ReadAndWrite).expect("a provider");
+        let offers = Offers::new(&runtime, &library, wire, address, Access::ReadAndWrite).expect("a provider");
         let offered = offers
             .offer(AlignedBuffer::with_capacity(8 << 20), 8 << 20)
             .expect("memory can be registered");
@@ -45,7 +44,7 @@ fn write_and_read(engine: EngineKind, wire: Wire) {
         drop(offered);
         assert!(memory == content, "every byte is in its place");
         if wire != Wire::Shm {
-            // Shared memory tells nobody, so that one would wait until the other side counts as silent.
+            // Shared memory reports no error here, so the write would wait for the timeout.
             assert!(region.write(0, Bytes::from_static(b"late")).await.is_err(), "it was taken back");
         }
         assert!(memory[..4] == content[..4]);
@@ -65,7 +64,8 @@ fn over_shared_memory() {
 
 #[test]
 fn with_io_uring() {
-    if Runtime::new(EngineKind::Uring).is_ok() {
-        write_and_read(EngineKind::Uring, Wire::Rxm);
+    if let Err(error) = Runtime::new(EngineKind::Uring) {
+        return skip_test(&format!("io_uring is unavailable: {error}"));
     }
+    write_and_read(EngineKind::Uring, Wire::Rxm);
 }

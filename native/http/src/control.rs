@@ -1,4 +1,4 @@
-//! Operations that the control plane answers, and how it is reached.
+//! The interface to the control plane, for the operations that it serves.
 
 pub(crate) mod terms;
 
@@ -25,7 +25,7 @@ pub struct ControlRequest {
     pub access_key: String,
     /// Who that is, in the words of `openlake_policy`: `root`, `user alice`, `anonymous`.
     pub principal: String,
-    /// Set if the key is a temporary one: what somebody who has taken a role calls himself, otherwise empty.
+    /// Set for temporary credentials: the role session name, or empty if no role was assumed.
     pub session: Option<String>,
     /// Set if the control plane has permissions to evaluate, such as one for each key that the body names.
     pub terms: Option<AccessTerms>,
@@ -59,7 +59,7 @@ pub enum NoReply {
     Silent,
 }
 
-/// That somebody signed a request, for whoever wants to know which keys and roles are still in use.
+/// A use of an access key or role, for tracking when it was last used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyUse {
     /// An access key of a user, or the id of a role.
@@ -76,7 +76,7 @@ pub trait Control {
     fn ask(&self, request: ControlRequest) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>>;
     /// Reports a slow request, for the log.
     fn note_slow(&self, request: SlowRequest);
-    /// Tells that a key or a role was used.
+    /// Reports that a key or a role was used.
     fn note_use(&self, key: KeyUse);
     /// Takes a line of the access log.
     fn log_access(&self, line: &str);

@@ -1,6 +1,6 @@
-//! The S3 error codes that the data plane answers with, the failure that carries one, and what clients are told of the store's errors.
+//! The S3 error codes of the data plane, the failure type that carries one, and the mapping from the store's errors.
 //!
-//! Status and text of each code come with the tables; they stand in `node/s3/errors.ts`.
+//! The status and default message of each code come with the tables, from `node/s3/errors.ts`.
 
 use crate::date::http_date;
 use openlake_object::{DeleteMarker, KMS_KEY_NOT_FOUND, StoreError};
@@ -108,7 +108,7 @@ pub fn describe(error: StoreError) -> (&'static str, String) {
         StoreError::Unknown(text) => (code::ServiceUnavailable, unknown_outcome(&text)),
         StoreError::Busy => (
             code::SlowDown,
-            no_effect("This server has as many bodies on their way as its memory allows"),
+            no_effect("The server's memory for request and response bodies is exhausted"),
         ),
         StoreError::Full => plain(code::InsufficientStorage),
         StoreError::QuotaExceeded(text) => (code::QuotaExceeded, text),
@@ -142,9 +142,9 @@ pub(crate) struct Failure {
     pub headers: Vec<(&'static str, String)>,
     /// What S3 adds to the document for this code, by name.
     pub elements: Vec<(&'static str, String)>,
-    /// The connection cannot go on: where the next request would start is not known.
+    /// The connection must be closed, because the start of the next request is unknown.
     pub close: bool,
-    /// The right that the client lacks, for the access log; empty: that was not the reason.
+    /// The permission that the client lacks, for the access log. Empty for other failures.
     pub denied: &'static str,
 }
 
@@ -160,14 +160,14 @@ impl Failure {
             denied: "",
         }
     }
-    /// A failure that says what was seen.
+    /// A failure with a specific message.
     pub(crate) fn new(code: &'static str, message: impl Into<String>) -> Failure {
         Failure {
             message: message.into(),
             ..Failure::plain(code)
         }
     }
-    /// A parameter or header that is not valid. S3 names it and its value beside the message.
+    /// An invalid parameter or header. S3 returns its name and value with the message.
     pub(crate) fn argument(name: &str, value: impl Into<String>, message: impl Into<String>) -> Failure {
         Failure::new(code::InvalidArgument, message)
             .with_element("ArgumentName", name.to_owned())
@@ -180,7 +180,7 @@ impl Failure {
             .with_element("Method", method.to_owned())
             .with_element("ResourceType", resource.to_owned())
     }
-    /// The same in S3's own sentence for the code; what was said becomes the element `Detail`.
+    /// Uses S3's standard message for the code, and moves the specific message to the element `Detail`.
     pub(crate) fn in_s3_words(mut self) -> Failure {
         let detail = std::mem::take(&mut self.message);
         self.with_element("Detail", detail)
@@ -204,7 +204,7 @@ impl Failure {
     }
 }
 
-/// The headers that tell of a delete marker.
+/// The headers that describe a delete marker.
 fn marker_headers(marker: &DeleteMarker) -> [(&'static str, String); 2] {
     [
         ("x-amz-delete-marker", "true".to_owned()),

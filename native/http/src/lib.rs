@@ -2,9 +2,10 @@
 //! control plane.
 //!
 //! ```text
-//! server/       accepts connections; reads a request, sends the reply, counts it
-//!   operations/   checks the signature and runs the operation: one file each; forward.rs asks the control plane
-//!     access/       whether its client may do that
+//! server/       accepts connections, and reads, dispatches and counts requests
+//! rdma/         GET and PUT with the body in the client's memory, on top of the operations
+//!   operations/   one file each; forward.rs calls the control plane
+//!     access/       authorization
 //!     request/      what the request asks for: route, conditions, range, headers to store
 //!       body/         its body: decoded, hashed, compared with the hashes that the client sent
 //!         auth/         its signature
@@ -12,9 +13,9 @@
 //!           message/      HTTP's own text: heads, URIs, headers, chunks, replies
 //! ```
 //!
-//! Beside them: `state` is what the connections of a core share, `metrics` what is counted, `logs` what is told of each request, `errors` every
-//! S3 error of the data plane. `objects`, `control`, `tables` and `tls` are what the crate needs from others: the object layer, the control
-//! plane, its settings, a certificate. Error bodies come from a template in the tables, so no XML is built here.
+//! `state` is shared by the connections of a core, `metrics` and `logs` record requests, and `errors` lists the S3 errors of the data
+//! plane. `objects`, `control`, `tables` and `tls` are the crate's inputs: the object layer, the control plane, its settings and a
+//! certificate. Error bodies come from a template in the tables.
 
 #![forbid(unsafe_code)]
 

@@ -1,5 +1,5 @@
-//! Logs of requests: the node's access log in JSON, and those that buckets ask for (PutBucketLogging) in S3's own format. Lines that are
-//! delivered into buckets wait in one place, whichever core they come from (`server/log_delivery.rs`).
+//! Request logs: the node's access log in JSON, and S3 server access logs (PutBucketLogging). Records for delivery to buckets are collected
+//! from all cores in one queue (`server/log_delivery.rs`).
 
 pub(crate) mod access_line;
 pub(crate) mod bucket_log;

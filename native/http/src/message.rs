@@ -1,4 +1,4 @@
-//! The text of HTTP/1.1: parses requests, writes the heads of replies.
+//! HTTP/1.1 syntax: parses requests and writes response heads.
 
 pub(crate) mod chunked;
 pub(crate) mod encoded_words;
@@ -8,4 +8,5 @@ pub(crate) mod form;
 pub(crate) mod head;
 pub(crate) mod reply;
 pub(crate) mod short_text;
+pub(crate) mod sub_resources;
 pub(crate) mod uri;

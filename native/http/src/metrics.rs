@@ -1,4 +1,4 @@
-//! What is counted of finished requests, and the log line of slow ones.
+//! Request metrics, and the slow request log.
 
 pub(crate) mod counters;
 pub(crate) mod kind;

@@ -1,4 +1,4 @@
-//! What the port needs of the object layer, as a trait, so that tests can run it without drives.
+//! The interface to the object layer. It is a trait so that tests can run the server without drives.
 
 use bytes::Bytes;
 use openlake_object::{
@@ -17,7 +17,7 @@ pub(crate) const RESERVED_PREFIX: &str = ".openlake";
 pub trait ObjectReader {
     /// The next bytes; `None` at the end. After an error nothing more comes.
     fn next(&mut self) -> impl Future<Output = Option<Result<Bytes, StoreError>>>;
-    /// The next bytes, if possible in the client's window already, where they belong at `at`.
+    /// The next bytes, delivered directly to offset `at` of the client's region if possible.
     fn next_into(&mut self, _region: &Rc<ClientRegion>, _at: u64) -> impl Future<Output = Option<Result<Piece, StoreError>>> {
         async { self.next().await.map(|next| next.map(Piece::Bytes)) }
     }
@@ -34,7 +34,7 @@ pub trait ObjectReader {
     fn unlock(&mut self, _key: &CustomerKey) -> bool {
         true
     }
-    /// Where its bytes lie, if these are all of a plain object.
+    /// The location of the stored bytes, if the reader covers all of an unencrypted object.
     fn stored(&self) -> Option<StoredBytes> {
         None
     }
@@ -48,15 +48,15 @@ pub trait ObjectReader {
     }
 }
 
-/// The operations of the data plane; [`Store`] says what each promises. Clones are handles to the same store.
+/// The operations of the data plane; [`Store`] documents their guarantees. Clones are handles to the same store.
 pub trait Objects: Clone + 'static {
     /// Reads a body.
     type Reader: ObjectReader;
     /// Finds a bucket by its name. Neither this nor `bucket_setting` finds a reserved one, so no name in a request or a configuration can
     /// reach the cluster's own records.
     fn bucket(&self, name: &str) -> impl Future<Output = Result<BucketView, StoreError>>;
-    /// A setting of a bucket that requests go by, such as its rules for other sites' pages (`request/cross_origin.rs`). `current`: as it is in
-    /// force now; otherwise as this node remembers it.
+    /// A bucket setting that applies to requests, such as its CORS rules. With `current` the setting in effect is read; otherwise this
+    /// node's cached one.
     fn bucket_setting(&self, bucket: &str, name: &'static str, current: bool) -> impl Future<Output = Result<Option<Rc<str>>, StoreError>>;
     /// Finds the reserved bucket that is the record of a user's key or of a role (`state/signers.rs`).
     fn signer_record(&self, name: &str) -> impl Future<Output = Result<BucketView, StoreError>> {
@@ -86,13 +86,13 @@ pub trait Objects: Clone + 'static {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
-    /// Waits for memory for a body that is held whole. `None`: nobody counts it.
+    /// Reserves memory for a body that is buffered completely. `None` if there is no accounting.
     fn hold_memory(&self, _bytes: u64) -> impl Future<Output = Result<Option<HeldMemory>, StoreError>> {
         async { Ok(None) }
     }
     /// An object's metadata.
     fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> impl Future<Output = Result<ObjectInfo, StoreError>>;
-    /// Metadata, and where a part lies in the object, as (first, length). `with_checksum`: with the part's checksum instead of the
+    /// The metadata, and the part's span in the object as (first, length). `with_checksum` returns the part's checksum instead of the
     /// object's.
     fn part_span(
         &self,
@@ -132,7 +132,7 @@ pub trait Objects: Clone + 'static {
         version: VersionId,
         bypasses_governance: bool,
     ) -> impl Future<Output = Result<Option<Removed>, StoreError>>;
-    /// Stores a body in a call that the client may repeat by itself.
+    /// Stores a body in a call that the client may retry automatically.
     fn put_in_call(
         &self,
         target: PutTarget,

@@ -1,4 +1,4 @@
-//! An authenticated request: who makes it, and what it names.
+//! An authenticated request: its caller and its target.
 
 pub(crate) mod attributes;
 pub(crate) mod attributes_of_copy;
@@ -54,7 +54,7 @@ pub(crate) struct Request<'r> {
     pub caller: Caller,
     /// Empty without a signature.
     pub access_key: String,
-    /// Whether that key is a temporary one.
+    /// Whether that key belongs to temporary credentials.
     pub is_temporary: bool,
     pub signature: Option<Signature>,
     /// The body, if it came before the request and by another way.
@@ -66,7 +66,7 @@ pub(crate) struct Request<'r> {
     pub framing: Framing,
     pub payload_hash: PayloadHash,
     chunk_signer: Option<ChunkSigner>,
-    /// What its bucket allowed when the request was judged.
+    /// The bucket's access settings when the request was authorized.
     access: Cell<Access>,
 }
 
@@ -76,7 +76,8 @@ impl<'r> Request<'r> {
         head: &'r Head<'r>,
         id: &'r str,
         domains: &[String],
-        (owner, holder): (&Keys, KeyHolder),
+        owner: &Keys,
+        holder: KeyHolder,
         now_seconds: u64,
     ) -> Result<Request<'r>, Failure> {
         let (path, query_text) = split_target(head.target)?;
@@ -145,11 +146,12 @@ impl<'r> Request<'r> {
     /// The upload of a form to an object, as if it were a PUT. Its signature was checked, if it has one.
     pub(crate) fn of_form(
         id: &'r str,
-        object: (&str, &str),
+        bucket: &str,
+        key: &str,
         fields: Fields<'r>,
         signed: Option<(&KeyHolder, &str, Signature)>,
     ) -> Request<'r> {
-        let anonymous = Request::of_visitor(id, "PUT", object, fields);
+        let anonymous = Request::of_visitor(id, "PUT", bucket, key, fields);
         let Some((holder, access_key, signature)) = signed else {
             return anonymous;
         };
@@ -162,8 +164,8 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// A request for an object by somebody who signs nothing.
-    pub(crate) fn of_visitor(id: &'r str, method: &'r str, (bucket, key): (&str, &str), fields: Fields<'r>) -> Request<'r> {
+    /// An anonymous request for an object.
+    pub(crate) fn of_visitor(id: &'r str, method: &'r str, bucket: &str, key: &str, fields: Fields<'r>) -> Request<'r> {
         Request {
             id,
             method,
@@ -191,8 +193,8 @@ impl<'r> Request<'r> {
         }
     }
 
-    /// The request that this one stands for. `target`: its path and query; it names the bucket in the path.
-    pub(crate) fn standing_for<'s>(&'s self, method: &'s str, target: &str, fields: Fields<'s>) -> Result<Request<'s>, Failure> {
+    /// The request that this one represents. `target` is its path-style path and query.
+    pub(crate) fn representing<'s>(&'s self, method: &'s str, target: &str, fields: Fields<'s>) -> Result<Request<'s>, Failure> {
         let (path, query_text) = split_target(target)?;
         let (address, mut query) = (Address::parse(path)?, Query::parse(query_text)?);
         parameters::remove_ignored(method, &address, &mut query);
@@ -222,7 +224,7 @@ impl<'r> Request<'r> {
     pub(crate) fn inherits_tags(&self) -> bool {
         self.operation == Operation::CopyObject && attributes_of_copy::inherits_tags(&self.fields)
     }
-    /// Notes for the logs whose request it is, if one wants to know. `account`: the number by which ARNs name the owner.
+    /// Records the caller for the logs, if any log needs it. `account` is the account ID in ARNs.
     pub(crate) fn note_sender(&self, input: &mut Input, account: &str) {
         // The source's bucket may have a log where the target's has none.
         let is_copy = self.method == "PUT" && self.fields.get(COPY_SOURCE).is_some();
@@ -245,7 +247,7 @@ impl<'r> Request<'r> {
             };
         }
     }
-    /// The request was judged by what its bucket allows as of this mark.
+    /// Records the revision of the bucket's access settings under which the request was authorized.
     pub(crate) fn note_access(&self, access: Access) {
         self.access.set(if self.caller.is_owner() { Access::Owner } else { access });
     }
@@ -264,12 +266,14 @@ impl<'r> Request<'r> {
     pub(crate) async fn bucket(&self, objects: &impl Objects, name: &str) -> Result<BucketView, StoreError> {
         let view = objects.bucket(name).await?;
         match self.access.get() {
-            judged if judged == Access::Owner || judged == view.access => Ok(self.as_seen(view)),
-            _ => Err(StoreError::Unavailable("the rules of the bucket changed meanwhile".to_owned())),
+            authorized if authorized == Access::Owner || authorized == view.access => Ok(self.as_seen(view)),
+            _ => Err(StoreError::Unavailable(
+                "the bucket's access settings changed during the request".to_owned(),
+            )),
         }
     }
 
-    /// Adds what S3 tells of the request itself.
+    /// Adds the elements that S3's errors include about the request.
     pub(crate) fn describe(&self, mut failure: Failure) -> Failure {
         if let Some(bucket) = &self.address.bucket {
             failure = failure.with_element("BucketName", bucket.clone());
@@ -286,7 +290,7 @@ impl<'r> Request<'r> {
                 None => failure,
             },
             (code::MethodNotAllowed, ..) => failure.with_element("Method", self.method.to_owned()),
-            // These are judged in this order; where the first holds, the others were not looked at, or they end in another reply.
+            // Conditions are evaluated in this order. If an earlier one is present, the later ones are ignored or lead to another response.
             (code::PreconditionFailed, ..) => {
                 let names = ["If-Match", "If-Unmodified-Since", "If-None-Match"];
                 match names.into_iter().find(|name| has(&name.to_ascii_lowercase())) {
@@ -317,8 +321,8 @@ impl<'r> Request<'r> {
         Ok((self.bucket(objects, bucket).await?, key.clone()))
     }
 
-    /// What all tries of the client's call have in common, if its SDK says that: the same id comes with each. Only for a write with a
-    /// condition, as no other write can fail because of an earlier try.
+    /// The idempotency token that an SDK sends with every retry of a call. Only conditional writes need it, because no other write can fail
+    /// due to an earlier attempt.
     pub(crate) fn call_mark(&self, condition: &Condition) -> Option<CallMark> {
         let call = self.fields.get("amz-sdk-invocation-id");
         let call = call.filter(|call| *condition != Condition::None && !call.is_empty())?;
@@ -326,7 +330,7 @@ impl<'r> Request<'r> {
     }
 }
 
-/// Whether a request says that it is signed (version 4).
+/// Whether a request claims a Signature Version 4.
 fn is_signed(head: &Head<'_>, query: &Query) -> bool {
     let in_query = |name: &str| query.get_any_case(name).is_some();
     head.header("authorization").is_some() || in_query("x-amz-algorithm") || in_query("x-amz-signature")

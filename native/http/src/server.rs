@@ -1,4 +1,4 @@
-//! The S3 port of one core. Every core has its own, at the same address: the kernel spreads connections over them.
+//! The S3 server of one core. All cores listen on the same address, and the Linux kernel distributes connections among them.
 
 pub(crate) mod accept;
 pub(crate) mod access_log;
@@ -53,7 +53,7 @@ trait Port {
     /// Delivers all lines of logs that wait.
     fn deliver_logs(&self) -> LocalBoxFuture<'_, ()>;
     /// Closes what is not in use; true when nothing is left.
-    fn advance_drain(&self, began: Instant, patience: Duration) -> bool;
+    fn advance_drain(&self, began: Instant, grace_period: Duration) -> bool;
 }
 
 impl<O: Objects> Port for ServerState<O> {
@@ -84,9 +84,9 @@ impl<O: Objects> Port for ServerState<O> {
     fn deliver_logs(&self) -> LocalBoxFuture<'_, ()> {
         deliver_rest(self).boxed_local()
     }
-    fn advance_drain(&self, began: Instant, patience: Duration) -> bool {
+    fn advance_drain(&self, began: Instant, grace_period: Duration) -> bool {
         let connections = (self.counters.connections.get(), &self.timers);
-        self.drain.advance(self.runtime.now(), began, patience, connections)
+        self.drain.advance(self.runtime.now(), began, grace_period, connections)
     }
 }
 
@@ -115,7 +115,7 @@ impl Server {
         let limits = &options.tables.limits;
         // An eighth of the shortest limit: timeouts are at most 12 % late.
         let period = u64::from(limits.head_timeout_ms.min(limits.idle_timeout_ms) / 8).clamp(5, 250);
-        let state = Rc::new(ServerState::new(runtime, (objects, control), options.tables, options.logs));
+        let state = Rc::new(ServerState::new(runtime, objects, control, options.tables, options.logs));
         accept::open(&state, listener);
         let watched = state.clone();
         runtime.spawn(async move {
@@ -142,7 +142,7 @@ impl Server {
     pub fn open(&self) {
         self.port.open();
     }
-    /// Swaps the tables; requests under way keep the old ones.
+    /// Replaces the tables. Requests in flight keep the old ones.
     pub fn set_tables(&self, tables: Arc<Tables>) {
         self.port.set_tables(tables);
     }
@@ -154,20 +154,19 @@ impl Server {
     pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         self.port.set_queue_pairs(pairs, sessions);
     }
-    /// The node is no longer ready: goes on serving, but every reply says `Connection: close`.
+    /// Marks the node as not ready. It continues to serve, but every reply has `Connection: close`.
     pub fn leave(&self) {
         self.port.leave();
     }
-    /// Tells the access log of an operation of IAM that came by the admin port. `about`: a line with name and value for each thing that it
-    /// was about.
+    /// Writes an IAM operation from the admin port to the access log. `about` has one line with name and value for each of its subjects.
     pub fn log_admin_request(&self, request: &SlowRequest, about: &str) {
         self.port.log_admin_request(request, about);
     }
-    /// Leaves, and returns when all connections and listeners are closed, and the lines of logs delivered. Clients have up to `patience` to
+    /// Drains the server: returns when all connections and listeners are closed and the logs are delivered. Clients have `grace_period` to
     /// close their connections.
-    pub async fn drain(&self, patience: Duration) {
+    pub async fn drain(&self, grace_period: Duration) {
         let began = self.runtime.now();
-        while !self.port.advance_drain(began, patience) {
+        while !self.port.advance_drain(began, grace_period) {
             self.runtime.sleep(DRAIN_PERIOD).await;
         }
         self.port.deliver_logs().await;

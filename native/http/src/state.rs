@@ -1,4 +1,4 @@
-//! What all connections of one core share. `settings` is replaced whole when the control plane sends new tables.
+//! The state that all connections of one core share. `settings` is replaced as a unit when the control plane sends new tables.
 
 pub(crate) mod bucket_policies;
 pub(crate) mod drain;
@@ -63,7 +63,8 @@ pub(crate) struct ServerState<O> {
 impl<O> ServerState<O> {
     pub(crate) fn new(
         runtime: &Runtime,
-        (objects, control): (O, Rc<dyn Control>),
+        objects: O,
+        control: Rc<dyn Control>,
         tables: Arc<Tables>,
         collector: Arc<LogCollector>,
     ) -> ServerState<O> {
@@ -129,5 +130,5 @@ impl<O> ServerState<O> {
 }
 
 fn no_rdma() -> Unreachable {
-    Unreachable("this server has no RDMA".to_owned())
+    Unreachable("RDMA is not available on this server".to_owned())
 }

@@ -1,4 +1,4 @@
-//! TLS with S3 clients: the certificate that they see, and whether they may go without.
+//! TLS for S3 clients: the server certificate, and whether plaintext is allowed.
 
 use bytes::Bytes;
 use openlake_checksum::sha256::digest;
@@ -18,14 +18,14 @@ const ROOM: Room = Room {
     busy_bytes: 8 * (RECORD_BYTES - 5),
 };
 /// Sessions that clients can take up again on a new connection, which saves a signature.
-const REMEMBERED_SESSIONS: usize = 1024;
+const CACHED_SESSIONS: usize = 1024;
 
 /// What TLS with clients is made of. Texts are PEM.
 #[derive(Clone, Debug)]
 pub struct TlsOptions {
     /// Requests without TLS are refused, but for probes.
     pub required: bool,
-    /// The server's certificate, then those between it and the authority's.
+    /// The server's certificate, followed by any intermediate certificates.
     pub certificate: String,
     pub key: String,
 }
@@ -60,7 +60,7 @@ impl ClientTls {
             .map_err(unusable)?;
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
         config.max_fragment_size = Some(RECORD_BYTES);
-        config.session_storage = ServerSessionMemoryCache::new(REMEMBERED_SESSIONS);
+        config.session_storage = ServerSessionMemoryCache::new(CACHED_SESSIONS);
         let parts = [&options.certificate, &options.key].map(|part| digest(part.as_bytes()));
         Ok(ClientTls {
             inner: Arc::new(Inner {

@@ -12,9 +12,10 @@
 //!         memory/       aligned buffers, and their reuse
 //! ```
 //!
-//! [`utc_date`] is the calendar, for all who read or write dates.
+//! [`utc_date`] is the calendar, and [`line_format`] decodes stored settings.
 
 mod engine;
+pub mod line_format;
 mod memory;
 mod poll;
 mod process;

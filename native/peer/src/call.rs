@@ -1,4 +1,4 @@
-//! What else can be asked of a node, how asking fails, and how links look from outside.
+//! Requests to a node, call errors, and the status of links.
 
 use openlake_drive::Ballot;
 use openlake_fabric::RemoteRegion;
@@ -6,7 +6,7 @@ use openlake_fabric::RemoteRegion;
 /// Why no answer came.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallError {
-    /// No link to the node; the text says why.
+    /// There is no link to the node. Holds the reason.
     Unreachable(String),
     /// The deadline passed.
     Timeout,
@@ -24,7 +24,7 @@ pub enum NodeRequest {
         name: String,
     },
     Ping,
-    /// The node is to lend a window for the bulk of the request that will have the same number.
+    /// Asks the node to expose a memory region for the bulk of the request with the same id.
     Region {
         bytes: u32,
     },
@@ -34,14 +34,14 @@ pub enum NodeRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NodeAnswer {
     Done,
-    /// Known from now on, but a write under an older revision is still under way: ask again.
+    /// The revision is recorded, but a write under an older revision is still in flight. The caller retries.
     Passing,
     /// Clock of the node, milliseconds.
     Pong {
         wall_ms: u64,
         loaded: bool,
     },
-    /// `None`: it has none to lend.
+    /// `None` if the node has no memory region available.
     Region(Option<RemoteRegion>),
 }
 

@@ -1,9 +1,9 @@
-//! Messages as bytes: little-endian, every one drawn above its codec.
+//! The wire format of messages. Integers are little-endian, and each codec documents its layout.
 //!
-//! A message has a head (small fields) and a bulk (long byte strings, one behind the other). The head names the bulk's pieces by
-//! their lengths. So bulk is sent from where it lies, and received into aligned memory of its own that a drive can write from.
+//! A message has a head (small fields) and a bulk (concatenated long byte strings, whose lengths are in the head). Bulk is sent without a
+//! copy, and received into separate aligned memory that a drive can write from.
 //!
-//! Forms shared by all drawings:
+//! Types that all layouts use:
 //!
 //! | Form | Bytes |
 //! |---|---|

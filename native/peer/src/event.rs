@@ -1,15 +1,15 @@
-//! What happens to links, for the log.
+//! Link events for the log.
 
 /// Something worth a line in the log. `Display` is that line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PeerEvent {
     /// This core linked to a node.
     Connected { node: u32 },
-    /// A link of this core is gone, or silent; the reason says which.
+    /// A link of this core was closed, or its peer is unresponsive.
     Disconnected { node: u32, reason: String },
-    /// This core's attempts to link to a node fail; told once per reason.
+    /// This core cannot connect to a node. Emitted once per reason.
     Unreachable { node: u32, reason: String },
-    /// This node refused someone who connected; told once per reason.
+    /// This node rejected an inbound connection. Emitted once per reason.
     Refused { node: Option<u32>, reason: String },
 }
 

@@ -1,17 +1,17 @@
-//! How two nodes prove to each other who they are, before either believes anything else the other says.
+//! Mutual authentication of two nodes. Neither accepts any other message before it completes.
 //!
 //! ```text
 //! initiator                                 responder
 //!   hello  who I am, whom I want, nonce,  ->  known cluster, ids, version, secret?
 //!          which secret, which versions
-//!   known cluster, id, and proof right?   <-  welcome  who I am, nonce, version, proof
-//!   confirm  proof                        ->  proof right?
+//!   cluster, id and proof valid?          <-  welcome  who I am, nonce, version, proof
+//!   confirm  proof                        ->  proof valid?
 //!   linked                                <-  ready  credit
 //! ```
-//! Instead of the next message either side may send `refused` with a reason that names both, and close. A proof is
+//! At any step either side may send `refused` with a reason that names both nodes, and close the connection. A proof is
 //! HMAC-SHA-256(secret, label, 1, hello, welcome without its proof, TLS session); the label differs by side, so that no proof can be
 //! reflected. It covers both nonces, node ids, boot numbers, the cluster id and the layouts, and with TLS the session and both
-//! certificates, so that no proof can be passed on into another session.
+//! certificates, so that no proof can be relayed into another session.
 
 mod credentials;
 mod message;
@@ -50,7 +50,7 @@ pub struct Peer {
     pub boot: u32,
     /// Names the secret by which both proved themselves.
     pub key_id: [u8; 8],
-    /// What the link speaks.
+    /// The negotiated protocol version.
     pub version: u8,
     /// Bytes of bulk that the initiator may send at first.
     pub credit: u64,
@@ -67,7 +67,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// Someone only looked whether the port is open: no news.
+    /// A port probe, which is not logged.
     pub fn of_probe() -> Refusal {
         Refusal {
             node: None,
@@ -79,7 +79,7 @@ impl Refusal {
 
 /// Why a message of the handshake did not come.
 enum NoMessage {
-    /// The other side went away between two messages. Without any message it was just a probe of the port, and no news.
+    /// The peer closed the connection between two messages. Before the first message this is a port probe.
     Closed,
     /// The other side sent a refusal instead.
     Refused(String),
@@ -101,7 +101,7 @@ impl NoMessage {
     }
 }
 
-/// Connects as initiator: links to node `wanted` by `secret`, or says why not. The caller bounds the time.
+/// Runs the initiator's side with node `wanted`, using `secret`. The caller applies the timeout.
 pub async fn initiate(
     runtime: &Runtime,
     stream: &Stream,
@@ -151,7 +151,8 @@ pub async fn initiate(
     })
 }
 
-/// Answers an initiator, who gets `credit` to begin with. `known` says what is known of a node right now. The caller bounds the time.
+/// Runs the responder's side and issues `credit` as the initial credit. `known` looks up a node's current boot numbers. The caller applies
+/// the timeout.
 pub async fn respond(
     runtime: &Runtime,
     stream: &Stream,
@@ -230,7 +231,7 @@ async fn send(stream: &Stream, kind: FrameKind, message: &impl Wire) -> Result<(
     stream
         .send(vec![Bytes::from(frame)])
         .await
-        .map_err(|error| format!("connection broke during the handshake: {error}"))
+        .map_err(|error| format!("connection lost during the handshake: {error}"))
 }
 
 /// The next message of the handshake, or why it did not come; a `refused` is its reason.
@@ -248,12 +249,12 @@ async fn expect<T: Wire>(incoming: &mut Incoming, kind: FrameKind) -> Result<T, 
         return Err(Refused(printable(&refused.reason)));
     }
     if header.kind != kind {
-        return Err(Failed(format!("expected {kind:?} in the handshake, saw {:?}", header.kind)));
+        return Err(Failed(format!("expected {kind:?} in the handshake, received {:?}", header.kind)));
     }
-    decode_all(incoming.head(&received), bulk.clone()).map_err(|error| Failed(format!("{kind:?} cannot be read: {error}")))
+    decode_all(incoming.head(&received), bulk.clone()).map_err(|error| Failed(format!("cannot decode {kind:?}: {error}")))
 }
 
-/// A stranger's text goes to logs and status: only what prints, and not too much of it.
+/// Sanitizes and truncates text from an unauthenticated peer, which appears in logs and status.
 fn printable(text: &str) -> String {
     text.chars()
         .take(MAX_REASON_CHARS)

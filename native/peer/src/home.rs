@@ -1,4 +1,4 @@
-//! What all links and sessions of one core share: who this node is, what it knows, and whether a request may be served at all.
+//! The state that all links and sessions of one core share, and the admission check for requests.
 
 use crate::cluster::fence::Passage;
 use crate::cluster::skew::Skew;
@@ -19,7 +19,7 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Refusals of strangers remembered at most; an attacker can claim any number of ids.
+/// The maximum number of recorded rejections. An unauthenticated peer can claim any number of ids.
 const MAX_REFUSALS: usize = 64;
 
 type TouchedListener = Rc<dyn Fn(&str, u64, Ballot)>;
@@ -31,8 +31,8 @@ pub struct Home {
     pub cluster: [u8; 16],
     pub node: u32,
     pub boot: u32,
-    /// Connections to peers leave from here, where the node listens on an address of its own: so that firewalls, and whoever looks at
-    /// connections, can tell the nodes of one machine or network apart.
+    /// The source address of outbound connections, if the node listens on a specific address. It lets firewalls and administrators
+    /// distinguish nodes on the same host or network.
     pub source: Option<IpAddr>,
     pub clock: Arc<Clock>,
     pub fences: Arc<Fences>,
@@ -42,7 +42,7 @@ pub struct Home {
     pub port: Port,
     /// The way to the memory of clients, if there is any.
     pub regions: Option<Rc<dyn Regions>>,
-    /// How bulk goes by RDMA; none: it does not.
+    /// `None` disables RDMA between nodes.
     pub remote_memory: Option<RemoteMemory>,
     /// Open sessions, which share it.
     pub sessions: Cell<usize>,
@@ -52,11 +52,11 @@ pub struct Home {
     pub drives: RefCell<HashMap<SlotId, LocalDrive>>,
     pub skew: RefCell<Skew>,
     pub closed: Cell<bool>,
-    /// Why this node refused someone who claimed an id, last time.
+    /// The reason for the last rejection of each claimed node id.
     pub refusals: RefCell<BTreeMap<u32, String>>,
-    /// The same of someone who did not come as far as claiming one.
-    pub stranger_refusal: RefCell<String>,
-    /// Boot numbers of the nodes that answer at their addresses right now.
+    /// The reason for the last rejection of a peer that claimed no id.
+    pub anonymous_refusal: RefCell<String>,
+    /// The boot numbers of the nodes that currently respond at their addresses.
     pub linked_boots: RefCell<HashMap<u32, u32>>,
     pub touched: RefCell<Vec<TouchedListener>>,
     pub events: RefCell<Vec<EventListener>>,
@@ -65,7 +65,7 @@ pub struct Home {
 }
 
 impl Home {
-    /// What this side says and knows in a handshake now.
+    /// The current inputs of a handshake.
     pub fn credentials(&self) -> Credentials {
         let layout = self.layout.borrow();
         Credentials {
@@ -88,8 +88,8 @@ impl Home {
         there.next().filter(|_| there.next().is_none()).map(|node| node.id)
     }
 
-    /// Bytes of bulk that one session may have under way: its part of the budget. Every peer of the layout is counted from the start, so
-    /// that those who come first are not granted what the others will need.
+    /// One session's share of the budget for bulk in flight. All peers in the layout count from the start, so that early peers are not
+    /// granted credit that later ones need.
     pub fn credit_bytes(&self) -> u64 {
         let peers = self.layout.borrow().nodes.len().saturating_sub(1);
         credit_bytes(self.budget_bytes, self.sessions.get().max(peers))
@@ -113,18 +113,17 @@ impl Home {
         self.clock.merge(time, self.clock.sound_wall_ms(wall_ms, now));
     }
 
-    /// Whether a request may go to a drive of this node: the drive, or the answer that says why not. The same for all callers. A write's
-    /// passage is to be kept until it is answered.
+    /// Admits a local or remote request: returns the drive, or the rejection to send. The caller holds a write's passage until it responds.
     pub fn admit(&self, envelope: &RequestEnvelope, request: &Request) -> Result<(LocalDrive, Option<Passage>), Box<Answer>> {
-        // A clock far ahead of most others does not count here either; a small lead is nobody's fault.
+        // This node's own clock is corrected too if it is far ahead of the majority. A small skew is tolerated.
         let now_ms = self.clock.sound_wall_ms(self.runtime.wall_ms(), self.runtime.now());
         if envelope.clock >> 16 > now_ms + MAX_SKEW_MS {
             return Err(Box::new(Answer::Clock { now_ms }));
         }
         let epoch = self.layout.borrow().epoch;
         if envelope.epoch != epoch {
-            let right = format!("node {} serves epoch {epoch}, not {}", self.node, envelope.epoch);
-            return Err(Box::new(Answer::Wrong(right)));
+            let reason = format!("node {} serves epoch {epoch}, not {}", self.node, envelope.epoch);
+            return Err(Box::new(Answer::Wrong(reason)));
         }
         let passage = match (envelope.fence, request) {
             (Some(fence), Request::Accept { .. }) => match self.fences.pass(fence) {
@@ -138,13 +137,13 @@ impl Home {
         drive.map(|drive| (drive, passage)).ok_or_else(|| {
             let mut slots: Vec<String> = self.drives.borrow().keys().map(SlotId::to_string).collect();
             slots.sort();
-            let right = format!(
+            let reason = format!(
                 "node {} does not serve {}; it serves {}",
                 self.node,
                 envelope.slot,
                 slots.join(", ")
             );
-            Box::new(Answer::Wrong(right))
+            Box::new(Answer::Wrong(reason))
         })
     }
 
@@ -183,13 +182,13 @@ impl Home {
                 self.fences.learn(*bucket, *revision);
                 let listeners = self.touched.borrow().clone();
                 listeners.iter().for_each(|listener| listener(name, *bucket, *revision));
-                // A write that passed before may not be durable yet, and nobody could see it in a list made now.
+                // A write that was admitted earlier may not be durable yet, so a listing would miss it.
                 if self.fences.is_passed_by_older(*bucket, *revision) {
                     return NodeAnswer::Passing;
                 }
                 NodeAnswer::Done
             }
-            // Sessions lend windows. This node itself needs none.
+            // Only sessions expose memory regions. A local call needs none.
             NodeRequest::Region { .. } => NodeAnswer::Region(None),
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
@@ -198,19 +197,19 @@ impl Home {
         }
     }
 
-    /// Tells the log.
+    /// Notifies the event listeners.
     pub fn emit(&self, event: &PeerEvent) {
         let listeners = self.events.borrow().clone();
         listeners.iter().for_each(|listener| listener(event));
     }
 
-    /// Remembers and tells why someone was refused; the same reason twice in a row is told once.
+    /// Records and logs a rejection. A repeated reason is logged once.
     pub fn refused(&self, node: Option<u32>, reason: String) {
         // A probe that only looks whether the port is open.
         if reason.is_empty() {
             return;
         }
-        if node.is_none() && self.stranger_refusal.replace(reason.clone()) == reason {
+        if node.is_none() && self.anonymous_refusal.replace(reason.clone()) == reason {
             return;
         }
         if let Some(node) = node {

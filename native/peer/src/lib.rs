@@ -1,7 +1,7 @@
-//! How a coordinator reaches the slots of an erasure set, wherever they are: drives of this core, of another core, of another node.
+//! Gives a coordinator access to every slot of an erasure set, whether its drive belongs to this core, another core or another node.
 //!
-//! Links are TCP, over TLS where that is configured, with mutual authentication by a shared secret; one framed binary protocol; a message is
-//! sent at most once per link and never replayed. Whatever goes wrong on the way is "no answer", never a refusal.
+//! Links use a framed binary protocol over TCP, with optional mTLS and mutual authentication by a shared secret. Delivery is at most once:
+//! a message is never replayed. A transport failure is reported as a missing response, never as a rejection.
 
 #![forbid(unsafe_code)]
 

@@ -1,8 +1,8 @@
-//! One core's connection to one peer: kept up, watched, and shared by all requests to that peer.
+//! One core's connection to one peer. It reconnects automatically and carries all requests to that peer.
 //!
-//! A request is handed to a connection once. When the connection breaks it ends as `Lost`; nothing is ever sent again on another
-//! one. While there is no connection, or the peer is silent, requests fail at once as `Unreachable`. A connection that was made by an
-//! older secret or certificate is replaced while it works: new requests take the new one, and the old one ends when its last answer came.
+//! A request is sent at most once. If the connection fails, the request ends as `Lost`. While the peer is disconnected or unresponsive,
+//! requests fail immediately as `Unreachable`. After a secret or certificate rotation, new requests use a new connection, and the old one
+//! closes after its last response.
 
 mod backoff;
 mod connection;
@@ -56,7 +56,7 @@ struct Line {
     tls_id: Option<[u8; 8]>,
     outgoing: Outgoing,
     pending: Rc<Pending>,
-    /// Windows for answers.
+    /// The memory regions that are exposed for responses.
     exposed: Rc<ExposedRegions>,
     stream: Stream,
     /// When bytes last came.
@@ -231,7 +231,7 @@ impl Link {
                 .saturating_add(u64::try_from(deadline.as_nanos()).unwrap_or(u64::MAX)),
         );
         let line = self.line_with_room(end, asking.bulk_bytes > 0).await?;
-        if let Some(outcome) = self.ask_by_region(&line, (kind, message), asking, end).await {
+        if let Some(outcome) = self.ask_by_region(&line, kind, message, asking, end).await {
             return outcome;
         }
         if line.outgoing.is_closed() {

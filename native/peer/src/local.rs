@@ -1,7 +1,6 @@
-//! Drives of this node: called directly on the core that owns them, by a posted closure from any other.
+//! Calls the drives of this node: directly on the core that owns the drive, and through a posted closure from other cores.
 //!
-//! A drive never leaves its core. Each core keeps its own in a thread-local register, so that a closure that arrives from another
-//! core finds the drive it is about.
+//! A drive never moves between cores. Each core has a thread-local registry in which posted closures look up their drive.
 
 use crate::SlotId;
 use futures_channel::oneshot;
@@ -14,12 +13,12 @@ use std::pin::Pin;
 use std::rc::{Rc, Weak};
 use std::task::Poll;
 
-/// An answer on its way.
+/// A pending response.
 pub type Answering = Pin<Box<dyn Future<Output = Answer>>>;
 
 /// What answers for a slot on the core that owns it: a drive.
 pub trait SlotServer {
-    /// Answers one request. Work once begun goes on when the asker no longer waits.
+    /// Handles one request. The work continues even if the caller stops waiting.
     fn handle(&self, request: Request) -> Answering;
     /// Answers at once what needs no waiting; `None`: it has to be handled.
     fn answer_in_memory(&self, _request: &Request) -> Option<Answer> {
@@ -48,7 +47,7 @@ pub struct LocalDrive {
     pub slot: SlotId,
     /// The drive itself, on the core that owns it.
     pub drive: Option<Rc<dyn SlotServer>>,
-    /// The owner core, for all others.
+    /// The handle through which other cores reach the owning core.
     pub owner: RemoteHandle,
 }
 
@@ -71,7 +70,7 @@ pub fn register(address: Address, server: &Rc<dyn SlotServer>) {
     REGISTER.with_borrow_mut(|register| register.insert(address, Rc::downgrade(server)));
 }
 
-/// Takes a drive back, unless another one stands in its place by now.
+/// Unregisters a drive, unless another drive has replaced it.
 pub fn unregister(address: &Address, server: &Rc<dyn SlotServer>) {
     REGISTER.with_borrow_mut(|register| {
         if register
@@ -101,7 +100,7 @@ pub async fn start(
         if let Some(answer) = wrong_generation(&address, generation, own) {
             return done(Reply { generation: own, answer });
         }
-        // Polled once here: a cache hit costs no task. What takes longer is a task of its own, which nobody can drop half-way.
+        // Poll once inline, so that a cache hit needs no task. Slower requests get their own task, which cannot be canceled halfway.
         let mut answering = server.handle(request);
         match poll_fn(|context| Poll::Ready(answering.as_mut().poll(context))).await {
             Poll::Ready(answer) => done(Reply { generation: own, answer }),
@@ -136,7 +135,7 @@ pub async fn start(
     runtime.spawn(async move {
         let ended = || Reply {
             generation: 0,
-            answer: Answer::Failed("the core that owns the drive ended".to_owned()),
+            answer: Answer::Failed("the core that owns the drive has stopped".to_owned()),
         };
         done(receiver.await.unwrap_or_else(|_| ended()));
     });

@@ -1,4 +1,4 @@
-//! One core's view of the cluster: ask any slot, ask any node (`ask`), wait for turns (`grant`), serve what others ask.
+//! One core's access to the cluster: it calls slots and nodes (`ask`), obtains grants (`grant`), and serves other nodes.
 
 mod ask;
 mod grant;
@@ -24,7 +24,7 @@ use std::time::Duration;
 
 /// How often links are looked at; a fraction of the shortest of their time limits.
 const WATCH_EVERY: Duration = Duration::from_millis(250);
-/// A look that comes this late says that this core stood still, not the peers.
+/// A check that is this late means that this core stalled, not the peers.
 const STALL: Duration = Duration::from_secs(1);
 /// What a core's mesh is made of. Everything in an `Arc` is shared by the node's cores.
 #[derive(Clone)]
@@ -32,7 +32,7 @@ pub struct MeshOptions {
     pub cluster: [u8; 16],
     pub node: u32,
     pub boot: u32,
-    /// Versions of the protocol that it speaks; [`Versions::SPOKEN`] but for tests.
+    /// The supported protocol versions. [`Versions::SPOKEN`] except in tests.
     pub versions: Versions,
     /// Bytes of bulk that this core takes in for all peers together.
     pub budget_bytes: u64,
@@ -40,7 +40,7 @@ pub struct MeshOptions {
     pub port: Arc<SharedPort>,
     /// The way to the memory of clients, if there is any.
     pub regions: Option<Rc<dyn Regions>>,
-    /// How bulk goes by RDMA; none: it does not.
+    /// `None` disables RDMA between nodes.
     pub remote_memory: Option<RemoteMemory>,
     /// One or two secrets: the first signs, either is accepted.
     pub secrets: Vec<Vec<u8>>,
@@ -61,7 +61,7 @@ pub struct Mesh {
     links: Rc<RefCell<BTreeMap<u32, Rc<Link>>>>,
     sessions: Rc<Sessions>,
     local_address: Rc<Cell<Option<SocketAddr>>>,
-    /// The newest drive that answered for a slot: what an earlier one says does not count any more.
+    /// The newest drive that responded for each slot. Responses from earlier drives are discarded.
     newest: Rc<RefCell<BTreeMap<SlotId, Newest>>>,
 }
 
@@ -99,7 +99,7 @@ impl Mesh {
             skew: RefCell::default(),
             closed: Cell::new(false),
             refusals: RefCell::default(),
-            stranger_refusal: RefCell::default(),
+            anonymous_refusal: RefCell::default(),
             linked_boots: RefCell::default(),
             touched: RefCell::default(),
             events: RefCell::default(),
@@ -130,7 +130,7 @@ impl Mesh {
         self.local_address.get()
     }
 
-    /// The layout in force.
+    /// The current layout.
     pub fn layout(&self) -> Arc<ClusterLayout> {
         self.home.layout.borrow().clone()
     }
@@ -145,7 +145,7 @@ impl Mesh {
         self.home.events.borrow_mut().push(Rc::new(listener));
     }
 
-    /// State of every link, and of those who were refused.
+    /// The state of every link and of every rejected peer.
     pub fn peers(&self) -> Vec<PeerStatus> {
         let refusals = self.home.refusals.borrow();
         let links = self.links.borrow();
@@ -165,7 +165,7 @@ impl Mesh {
                 rdma: state.rdma,
             }
         });
-        let strangers = refusals.iter().filter(|(node, _)| !links.contains_key(node)).map(|(node, reason)| {
+        let unauthenticated = refusals.iter().filter(|(node, _)| !links.contains_key(node)).map(|(node, reason)| {
             let reason = reason.clone();
             PeerStatus {
                 node: *node,
@@ -178,18 +178,17 @@ impl Mesh {
                 rdma: RdmaCounts::default(),
             }
         });
-        linked.chain(strangers).collect()
+        linked.chain(unauthenticated).collect()
     }
 
-    /// Live change of secrets and addresses (configuration reload). Links to nodes whose address changed connect anew. Links that were
-    /// made by another secret than the one that signs now are replaced by new ones, without losing a request; sessions by a secret that
-    /// is accepted no longer end at once.
+    /// Applies new secrets and addresses on a configuration reload. A link reconnects if its peer's address changed. A link that used an
+    /// older secret is replaced without losing requests. A session whose secret is no longer accepted closes immediately.
     pub fn reload(&self, secrets: Vec<Vec<u8>>, layout: Arc<ClusterLayout>) {
         let accepted: Vec<[u8; 8]> = secrets.iter().map(|secret| key_id(secret)).collect();
         self.home.secrets.replace(secrets);
         let known: Vec<u32> = layout.nodes.iter().map(|node| node.id).collect();
         self.home.layout.replace(layout);
-        // Those who are still refused will be refused again.
+        // A peer that is still misconfigured is rejected again.
         self.home.refusals.borrow_mut().clear();
         self.sessions
             .close(|session| !known.contains(&session.peer.node) || !accepted.contains(&session.peer.key_id));
@@ -197,8 +196,8 @@ impl Mesh {
         self.links.borrow().values().for_each(|link| link.renew());
     }
 
-    /// Live change of TLS. Links that were made in another way than this are replaced, without losing a request, as far as their peers
-    /// take the new way; until then the old connection goes on. Sessions that would be refused now end at once.
+    /// Applies a new TLS configuration. Links are replaced without losing requests; the old connection stays until the peer accepts a new
+    /// one. Sessions that the new configuration would reject close immediately.
     pub fn set_tls(&self, tls: Option<PeerTls>) {
         if let Some(tls) = &tls {
             self.sessions.close(|session| match session.stream.channel() {

@@ -1,4 +1,4 @@
-//! Wakes tasks of one core that wait for a condition to change. The condition itself is kept elsewhere.
+//! A condition variable for the tasks of one core. The caller keeps the condition.
 
 use std::cell::{Cell, RefCell};
 use std::future::{Future, poll_fn};

@@ -1,12 +1,12 @@
-//! The port through which this node receives what others send, shared by its cores.
+//! Receiver-driven pacing at this node's network port, shared by all cores.
 //!
 //! ```text
-//! who wants many bytes     turn(node, urgency, bytes) ---> waits in turns ---> Turn: they may be sent now
+//! large transfer           request_grant(node, urgency, bytes) -> fair queue ---> Grant: the bytes may be sent
 //!                                                                                 |
-//! window                   bytes of all turns that are out <----------------------+ given back when they are here
+//! receive window           bytes of all outstanding grants <-----------------------+ released when the bytes arrive
 //! ```
-//! Only the receiver knows all that is under way to it. So it decides who may send: what a switch would queue, and then lose, waits here instead
-//! or on the drives. Few bytes need no turn.
+//! Only the receiver knows all traffic in flight to it, so it decides who may send. Data that a switch would queue and then drop (incast)
+//! waits here or on the drives instead. Small transfers need no grant.
 
 mod fair_queue;
 mod receive_window;
@@ -22,10 +22,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-/// Up to so many bytes are sent without a turn.
+/// Transfers up to this size need no grant.
 pub const UNSCHEDULED_BYTES: u64 = 64 << 10;
-/// A turn counts for so long at most: a port of 10 Gb/s brings more than the first window in that time. Bytes that have not come by then are held
-/// up elsewhere, by a drive or a processor that is busy, and do not load the port.
+/// A grant counts against the receive window for at most this long, in which a 10 Gb/s port receives more than the initial window. Later
+/// bytes are delayed by a busy drive or CPU and do not load the port.
 const COUNTED_FOR: Duration = Duration::from_millis(5);
 
 /// TCP's shortest timeout: what was lost and comes again has taken longer.
@@ -40,13 +40,13 @@ pub struct SharedPort {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PortStatus {
     pub window_bytes: u64,
-    /// Bytes of the turns that are out.
+    /// Bytes of the outstanding grants.
     pub in_flight_bytes: u64,
     /// By [`Urgency`].
     pub grants: [GrantCounts; Urgency::ALL.len()],
 }
 
-/// Turns of one urgency so far.
+/// Cumulative counts of the grants of one urgency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GrantCounts {
     pub bytes: u64,
@@ -58,7 +58,7 @@ pub struct GrantCounts {
 struct Ledger {
     window: ReceiveWindow,
     queue: FairQueue<Asked>,
-    /// The turns that count, in the order in which they were given.
+    /// The grants that count against the receive window, in the order of issue.
     out: BTreeMap<u64, Out>,
     out_bytes: u64,
     /// Whose bytes came late last, and when.
@@ -73,24 +73,24 @@ struct Ledger {
 struct Source {
     node: u32,
     urgency: Urgency,
-    /// It has something to send. Otherwise the turn is given ahead of need.
+    /// The sender has data queued. Otherwise the grant is speculative.
     is_sure: bool,
 }
 
-/// A turn that counts.
+/// A grant that counts against the receive window.
 struct Out {
     since: Instant,
     bytes: u64,
 }
 
-/// Someone who waits on some core.
+/// A waiting request from any core.
 struct Asked {
     source: Source,
     since: Instant,
     granted: oneshot::Sender<Claim>,
 }
 
-/// A turn's place in the book. It crosses cores, and whoever drops it gives it back, so that none is lost with a request that ended meanwhile.
+/// A grant's entry in the ledger. It can cross cores and is released on drop, so a canceled request cannot leak it.
 struct Claim {
     port: Arc<SharedPort>,
     number: u64,
@@ -111,7 +111,7 @@ impl Drop for Claim {
 }
 
 impl SharedPort {
-    /// A port with a window of so many bytes; `None`: it finds out how many are right.
+    /// Creates a port with a fixed receive window, or with an adaptive one for `None`.
     pub fn new(window_bytes: Option<u64>) -> Arc<SharedPort> {
         let ledger = Mutex::new(Ledger {
             window: ReceiveWindow::new(window_bytes),
@@ -141,7 +141,7 @@ impl SharedPort {
         self.ledger.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// A turn, if nobody is before and there is room.
+    /// Issues a grant if the queue is empty and the receive window has room.
     fn take(self: &Arc<Self>, now: Instant, source: Source, bytes: u64) -> Option<Claim> {
         let mut ledger = self.lock();
         ledger.move_to(now);
@@ -173,7 +173,7 @@ impl SharedPort {
         });
     }
 
-    /// Changes the book, and gives turns to all that are next and have room then.
+    /// Updates the ledger, then issues grants in queue order while the receive window has room.
     fn change(self: &Arc<Self>, change: impl FnOnce(&mut Ledger)) {
         let mut granted = Vec::new();
         let mut ledger = self.lock();
@@ -194,7 +194,7 @@ impl SharedPort {
             }
         }
         drop(ledger);
-        // Outside of the lock: a claim that nobody takes any more comes back at once.
+        // Outside the lock, because a claim whose waiter is gone is released immediately.
         for (waiter, claim) in granted {
             let _ = waiter.send(claim);
         }
@@ -202,7 +202,7 @@ impl SharedPort {
 }
 
 impl Ledger {
-    /// Lets go of turns that count no longer.
+    /// Advances the time and expires old grants.
     fn move_to(&mut self, now: Instant) {
         self.now = self.now.max(now);
         while let Some(oldest) = self.out.first_entry()
@@ -220,7 +220,7 @@ impl Ledger {
         }
     }
 
-    /// A single turn always has room, however large it is.
+    /// A single grant always fits, however large it is.
     fn has_room_for(&self, bytes: u64) -> bool {
         self.out_bytes == 0 || self.out_bytes.saturating_add(bytes) <= self.window.bytes()
     }
@@ -249,7 +249,7 @@ pub struct Port {
     shared: Arc<SharedPort>,
 }
 
-/// Bytes that may be sent to this node now. Ends when dropped: when they are here, or nobody waits for them any more.
+/// Permission to send bytes to this node. It is released on drop, when the bytes have arrived or the request is canceled.
 pub struct Grant {
     claim: Claim,
     runtime: Runtime,
@@ -271,8 +271,8 @@ impl Port {
         }
     }
 
-    /// Waits until `node` may send so many bytes to this node. What has to come together takes one turn: whoever waits for a second one while
-    /// it holds the first could wait for ever.
+    /// Waits until `node` may send `bytes` to this node. Bytes that are needed together must use one grant: waiting for a second grant
+    /// while holding the first can deadlock.
     pub async fn request_grant(&self, node: u32, urgency: Urgency, bytes: u64) -> Grant {
         let source = Source {
             node,
@@ -292,7 +292,7 @@ impl Port {
         }
     }
 
-    /// A turn for bytes that `node` may soon have, if nobody waits and there is room for it right now.
+    /// Issues a speculative grant to `node` if the queue is empty and the receive window has room.
     pub fn grant_ahead(&self, node: u32, urgency: Urgency, bytes: u64) -> Option<Grant> {
         let source = Source {
             node,
@@ -313,9 +313,9 @@ impl Port {
         loop {
             match self.runtime.timeout(timeout, &mut claim).await {
                 Ok(Ok(claim)) => return claim,
-                // Nobody but `change` takes the other end.
+                // Only `change` consumes the sender.
                 Ok(Err(_)) => std::future::pending().await,
-                // If all turns that are out are held up, nobody else looks at the time. Those who came lately look often enough for all.
+                // If all outstanding grants are stalled, only waiters advance the time. Recent waiters poll often enough for all.
                 Err(_) => {
                     self.shared.change(|ledger| ledger.move_to(self.runtime.now()));
                     timeout = (2 * timeout).min(16 * COUNTED_FOR);

@@ -1,4 +1,4 @@
-//! The other end of peers' links: authenticated sessions, each request a task of its own, answers of one tick in one send.
+//! Serves the links of other nodes as authenticated sessions. Each request is a task, and the responses of one iteration share one send.
 
 mod answer;
 mod grant;
@@ -9,7 +9,7 @@ mod rdma_delivery;
 mod session;
 
 use crate::PeerEvent;
-use crate::codec::frame::{BulkPlace, FrameKind, MAX_STRANGER_BYTES};
+use crate::codec::frame::{BulkPlace, FrameKind, MAX_HANDSHAKE_BYTES};
 use crate::codec::{NodeEnvelope, RequestEnvelope, decode_all};
 use crate::flow::credit::{Allowance, Grants};
 use crate::flow::schedule::{GRANTS_SINCE, Schedule};
@@ -29,17 +29,16 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Requests of one session under way at most, in bytes: above what a link has in flight, so that only a peer that ignores its own
-/// bound is ever made to wait.
+/// The maximum bytes of a session's requests in flight. It exceeds a link's own limit, so only a peer that ignores that limit is throttled.
 const MAX_RUNNING_BYTES: usize = 96 << 20;
 /// And in number.
 const MAX_RUNNING: usize = 16_384;
-/// A request is counted for so long at most: longer than a drive takes that does not hang.
+/// The maximum time for which a request counts against the limits. Only a hung drive takes longer.
 const COUNTED_FOR: Duration = Duration::from_secs(4);
 /// Answers queued at most, in bytes; above that no further request is taken in until the peer has received some.
 const MAX_ANSWER_BYTES: usize = 32 << 20;
 /// Connections in the handshake at most.
-const MAX_STRANGERS: usize = 256;
+const MAX_HANDSHAKES: usize = 256;
 /// A session without a byte for this long is over: many pings were due.
 const VANISHED_AFTER: Duration = Duration::from_secs(15);
 /// After a failed accept (no file descriptors left, mostly).
@@ -50,7 +49,7 @@ const ACCEPT_AGAIN: Duration = Duration::from_millis(100);
 pub struct Sessions {
     open: RefCell<BTreeMap<u64, Rc<Session>>>,
     last: Cell<u64>,
-    strangers: Cell<usize>,
+    unauthenticated: Cell<usize>,
     /// Woken by `close`.
     pub stop: Notify,
 }
@@ -62,9 +61,9 @@ impl Sessions {
             let stop = std::pin::pin!(self.stop.wait());
             match futures_util::future::select(std::pin::pin!(listener.accept()), stop).await {
                 futures_util::future::Either::Left((Ok((socket, address)), _)) => {
-                    // More strangers than this at once are not our peers; they may try again.
-                    if self.strangers.get() < MAX_STRANGERS {
-                        self.strangers.set(self.strangers.get() + 1);
+                    // Drop connections beyond the limit of concurrent handshakes. A real peer retries.
+                    if self.unauthenticated.get() < MAX_HANDSHAKES {
+                        self.unauthenticated.set(self.unauthenticated.get() + 1);
                         home.runtime.spawn(self.clone().serve(home.clone(), socket, address));
                     }
                 }
@@ -115,7 +114,7 @@ impl Sessions {
         let stream = match opening::accept(&home.runtime, socket, &me).await {
             Ok(Some(stream)) => stream,
             Ok(None) => return Err(Refusal::of_probe()),
-            // Who it is has not been said yet; whoever is at that address by the layout, most likely.
+            // The peer has not identified itself, so attribute the failure to the node that the layout has at this address.
             Err(reason) => {
                 let (node, address) = (home.node_at(address.ip()), address.ip());
                 let there = node.map(|node| format!(", where the layout has node {node}")).unwrap_or_default();
@@ -126,7 +125,7 @@ impl Sessions {
                 });
             }
         };
-        let mut incoming = Incoming::new(&home.runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
+        let mut incoming = Incoming::new(&home.runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
         let peer = respond(&home.runtime, &stream, &mut incoming, &me, home.credit_bytes(), known).await?;
         Ok((stream, incoming, peer))
     }
@@ -134,7 +133,7 @@ impl Sessions {
     async fn serve(self: Rc<Self>, home: Rc<Home>, socket: Socket, address: SocketAddr) {
         let handshake = self.greet(&home, socket, address);
         let result = home.runtime.timeout(HANDSHAKE_TIMEOUT, handshake).await;
-        self.strangers.set(self.strangers.get() - 1);
+        self.unauthenticated.set(self.unauthenticated.get() - 1);
         let (stream, mut incoming, peer) = match result {
             Ok(Ok(greeted)) => greeted,
             Ok(Err(refusal)) => return home.refused(refusal.node, refusal.reason),
@@ -149,7 +148,7 @@ impl Sessions {
         let session = Rc::new(Session {
             peer,
             stream,
-            outgoing: Outgoing::new(peer.version, (Allowance::unbounded(), Schedule::of_answers()), room.clone()),
+            outgoing: Outgoing::new(peer.version, Allowance::unbounded(), Schedule::of_answers(), room.clone()),
             grants: Grants::new(peer.credit),
             granting: granting::Granting::default(),
             offered: RefCell::default(),
@@ -162,7 +161,7 @@ impl Sessions {
             waiting: Cell::new(false),
             room,
         });
-        // What an earlier life of the node still has under way is nobody's any more.
+        // Close the sessions of the node's previous boots, whose requests have no caller any more.
         self.close(|other| other.peer.node == peer.node && other.peer.boot < peer.boot);
         self.last.set(self.last.get() + 1);
         let id = self.last.get();
@@ -182,7 +181,7 @@ impl Sessions {
         if let Err(reason) = session.clone().take_requests(&home, &mut incoming).await {
             home.emit(&PeerEvent::Disconnected {
                 node: peer.node,
-                reason: format!("its session broke: {reason}"),
+                reason: format!("inbound connection failed: {reason}"),
             });
         }
         self.open.borrow_mut().remove(&id);
@@ -221,11 +220,11 @@ impl Session {
         }
     }
 
-    /// Begins one request. An error means that the peer does not speak this protocol.
+    /// Starts one request. An error is a protocol violation by the peer.
     async fn take(self: &Rc<Self>, home: &Rc<Home>, received: &Received, head: &[u8]) -> Result<(), String> {
         let id = received.header.request;
         let bulk = received.bulk.clone();
-        // What came by a window needed no credit.
+        // Bulk that arrived by RDMA used no credit.
         let credited = if received.header.place == BulkPlace::Region {
             0
         } else {
@@ -235,7 +234,7 @@ impl Session {
             .take(credited)
             .map_err(|error| format!("node {}: {error}", self.peer.node))?;
         self.take_bulk(credited);
-        let unreadable = |error| format!("request of node {} cannot be read: {error}", self.peer.node);
+        let unreadable = |error| format!("cannot decode the request from node {}: {error}", self.peer.node);
         match received.header.kind {
             FrameKind::Request | FrameKind::Notice => {
                 let (envelope, request): (RequestEnvelope, Request) = decode_all(head, bulk).map_err(unreadable)?;
@@ -265,7 +264,7 @@ impl Session {
                 self.granting.hear(decode_all(head, bulk).map_err(unreadable)?);
                 Ok(())
             }
-            other => Err(format!("node {} sent {other:?} where a request was due", self.peer.node)),
+            other => Err(format!("node {} sent {other:?} instead of a request", self.peer.node)),
         }
     }
 
@@ -298,7 +297,7 @@ impl Session {
         self.places.borrow_mut().push_back((now.after(COUNTED_FOR), Rc::downgrade(&place)));
         let done = move |reply: Reply| {
             drop(passage);
-            // After the deadline nobody waits for it.
+            // After the deadline, the caller has stopped waiting.
             if answering.runtime.now() <= now.after(Duration::from_millis(envelope.deadline_ms.into())) {
                 session.answer(&answering, asker, reply);
             }

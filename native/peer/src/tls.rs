@@ -1,9 +1,7 @@
-//! TLS between peers: by what a node proves that it belongs to the cluster, and whom it believes.
+//! The mTLS configuration between nodes: this node's certificate and the CAs that it trusts.
 //!
-//! Both sides show a certificate: issued by the cluster's authority, and for the name that the other side expects of that node. TLS
-//! lies below everything else: it turns the stream of a connection into another stream (see `stream`). The handshake of frames runs
-//! over it as always and proves the secret; its proofs cover the TLS session that they are made in, so that nobody in between can pass
-//! them on into another one.
+//! Each node presents a certificate that is signed by the cluster's CA and matches the name that its peer expects. The handshake with the
+//! shared secret still runs inside TLS. Its proofs are bound to the TLS session, so a man in the middle cannot relay them.
 
 mod channel;
 mod reason;
@@ -28,7 +26,7 @@ use std::sync::Arc;
 
 /// Names this protocol in the TLS handshake, so that a certificate is never used here by way of another service that takes it.
 const PROTOCOL: &[u8] = b"openlake-peer/1";
-/// Stands for a node's id in a name.
+/// The placeholder for a node's id in a name.
 const ID: &str = "{id}";
 
 /// What TLS between peers is made of. Texts are PEM.
@@ -36,16 +34,16 @@ const ID: &str = "{id}";
 pub struct TlsOptions {
     /// Without it links to nodes that have no TLS (yet, or any more) are made and taken without.
     pub required: bool,
-    /// The node's certificate, then those between it and the authority's.
+    /// The node's certificate, followed by any intermediate certificates.
     pub certificate: String,
     pub key: String,
-    /// Certificates of the authorities that issue certificates of nodes.
+    /// The certificates of the CAs that sign node certificates.
     pub ca: String,
     /// The name that a node's certificate must be for, with `{id}` for its id; none: its address.
     pub name: Option<String>,
 }
 
-/// What a node proves itself by, and whom it believes, ready for use. A cheap handle.
+/// A parsed mTLS configuration. Cheap to clone.
 #[derive(Clone)]
 pub struct PeerTls {
     inner: Arc<Inner>,
@@ -69,10 +67,10 @@ impl PeerTls {
         let own = chain[0].clone();
         let key = || private_key(&options.key);
         let mut roots = RootCertStore::empty();
-        for ca in certificates("authority's certificate", &options.ca)? {
+        for ca in certificates("CA certificate", &options.ca)? {
             roots
                 .add(ca)
-                .map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
+                .map_err(|error| format!("the CA certificate cannot be used: {error}"))?;
         }
         let roots = Arc::new(roots);
         let provider: Arc<CryptoProvider> = Arc::new(rustls::crypto::ring::default_provider());
@@ -80,7 +78,7 @@ impl PeerTls {
         let unusable = |error: rustls::Error| format!("the certificate cannot be used with this key: {error}");
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone())
             .build()
-            .map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
+            .map_err(|error| format!("the CA certificate cannot be used: {error}"))?;
         let mut server = ServerConfig::builder_with_details(provider.clone(), wall.clone())
             .with_protocol_versions(&[&TLS13])
             .map_err(unusable)?
@@ -113,7 +111,7 @@ impl PeerTls {
                 wall,
             }),
         };
-        // A pattern that gives no name would refuse everybody, later.
+        // Reject an invalid name pattern now, instead of every peer later.
         this.name_of(u32::MAX, IpAddr::from([0, 0, 0, 0])).map(|_| this)
     }
 
@@ -122,7 +120,7 @@ impl PeerTls {
         self.inner.required
     }
 
-    /// Differs when certificate, key, authorities or name do.
+    /// A fingerprint of the certificate, key, CAs and name pattern.
     pub fn id(&self) -> [u8; 8] {
         self.inner.id
     }
@@ -133,13 +131,13 @@ impl PeerTls {
             None => Ok(ServerName::IpAddress(address.into())),
             Some(pattern) => {
                 let name = pattern.replace(ID, &node.to_string());
-                ServerName::try_from(name.clone()).map_err(|error| format!("no name for a certificate: {name:?}, {error}"))
+                ServerName::try_from(name.clone()).map_err(|error| format!("invalid certificate name {name:?}: {error}"))
             }
         }
     }
 }
 
-/// An error of a session, in words for those who run the cluster.
+/// Rewrites a TLS error for the cluster's administrator.
 pub fn explain(error: io::Error) -> io::Error {
     match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(of_tls) => io::Error::new(error.kind(), reason::of(of_tls)),

@@ -1,11 +1,11 @@
 //! The stored format of policies. This is its only decoder; `node/policy/statement.ts` is its only encoder.
 //!
 //! A record has one keyword and value per line: a header, then statements. The header belongs to whatever stores the record (a signer, a
-//! session token, a bucket setting). In the values of statements, `%25`, `%0A` and `%0D` stand for a percent sign, LF and CR.
+//! session token, a bucket setting). In the values of statements, `%25`, `%0A` and `%0D` encode a percent sign, LF and CR.
 //!
 //! ```text
 //! user alice                  header lines, up to the first statement
-//! bound ID ARN user bob       one of them: in the statements, `user bob` stands for this unique id
+//! bound ID ARN user bob       a header line: in the statements, `user bob` refers to this unique id
 //! allow                       or `deny`; begins a statement
 //! who *                       everyone, signed or not; or `root`, `user NAME`, `role NAME`
 //! who-not user bob            everyone but these
@@ -17,13 +17,14 @@
 //! is http://example.com/*     its values
 //! ```
 //!
-//! A statement without `who` applies to whoever has the policy. Any other line in a statement is an error, so a record that was appended to
-//! another one is refused and cannot change the last statement before it.
+//! A statement without `who` applies to the principal that the policy is attached to. Any other line in a statement is an error, so a
+//! record that was appended to another one is rejected and cannot change the last statement before it.
 
 use crate::canonical::canonical_resource;
 use crate::condition::Condition;
 use crate::pattern::Pattern;
 use crate::statement::{Policy, Statement, Terms, Who};
+use openlake_io::line_format::{split, unescape};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -62,7 +63,7 @@ impl<'t> Record<'t> {
         let mut ids = BTreeMap::new();
         for (index, whole) in text.split_inclusive('\n').enumerate() {
             let line = whole.strip_suffix('\n').unwrap_or(whole);
-            let (keyword, value) = line.split_once(' ').unwrap_or((line, ""));
+            let (keyword, value) = split(line);
             match (line, statements.last_mut()) {
                 ("allow" | "deny", _) => statements.push(Statement::new(line == "deny")),
                 (_, None) => {
@@ -72,7 +73,7 @@ impl<'t> Record<'t> {
                 }
                 (_, Some(statement)) => {
                     let line_number = index + 1;
-                    let added = add_line(statement, (keyword, &unescaped(value)), is_in_condition, &ids);
+                    let added = add_line(statement, keyword, &unescape(value), is_in_condition, &ids);
                     added.map_err(|expected| DecodeError { line_number, expected })?;
                 }
             }
@@ -96,10 +97,11 @@ fn binding<'t>(keyword: &str, value: &'t str) -> Option<(&'t str, &'t str)> {
     Some((rest.split_once(' ')?.1, id))
 }
 
-/// The error says what was expected.
+/// The error names what was expected.
 fn add_line(
     statement: &mut Statement,
-    (keyword, value): (&str, &str),
+    keyword: &str,
+    value: &str,
     is_in_condition: bool,
     ids: &BTreeMap<&str, &str>,
 ) -> Result<(), &'static str> {
@@ -142,12 +144,4 @@ fn decode_who(text: &str, ids: &BTreeMap<&str, &str>) -> Option<Who> {
         None if text == "root" => Some(Who::Root),
         _ => None,
     }
-}
-
-/// Decodes the value of a line that the control plane escaped.
-pub fn unescaped(value: &str) -> String {
-    if !value.contains('%') {
-        return value.to_owned();
-    }
-    value.replace("%0A", "\n").replace("%0D", "\r").replace("%25", "%")
 }

@@ -1,4 +1,4 @@
-//! Conditions of a statement: an operator, a key, and the values that it is compared with.
+//! The conditions of a statement. Each has an operator, a key, and the values to compare.
 
 use crate::canonical::ValueKind;
 use crate::network::Network;
@@ -88,7 +88,7 @@ const OPERATORS: [(&str, Comparison, bool); 26] = [
     ("DateGreaterThanEquals", Comparison::Date(GREATER.or_equal()), false),
 ];
 
-/// Of how many values of the request a condition speaks.
+/// How many of the request's values must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scope {
     /// The key has one value.

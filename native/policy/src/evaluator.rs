@@ -30,7 +30,7 @@ impl ResourcePolicies {
             policy: policy.policy,
         })
     }
-    /// Stands in for records that cannot be decoded, which may have denied anything.
+    /// Replaces records that cannot be decoded, because they may have denied anything.
     pub fn deny_all() -> ResourcePolicies {
         ResourcePolicies {
             policy: Policy::deny_all(),

@@ -15,7 +15,7 @@ pub(crate) struct Glob {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Segment {
-    /// `None` stands for `?`.
+    /// `None` represents `?`.
     characters: Vec<Option<char>>,
     /// The characters other than `?`.
     literal: String,

@@ -11,7 +11,7 @@
 //!         network.rs      ranges of IP addresses
 //!         pattern.rs      wildcards and policy variables
 //!           glob.rs         matches wildcards without backtracking
-//!           glimpse.rs      skips statements about other resources
+//!           prefix_key.rs   skips statements about other resources
 //!           request.rs      principal, action, resource and condition context
 //! ```
 
@@ -29,7 +29,7 @@ mod request;
 mod statement;
 
 pub use canonical::kms_key_name;
-pub use codec::{DecodeError, Record, unescaped};
+pub use codec::{DecodeError, Record};
 pub use evaluator::{Decision, Policies, PolicyKind, ROOT_ONLY_ACTIONS, ResourcePolicies};
 pub use network::Network;
 pub use request::{AccessRequest, ConditionContext, LEGACY_NAME, Principal};

@@ -25,7 +25,7 @@ impl Network {
         Some(Network { address, prefix_bits })
     }
 
-    /// Whether an address lies in the range. One of version 4 that came in the clothes of version 6 counts as what it is.
+    /// Whether an address is in the range. An IPv4-mapped IPv6 address counts as IPv4.
     pub fn has(self, address: IpAddr) -> bool {
         let (own, asked, width) = match (self.address, address.to_canonical()) {
             (IpAddr::V4(own), IpAddr::V4(asked)) => (u128::from(own.to_bits()), u128::from(asked.to_bits()), 32),

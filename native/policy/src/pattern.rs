@@ -1,4 +1,4 @@
-//! Texts with wildcards and variables, as IAM has them.
+//! IAM patterns with wildcards and policy variables.
 
 use crate::glob::Glob;
 use crate::prefix_key::PrefixFilter;
@@ -34,7 +34,7 @@ const MOST_SUBSTITUTED_CHARACTERS: usize = 2048;
 /// A text to compare with. Most patterns end with their first wildcard, and most texts differ before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
-    /// What stands in front of the first wildcard or variable.
+    /// The literal prefix before the first wildcard or variable.
     beginning: String,
     rest: Vec<Piece>,
     /// `rest`, unless it has variables.
@@ -135,7 +135,7 @@ fn compile(pieces: impl IntoIterator<Item = Piece>) -> Glob {
     glob
 }
 
-/// What stands between `${` and `}`. `${*}`, `${?}` and `${$}` are these characters themselves.
+/// Parses the text between `${` and `}`. `${*}`, `${?}` and `${$}` are literal characters.
 fn read_variable(text: &str) -> Piece {
     if let ("*" | "?" | "$", Some(character)) = (text, text.chars().next()) {
         return Piece::Character(character);
@@ -150,7 +150,7 @@ fn read_variable(text: &str) -> Piece {
     }
 }
 
-/// The name of a condition key as [`ConditionContext`] is asked for it. Behind a slash stands the key of a tag, whose case counts.
+/// Normalizes a condition key for lookup in [`ConditionContext`]. The tag key after a slash is case-sensitive.
 pub(crate) fn fold_key(key: &str) -> String {
     match key.split_once('/') {
         Some((name, tag)) => format!("{}/{tag}", name.to_ascii_lowercase()),
@@ -206,7 +206,7 @@ mod tests {
         assert!(Pattern::parse_plain("GRÖSSE").matches_ignoring_case("größe".replace('ß', "ss").as_str(), &Alice));
     }
 
-    /// The textbook's dynamic program: `reached[n]` says whether the pattern so far matches the first n characters.
+    /// The textbook dynamic program: `reached[n]` is true if the pattern so far matches the first n characters.
     fn matches_slowly(pattern: &str, text: &str) -> bool {
         let text: Vec<char> = text.chars().collect();
         let mut reached: Vec<bool> = (0..=text.len()).map(|length| length == 0).collect();

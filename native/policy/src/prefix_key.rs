@@ -1,6 +1,6 @@
-//! Tells most statements by a few bytes of the resource's name that they are not about it.
+//! A prefilter that skips most statements about other resources by comparing 16 bytes of the ARN.
 
-/// The names of all buckets and objects begin alike. What tells them apart stands behind.
+/// The prefix that all bucket and object ARNs share, which is skipped.
 const SHARED: usize = "arn:aws:s3:::".len();
 const BYTES: usize = 16;
 

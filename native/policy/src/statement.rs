@@ -123,9 +123,9 @@ impl Statement {
     fn is_for(&self, request: &AccessRequest<'_>) -> bool {
         let Some(who) = &self.who else { return true };
         let is_of_account = !matches!(request.principal, Principal::Anonymous);
-        let stands_for = |named: &Who| *named == Who::Root && is_of_account && self.denies && !who.all_but;
+        let represents = |named: &Who| *named == Who::Root && is_of_account && self.denies && !who.all_but;
         let caller = CallerNames::default();
-        who.hold(|named| named.is(request, &caller) || stands_for(named))
+        who.hold(|named| named.is(request, &caller) || represents(named))
     }
     fn applies_to(&self, request: &AccessRequest<'_>) -> bool {
         self.is_for(request)

@@ -26,7 +26,7 @@ fn evaluate(text: &str, principal: Principal<'_>, (action, resource): (&str, &st
 }
 
 #[test]
-fn an_explicit_deny_wins_wherever_it_stands() {
+fn an_explicit_deny_wins_in_any_position() {
     const ALLOW: &str = "allow\nwho *\naction s3:*\nresource arn:aws:s3:::b/*\n";
     const DENY: &str = "deny\nwho *\naction s3:getobject\nresource arn:aws:s3:::b/private/*\n";
     for text in [[ALLOW, DENY].concat(), [DENY, ALLOW].concat()] {
@@ -165,7 +165,7 @@ fn what_is_not_named_and_values_with_ends_of_lines() {
 
 #[test]
 fn settled_keys_neither_block_an_allow_nor_trigger_a_deny() {
-    /// Of a request that goes on with what another one began.
+    /// A request that continues what another one began.
     struct Later;
     impl ConditionContext for Later {
         fn values(&self, _key: &str) -> Vec<String> {
@@ -251,7 +251,7 @@ fn conditions() {
         ),
         ("if ArnLike aws:PrincipalArn\nis arn:aws:iam::*:user/*/bob", true),
         ("if ArnEquals aws:PrincipalArn\nis arn:*:iam::123:*", true),
-        // What `*` stands for ends at the next colon.
+        // `*` does not match past the next colon.
         ("if ArnLike aws:PrincipalArn\nis arn:aws:iam::*:role/bob", false),
         ("if StringLike aws:PrincipalArn\nis arn:aws:iam::*:role/bob", true),
         ("if ArnNotLike aws:PrincipalArn\nis arn:aws:iam::*:role/bob", true),

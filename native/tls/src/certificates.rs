@@ -1,4 +1,4 @@
-//! Reads certificates and keys from texts. An error names what cannot be used.
+//! Parses PEM certificates and keys. An error names the unusable part.
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -8,7 +8,7 @@ pub fn certificates(what: &str, pem: &str) -> Result<Vec<CertificateDer<'static>
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     match read {
         Ok(chain) if !chain.is_empty() => Ok(chain),
-        Ok(_) => Err(format!("the {what} is missing: the text holds no CERTIFICATE in PEM")),
+        Ok(_) => Err(format!("the {what} is missing: the PEM text contains no CERTIFICATE block")),
         Err(error) => Err(format!("the {what} cannot be read: {error}")),
     }
 }

@@ -1,6 +1,6 @@
-//! TLS over the sockets of this project: sessions, certificates as texts, and the time by which these are judged.
+//! TLS over `openlake_io` sockets: sessions, PEM parsing, and the clock for certificate validation.
 //!
-//! Links between nodes and the S3 port both use it. Who shows which certificate, and whom it believes, is up to them.
+//! Peer links and the S3 port both use it. Each configures its own certificates and trusted CAs.
 
 #![forbid(unsafe_code)]
 
@@ -14,8 +14,8 @@ pub use wall::Wall;
 
 /// For `max_fragment_size` of a configuration: a bit less than the 16 KiB that a record may have.
 ///
-/// Bodies lie in memory aligned to 4 KiB, and so do the buffers into which rustls copies each record before it is encrypted. Where both begin
-/// at almost the same place of a page, processors copy at a quarter of their speed. With this length they drift apart, and encrypting takes
-/// half the time.
+/// Bodies are aligned to 4 KiB, and so are the buffers into which rustls copies each record before encrypting it. If both start at nearly
+/// the same page offset (4K aliasing), the CPU copies at a quarter of its speed. This length makes the offsets drift apart, which halves
+/// the encryption time.
 pub const RECORD_BYTES: usize = 5 + RECORD_PLAIN_BYTES;
 const RECORD_PLAIN_BYTES: usize = (16 << 10) - 64;

@@ -1,8 +1,7 @@
-//! One TLS session: bytes of a socket in, plain bytes out, and back.
+//! One TLS session over a socket.
 //!
-//! Received bytes are handed to rustls a few KiB at a time, and what they decrypt to goes straight to whoever receives: apart from one
-//! receive's worth of ciphertext, a session holds a record or two. What is sent is encrypted a segment at a time, so that a long send
-//! never has more than one segment in memory twice.
+//! Received bytes are passed to rustls a few KiB at a time and decrypted directly into the caller's buffer, so a session holds one receive
+//! of ciphertext and at most two records. Sends are encrypted segment by segment, so at most one segment is in memory twice.
 
 use bytes::{Buf, Bytes};
 use openlake_io::{AlignedBuffer, Socket};
@@ -29,7 +28,7 @@ pub struct Room {
 /// Why there is no session.
 #[derive(Debug)]
 pub enum NoSession {
-    /// The other side does not speak TLS; what it said instead.
+    /// The peer does not use TLS. Holds the bytes that it sent instead.
     NotSpoken(Bytes),
     /// Where TLS itself failed, the error holds a [`rustls::Error`].
     Failed(io::Error),
@@ -44,7 +43,7 @@ pub struct Progress {
     pub is_stalled: bool,
 }
 
-/// A session that is open both ways. One receive and one send may be under way at a time.
+/// An established session. One receive and one send may be in flight at a time.
 pub struct Session {
     connection: RefCell<Connection>,
     room: Room,
@@ -69,14 +68,14 @@ impl Session {
             if ciphertext.is_empty() {
                 let received = receive(socket, room.quiet_bytes).await;
                 if std::mem::take(&mut is_first) {
-                    let said = received.as_ref().map(Bytes::clone).unwrap_or_default();
-                    if said.first().is_none_or(|first| ![ALERT, HANDSHAKE].contains(first)) {
-                        return Err(NoSession::NotSpoken(said));
+                    let plaintext = received.as_ref().map(Bytes::clone).unwrap_or_default();
+                    if plaintext.first().is_none_or(|first| ![ALERT, HANDSHAKE].contains(first)) {
+                        return Err(NoSession::NotSpoken(plaintext));
                     }
                 }
                 ciphertext = received.map_err(broken)?;
                 if ciphertext.is_empty() {
-                    let text = "the other side closed the connection during the TLS handshake";
+                    let text = "the peer closed the connection during the TLS handshake";
                     return Err(NoSession::Failed(io::Error::new(io::ErrorKind::UnexpectedEof, text)));
                 }
             }
@@ -103,10 +102,7 @@ impl Session {
     /// As [`Socket::receive`], of plain bytes. Dropping the future loses none.
     pub async fn receive(&self, socket: &Socket, mut buffer: AlignedBuffer) -> io::Result<(AlignedBuffer, usize)> {
         if buffer.len() == buffer.capacity() {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                "a receive needs room, but the buffer is full",
-            ));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the receive buffer is full"));
         }
         loop {
             let (count, is_over) = self.decrypt(&mut buffer)?;
@@ -125,7 +121,7 @@ impl Session {
         }
     }
 
-    /// Appends what can be decrypted and fits; also says whether the other side has ended the stream.
+    /// Appends as much plaintext as is available and fits, and reports whether the peer has ended the stream.
     fn decrypt(&self, buffer: &mut AlignedBuffer) -> io::Result<(usize, bool)> {
         let (mut connection, mut ciphertext) = (self.connection.borrow_mut(), self.ciphertext.borrow_mut());
         let start = buffer.len();
@@ -181,7 +177,7 @@ impl Session {
         self.unsent.borrow().is_empty()
     }
 
-    /// Tells the other side that nothing more comes, so that it can tell an end from a broken connection.
+    /// Sends `close_notify`, so that the peer can distinguish the end of the stream from a broken connection.
     pub async fn end_send(&self, socket: &Socket) -> io::Result<()> {
         let end = {
             let mut connection = self.connection.borrow_mut();
@@ -267,7 +263,7 @@ async fn receive(socket: &Socket, room: usize) -> io::Result<Bytes> {
 }
 
 fn broken(error: io::Error) -> NoSession {
-    let text = format!("connection broke during the TLS handshake: {error}");
+    let text = format!("connection lost during the TLS handshake: {error}");
     NoSession::Failed(io::Error::new(error.kind(), text))
 }
 

@@ -1,4 +1,4 @@
-//! The time by which certificates are judged: that of the runtime, so that a simulated node judges by its simulated clock.
+//! The clock for certificate validation. It is the runtime's, so that a simulated node uses its simulated time.
 
 use rustls::pki_types::UnixTime;
 use rustls::time_provider::TimeProvider;

@@ -90,8 +90,9 @@ test('no request fits two operations, so their order does not matter', () => {
 });
 
 test('the data plane passes on every parameter that a read knows', () => {
-  const source = readFileSync(new URL('../../../native/http/src/request/parameters.rs', import.meta.url), 'utf8');
-  const [kept = ''] = source.split('#[cfg(test)]');
+  const kept = ['request/parameters.rs', 'message/sub_resources.rs']
+    .map((file) => readFileSync(new URL(`../../../native/http/src/${file}`, import.meta.url), 'utf8').split('#[cfg(test)]')[0])
+    .join('');
   const all: readonly Operation[] = operations;
   const reads = all.filter(({ method }) => method === 'GET' || method === 'HEAD');
   const names = reads.flatMap(({ selector, parameters }) => [...(selector === undefined ? [] : [selector.name]), ...parameters]);

@@ -1,14 +1,14 @@
-//! Which windows serve again, and which never do.
+//! Which regions are reused, and which are not.
 
 use super::*;
 use crate::library::FabricError;
 use crate::wire::Wire;
 
-/// Windows whose bytes a test holds as long as it likes.
+/// Regions whose bytes a test can hold indefinitely.
 #[derive(Default)]
 struct Source {
     held: Rc<Cell<bool>>,
-    /// Windows opened so far, and those that are open.
+    /// The number of regions opened so far, and of those still open.
     opened: Cell<u64>,
     open: Rc<Cell<u64>>,
     seconds: Cell<u64>,
@@ -70,7 +70,7 @@ fn key(region: &PooledRegion) -> u64 {
 }
 
 #[test]
-fn a_region_serves_again_when_its_writer_is_done_and_nobody_reads_it() {
+fn a_region_is_reused_when_its_writer_is_done_and_it_has_no_readers() {
     let (source, pool) = pool(1 << 20);
     let region = pool.take(100_000).expect("a window");
     assert_eq!((key(&region), region.remote().length), (1, 128 << 10));

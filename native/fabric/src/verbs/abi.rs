@@ -1,9 +1,9 @@
-//! Structures of libibverbs' binary interface, as its header declares them for processors of 64 bits. It is fixed since 2006. Calls that move
-//! data are functions of the card's driver, which every open card has a table of.
+//! The structures of libibverbs' 64-bit ABI, which has been stable since 2006. Data path calls go through the driver's function table in
+//! each open context.
 
 use std::ffi::{c_int, c_void};
 
-/// A card that was found. Only the library looks into it, as with all structures without fields here.
+/// A discovered NIC. It is opaque, like all structures without fields here.
 #[repr(C)]
 pub(crate) struct Device {
     opaque: [u8; 0],
@@ -19,7 +19,7 @@ type Notify = unsafe extern "C" fn(*mut CompletionQueue, c_int) -> c_int;
 type PostSend = unsafe extern "C" fn(*mut QueuePair, *mut SendRequest, *mut *mut SendRequest) -> c_int;
 type PostReceive = unsafe extern "C" fn(*mut QueuePair, *mut ReceiveRequest, *mut *mut ReceiveRequest) -> c_int;
 
-/// An open card.
+/// An open NIC.
 #[repr(C)]
 pub(crate) struct Context {
     device: *mut Device,

@@ -1,11 +1,11 @@
-//! Threads for what may take long. Registering memory takes a millisecond for a few MiB, and connecting waits for the network to say where the
-//! peer is. A core has other things to do meanwhile.
+//! Runs blocking calls on separate threads. Registering a few MiB takes a millisecond, and connecting waits for address resolution; neither
+//! may block a data core.
 
 use crate::library::FabricError;
 use futures_channel::oneshot;
 use openlake_io::spawn_thread;
 
-/// The result of `work`, which runs on a thread of its own. Whoever does not wait for it drops it there.
+/// Runs `work` on its own thread. If the future is dropped, the result is dropped on that thread.
 pub(crate) async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, FabricError> {
     let (done, result) = oneshot::channel();
     spawn_thread("rdma", move || drop(done.send(work()))).map_err(|error| FabricError(error.to_string()))?;

@@ -1,4 +1,4 @@
-//! A queue pair on a core's event loop.
+//! Drives a queue pair from a core's event loop.
 
 use crate::library::FabricError;
 use crate::queue_pair::{Arrival, Connecting, Connection, PairAddress, PairMemory, QueuePair};
@@ -54,7 +54,7 @@ impl QueuePair for WaitingPair {
 }
 
 struct ConnectedPair {
-    /// Writes use its slots in turn, and complete in their order.
+    /// Writes use its slots round-robin and complete in order.
     parts: DroppedAside<Parts>,
     watch: Watch,
     next_slot: usize,
@@ -79,7 +79,7 @@ impl ConnectedPair {
         }
     }
 
-    /// Waits until no more writes than this are under way.
+    /// Waits until at most `in_flight` writes are outstanding.
     async fn until(&mut self, in_flight: usize) -> Result<(), FabricError> {
         while self.in_flight > in_flight {
             self.completion().await?;

@@ -1,4 +1,4 @@
-//! The loaded library.
+//! Loads libibverbs at run time.
 
 use crate::library::{FabricError, SharedLibrary};
 use crate::verbs::abi::{
@@ -16,7 +16,7 @@ macro_rules! functions {
         }
 
         impl Library {
-            /// Loads the library, or says why that is impossible.
+            /// Loads libibverbs.
             pub(crate) fn load() -> Result<Library, FabricError> {
                 let file = SharedLibrary::load(&[c"libibverbs.so.1"])?;
                 // SAFETY: each function has the type that the library's header declares for it.

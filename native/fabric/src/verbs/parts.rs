@@ -1,4 +1,4 @@
-//! The objects of one queue pair, and the memory that it writes from or that its peer writes into.
+//! The verbs objects of one queue pair, and its registered memory.
 
 use crate::library::FabricError;
 use crate::queue_pair::{Direction, PairAddress, PairMemory, PairRequest};
@@ -15,13 +15,13 @@ use std::ptr::null_mut;
 
 /// What one write moves. A network of 400 Gb/s takes 5 us for it.
 pub(crate) const SLOT_BYTES: usize = 256 << 10;
-/// Writes under way: enough for a network that answers within 20 us.
+/// The number of writes in flight, enough for a round-trip time of 20 us.
 const SLOTS: usize = 4;
 
-/// Packets are sent again so often before the connection counts as broken. Each wait is 67 ms. 7 would be for ever on soft RoCE.
+/// The number of retransmissions before the connection fails, 67 ms apart. On soft RoCE, 7 means unlimited.
 const RETRIES: u8 = 6;
 const TIMEOUT: u8 = 14;
-/// For a peer that expects no write yet: again and again. Whoever waits for it has a limit of its own.
+/// Unlimited retries while the peer has posted no receive. The caller applies its own timeout.
 const RETRIES_UNTIL_READY: u8 = 7;
 /// The peer is to try again after 0.64 ms.
 const UNREADY_PAUSE: u8 = 12;
@@ -59,7 +59,7 @@ pub(crate) struct Parts {
     staging: Option<Staging>,
 }
 
-// SAFETY: the library may be called from any thread, and nobody else has these pointers.
+// SAFETY: the library may be called from any thread, and these pointers are not shared.
 unsafe impl Send for Parts {}
 
 /// The error of a call that returned a number.
@@ -111,20 +111,19 @@ impl Parts {
             Direction::ToPeer => (0, 0),
             Direction::FromPeer => (abi::LOCAL_WRITE, abi::REMOTE_WRITE),
         };
-        // SAFETY: every call gets objects that were made before and are still there. The memory stays until the region is withdrawn, and nobody
-        // looks at it before.
+        // SAFETY: every call receives live objects. The memory stays allocated, and is not read, until the region is deregistered.
         unsafe {
             self.domain = made("allocating a protection domain", (library.allocate_domain)(context))?;
             let region = (library.register_memory)(self.domain, memory.as_mut_ptr().cast(), memory.len(), local | remote);
             self.region = made("registering memory", region)?;
-            self.channel = made("making a completion channel", (library.create_channel)(context))?;
+            self.channel = made("creating a completion channel", (library.create_channel)(context))?;
             // Events are looked for until there is none.
             check(
                 "setting up the channel",
                 libc::fcntl((*self.channel).descriptor, libc::F_SETFL, libc::O_NONBLOCK),
             )?;
             let queue = (library.create_queue)(context, SLOTS as c_int + 1, null_mut(), self.channel, 0);
-            self.queue = made("making a completion queue", queue)?;
+            self.queue = made("creating a completion queue", queue)?;
             let mut wishes = NewQueuePair {
                 context: null_mut(),
                 send_queue: self.queue,
@@ -140,7 +139,7 @@ impl Parts {
                 kind: abi::RELIABLE_CONNECTION,
                 completes_all: 0,
             };
-            self.pair = made("making a queue pair", (library.create_pair)(self.domain, &raw mut wishes))?;
+            self.pair = made("creating a queue pair", (library.create_pair)(self.domain, &raw mut wishes))?;
         }
         let attributes = PairAttributes {
             state: abi::STATE_INIT,
@@ -165,7 +164,7 @@ impl Parts {
         check(action, code)
     }
 
-    /// Lets the peer's next write with a mark complete. Its bytes go where the peer says, so this names no memory.
+    /// Posts a receive for the peer's next write with a mark. The peer specifies the destination, so the receive has no buffer.
     fn expect_write(&self) -> Result<(), FabricError> {
         let mut request = ReceiveRequest {
             id: 0,
@@ -176,10 +175,10 @@ impl Parts {
         let mut refused = null_mut();
         // SAFETY: the queue pair is there, and the request is copied by the call.
         let code = unsafe { ((*self.port.nic.context).post_receive)(self.pair, &raw mut request, &raw mut refused) };
-        check("expecting a write", code)
+        check("posting a receive request", code)
     }
 
-    /// Connects it to the peer's. This may wait for the network to say where the peer is.
+    /// Connects it to the peer's queue pair. This may block on address resolution.
     pub(crate) fn connect(&self, first_packet: u32, peer: &PairAddress) -> Result<(), FabricError> {
         let attributes = PairAttributes {
             state: abi::STATE_READY_TO_RECEIVE,
@@ -200,7 +199,7 @@ impl Parts {
             ..PairAttributes::default()
         };
         let which = abi::SET_ROUTE | abi::SET_MTU | abi::SET_PEER | abi::SET_RECEIVE_PACKET | abi::SET_PEER_READS | abi::SET_UNREADY_PAUSE;
-        self.change("finding the way to the client's queue pair", attributes, which)?;
+        self.change("resolving the route to the client's queue pair", attributes, which)?;
         let attributes = PairAttributes {
             state: abi::STATE_READY_TO_SEND,
             send_packet: first_packet,
@@ -236,13 +235,13 @@ impl Parts {
         }
     }
 
-    /// Writes under way that its memory has room for.
+    /// The number of writes in flight that its memory can hold.
     pub(crate) fn slots(&self) -> usize {
         let bytes = self.staging.as_ref().map_or(0, |staging| staging.bytes.len());
         bytes.div_ceil(SLOT_BYTES).max(1)
     }
 
-    /// Begins to write a piece of up to [`SLOT_BYTES`] into the peer's memory. No earlier write of the slot may be under way.
+    /// Starts writing up to [`SLOT_BYTES`] into the peer's memory. The slot must have no write in flight.
     pub(crate) fn write(&mut self, slot: usize, piece: &[u8], to: PairMemory, mark: Option<u32>) -> Result<(), FabricError> {
         let start = slot * SLOT_BYTES;
         let room = self
@@ -250,7 +249,7 @@ impl Parts {
             .as_mut()
             .and_then(|staging| staging.bytes.get_mut(start..start + piece.len()));
         let Some(room) = room else {
-            return Err(FabricError("more is written than was announced".to_owned()));
+            return Err(FabricError("the write exceeds the announced size".to_owned()));
         };
         room.copy_from_slice(piece);
         // SAFETY: all objects are there. The request is copied by the call; the slot stays as it is until the write completes or the queue pair
@@ -291,19 +290,21 @@ impl Parts {
                 // SAFETY: every status has a text, which is never freed.
                 let text = unsafe { CStr::from_ptr((self.port.nic.library.status_text)(status)) };
                 Err(FabricError(format!(
-                    "{}; packets here have up to {} bytes",
+                    "{}; the local MTU is {} bytes",
                     text.to_string_lossy(),
                     128 << self.port.mtu
                 )))
             }
-            _ => Err(FabricError("the completion queue can't be read".to_owned())),
+            _ => Err(FabricError("cannot read the completion queue".to_owned())),
         }
     }
 
     /// Asks for an event with the next completion. One that came before has none.
     pub(crate) fn ask_for_event(&self) -> Result<(), FabricError> {
         // SAFETY: the queue is there.
-        check("asking for an event", unsafe { ((*self.port.nic.context).notify)(self.queue, 0) })
+        check("requesting a completion event", unsafe {
+            ((*self.port.nic.context).notify)(self.queue, 0)
+        })
     }
 
     /// Takes all events.
@@ -332,7 +333,7 @@ impl Parts {
 
     fn close(&mut self) -> Result<(), FabricError> {
         let library = self.port.nic.library.clone();
-        // SAFETY: each object is closed once, after all that use it: when the queue pair is gone, the card uses no memory any more.
+        // SAFETY: each object is closed once, after its users. Once the queue pair is destroyed, the NIC no longer accesses the memory.
         let is_unreachable = unsafe {
             let has_no_pair = end(&mut self.pair, library.destroy_pair);
             end(&mut self.queue, library.destroy_queue);
@@ -346,7 +347,7 @@ impl Parts {
         }
         // The client may still write there. So the memory is used for nothing else, and stays taken for good.
         std::mem::forget(self.staging.take());
-        Err(FabricError("the card did not close the queue pair".to_owned()))
+        Err(FabricError("the NIC did not destroy the queue pair".to_owned()))
     }
 }
 

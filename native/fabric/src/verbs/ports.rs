@@ -1,4 +1,4 @@
-//! Which port of which card leads to a peer.
+//! Selects the NIC and port that reach a peer.
 
 use crate::library::FabricError;
 use crate::queue_pair::Gid;
@@ -7,24 +7,24 @@ use crate::verbs::library::Library;
 use std::ffi::{CStr, c_char, c_int};
 use std::sync::Arc;
 
-/// Addresses that a card may have: one for each address of its interfaces, twice.
+/// The maximum number of GIDs of a NIC, which has two for each address of its interfaces.
 const GIDS: usize = 1024;
 
-/// An open card.
+/// An open NIC.
 pub(crate) struct Nic {
     pub(crate) library: Arc<Library>,
     pub(crate) context: *mut Context,
     name: String,
 }
 
-// SAFETY: the library may be called from any thread, also for the same card.
+// SAFETY: the library may be called from any thread, also for the same NIC.
 unsafe impl Send for Nic {}
 // SAFETY: as above.
 unsafe impl Sync for Nic {}
 
 impl Drop for Nic {
     fn drop(&mut self) {
-        // SAFETY: whatever was made with the card keeps it alive, so nothing of that is left.
+        // SAFETY: every object created on the NIC keeps it alive, so none remains.
         unsafe { (self.library.close_device)(self.context) };
     }
 }
@@ -41,16 +41,16 @@ pub(crate) struct Port {
     pub(crate) mtu: c_int,
 }
 
-/// Opens all cards of this machine.
+/// Opens all NICs of this host.
 pub(crate) fn open_nics(library: &Arc<Library>) -> Result<Vec<Arc<Nic>>, FabricError> {
     let mut count: c_int = 0;
     let mut nics = Vec::new();
-    // SAFETY: the library returns as many devices as it says, which live until the list is freed.
+    // SAFETY: the library returns `count` devices, which live until the list is freed.
     unsafe {
         let list = (library.list_devices)(&raw mut count);
         if list.is_null() {
             return Err(FabricError(format!(
-                "this machine shows no RDMA device: {}",
+                "this host has no RDMA device: {}",
                 std::io::Error::last_os_error()
             )));
         }
@@ -67,8 +67,8 @@ pub(crate) fn open_nics(library: &Arc<Library>) -> Result<Vec<Arc<Nic>>, FabricE
         (library.free_devices)(list);
     }
     match (count, nics.is_empty()) {
-        (0, _) => Err(FabricError("this machine shows no RDMA device".to_owned())),
-        (_, true) => Err(FabricError("this process can open none of the RDMA devices".to_owned())),
+        (0, _) => Err(FabricError("this host has no RDMA device".to_owned())),
+        (_, true) => Err(FabricError("this process cannot open any RDMA device".to_owned())),
         _ => Ok(nics),
     }
 }
@@ -99,14 +99,14 @@ fn common_bits(one: &Gid, other: &Gid) -> u32 {
     (u128::from_be_bytes(*one) ^ u128::from_be_bytes(*other)).leading_zeros()
 }
 
-/// The ports of a card that can be used, with all their addresses.
+/// The usable ports of a NIC, with all their addresses.
 fn ports(nic: &Arc<Nic>, allowed: &[String]) -> Vec<Port> {
     let mut entries = vec![GidEntry::default(); GIDS];
-    // SAFETY: the card is open, and there is room for so many entries of this size.
+    // SAFETY: the NIC is open, and the buffer has room for this many entries of this size.
     let count = unsafe { (nic.library.query_gids)(nic.context, entries.as_mut_ptr(), GIDS, 0, size_of::<GidEntry>()) };
     entries.truncate(usize::try_from(count).unwrap_or_default());
     let is_named = |entry: &GidEntry| interface(entry.interface).is_some_and(|name| allowed.contains(&name));
-    // Whoever names an interface means none of the others over the same card, although the card's own name is added to it.
+    // Allowing an interface does not allow the NIC's other interfaces, although the NIC's name is added to the list.
     let names_interface = entries.iter().any(is_named);
     let usable = |entry: GidEntry| {
         let number = u8::try_from(entry.port).ok()?;
@@ -115,7 +115,7 @@ fn ports(nic: &Arc<Nic>, allowed: &[String]) -> Vec<Port> {
             false => allowed.is_empty() || allowed.contains(&nic.name),
         };
         let mut port = PortAttributes::default();
-        // SAFETY: the card is open, and the attributes have room for those of every release.
+        // SAFETY: the NIC is open, and the attributes have room for those of every release.
         let code = unsafe { (nic.library.query_port)(nic.context, number, &raw mut port) };
         let is_ethernet = port.link == abi::LINK_ETHERNET;
         // Link-local addresses lead nowhere on Ethernet without a zone; on InfiniBand all are of that kind.

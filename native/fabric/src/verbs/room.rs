@@ -1,10 +1,10 @@
-//! How many queue pairs there may be, and how much memory they may have: all together, and those of one user.
+//! Limits the number and the memory of queue pairs, in total and per user.
 
 use crate::queue_pair::NoQueuePair;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Cards slow down when they have more connections than fit into their cache, which are some hundreds.
+/// A NIC slows down when its connections exceed its cache, which holds a few hundred.
 const PAIRS: usize = 1024;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Room {
         })
     }
 
-    /// Takes the place of one queue pair with so much memory.
+    /// Reserves one queue pair with `bytes` of memory.
     pub(crate) fn take(self: &Arc<Room>, user: &str, bytes: u64) -> Result<Share, NoQueuePair> {
         if bytes > self.limit_of_user.bytes {
             return Err(NoQueuePair::TooLarge(self.limit_of_user.bytes));

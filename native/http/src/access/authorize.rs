@@ -4,7 +4,7 @@ use crate::access::context::Dependencies;
 use crate::access::evaluate::Evaluator;
 use crate::access::initiator::is_initiators;
 use crate::access::needs::{Need, Scope, is_batch_delete, is_iam_query, needs_of};
-use crate::access::refusal::{denied, lacks, refuse_strangers, refuse_what_only_owners_do};
+use crate::access::refusal::{denied, lacks, refuse_anonymous, refuse_owner_only};
 use crate::errors::{Failure, code};
 use crate::objects::Objects;
 use crate::request::Request;
@@ -20,7 +20,7 @@ use openlake_policy::{Decision, Verdict};
 /// Checks that the caller has every permission that the request's operation needs.
 pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<(), Failure> {
     if request.caller.is_anonymous() {
-        refuse_strangers(request)?;
+        refuse_anonymous(request)?;
     }
     let policies = match &request.address.bucket {
         None => None,
@@ -59,7 +59,7 @@ pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Requ
         Box::pin(require(state, evaluator, &need)).await?;
     }
     if request.caller.is_anonymous() {
-        refuse_what_only_owners_do(request, &needs)?;
+        refuse_owner_only(request, &needs)?;
     }
     authorization.is_provisional = is_provisional;
     request.authorization.get_or_init(|| authorization);
@@ -120,7 +120,7 @@ async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, nee
     }
 }
 
-/// The version that a permission is about. The inner error says that there is none; the outer one that the store could not tell.
+/// The version that a permission applies to. The inner error means that there is none; the outer one that the lookup failed.
 pub(crate) async fn head<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
@@ -153,7 +153,7 @@ pub(crate) async fn authorize_for_control<O: Objects>(
     if let Caller::Signer(signer) = &request.caller
         && !signer.who.is_unchanged(&state.signers, &state.objects).await?
     {
-        let reason = "the key or the rights of its user changed meanwhile";
+        let reason = "the access key or its user's permissions changed during the request";
         return Err(StoreError::Unavailable(reason.to_owned()).into());
     }
     if let Some(bucket) = request.address.bucket.as_ref().filter(|_| !request.caller.is_owner()) {
@@ -176,7 +176,7 @@ pub(crate) async fn hide_missing_key<O: Objects>(state: &ServerState<O>, request
     let (Some(bucket), Some(key), Some(authorization)) = (element("BucketName"), element("Key"), request.authorization.get()) else {
         return denied(&request.caller);
     };
-    let need = Need::read("s3:GetObject", (bucket, key.into()), None).to_list();
+    let need = Need::read("s3:GetObject", bucket, key.into(), None).to_list();
     match Box::pin(require(state, Evaluator::new(request, authorization), &need)).await {
         Ok(_) => failure,
         Err(denial) => denial,

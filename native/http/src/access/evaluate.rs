@@ -30,30 +30,31 @@ impl<'q, 'r> Evaluator<'q, 'r> {
     /// The decision, and which inputs it depends on. `object`: the metadata of the stored version, if it was read.
     pub(crate) fn evaluate(&self, need: &Need<'_>, object: Option<&Metadata>) -> (Decision, Dependencies) {
         let context = RequestContext::new(self.request, self.authorization, &need.scope, object);
-        let decision = self.ask((need.action, need.resource().as_str()), &context, Policies::evaluate);
+        let decision = self.ask(need.action, need.resource().as_str(), &context, Policies::evaluate);
         (decision, context.dependencies.get())
     }
     /// Whether the caller has no session policy, or one that allows this.
     pub(crate) fn is_within_session(&self, need: &Need<'_>) -> bool {
         let context = RequestContext::new(self.request, self.authorization, &need.scope, None);
-        self.ask((need.action, need.resource().as_str()), &context, |policies, request| {
+        self.ask(need.action, need.resource().as_str(), &context, |policies, request| {
             policies.session.is_none_or(|policy| policy.evaluate(request) == Verdict::Allow)
         })
     }
     /// The decision for a resource of another service, to which no bucket policy applies.
     pub(crate) fn evaluate_outside_s3(&self, action: &str, resource: &str) -> Decision {
         let context = RequestContext::new(self.request, self.authorization, &Scope::Caller, None);
-        Evaluator { bucket: None, ..*self }.ask((action, resource), &context, Policies::evaluate)
+        Evaluator { bucket: None, ..*self }.ask(action, resource, &context, Policies::evaluate)
     }
     /// Whether any statement with this effect names the caller and the action.
     pub(crate) fn is_mentioned(&self, effect: Verdict, action: &str) -> bool {
         let context = RequestContext::new(self.request, self.authorization, &Scope::Caller, None);
-        self.ask((action, ""), &context, |policies, request| policies.mention(effect, request))
+        self.ask(action, "", &context, |policies, request| policies.mention(effect, request))
     }
 
     fn ask<T>(
         &self,
-        (action, resource): (&str, &str),
+        action: &str,
+        resource: &str,
         context: &RequestContext<'_, '_>,
         ask: impl FnOnce(&Policies<'q>, &AccessRequest<'_>) -> T,
     ) -> T {

@@ -1,4 +1,4 @@
-//! Finds whose key a request is signed with, and tells which ones are in use.
+//! Looks up the identity behind an access key, and reports which keys are in use.
 
 use crate::KeyUse;
 use crate::auth::credential::{access_key_in_header, access_key_in_query, scope_in_header};
@@ -33,7 +33,7 @@ pub(crate) async fn identify<O: Objects>(state: &ServerState<O>, settings: &Sett
     }
 }
 
-/// Notes that a key or a role is in use. A user's temporary keys do not count as his key.
+/// Records the use of a key or a role. A user's temporary credentials do not count as a use of their access key.
 pub(crate) fn note_use<O>(state: &ServerState<O>, settings: &Settings, head: &Head<'_>, caller: &Caller, at_seconds: u64) {
     let Caller::Signer(signer) = caller else { return };
     if signer.session.is_some() && matches!(signer.who.principal(), Principal::User(_)) {
@@ -68,13 +68,13 @@ pub(crate) async fn of_key<O: Objects>(
         }
     };
     let record = match &session {
-        Some(session) if session.record == OF_OWNER => return Ok(KeyHolder::OwnerForNow(session.clone())),
+        Some(session) if session.record == OF_OWNER => return Ok(KeyHolder::OwnerSession(session.clone())),
         Some(session) => [session.record.as_str(), ""],
         None => ["key.", access_key],
     };
     let who = state.signers.of(&state.objects, record).await?;
     let taken = session.as_ref().and_then(|session| session.id.as_ref());
-    // A role may be deleted and made anew. Sessions of the old one are none of the new one's.
+    // If a role is deleted and recreated, the old role's sessions must not become valid again.
     let is_same = |who: &KnownSigner| taken.is_none_or(|taken| who.id.as_ref().is_none_or(|id| id == taken));
     let Some(who) = who.filter(|who| is_same(who)) else {
         return Ok(KeyHolder::Owner);
@@ -85,7 +85,7 @@ pub(crate) async fn of_key<O: Objects>(
     }
 }
 
-/// Not `ExpiredToken`: SDKs take that for a reason to renew temporary keys and try again.
+/// Not `ExpiredToken`, which makes SDKs refresh their temporary credentials and retry.
 fn expired(access_key: &str, until_seconds: u64) -> Failure {
     Failure::plain(code::InvalidAccessKeyId)
         .with_element("AWSAccessKeyId", access_key.to_owned())

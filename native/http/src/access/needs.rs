@@ -1,8 +1,9 @@
-//! The permissions that a request needs, after AWS's "Actions, resources, and condition keys for Amazon S3".
+//! The permissions that a request requires, following AWS's "Actions, resources, and condition keys for Amazon S3".
 
 use crate::auth::credential::asks_by_url;
 use crate::message::fields::Fields;
 use crate::message::short_text::ShortText;
+use crate::message::sub_resources::SUB_RESOURCES;
 use crate::request::conditions::is_star;
 use crate::request::copy_source::CopySource;
 use crate::request::route::Operation;
@@ -21,7 +22,7 @@ pub(crate) struct Need<'r> {
     pub scope: Scope<'r>,
 }
 
-/// Which condition keys a permission has, besides those of the caller. A permission that stands for another request has the keys of that one.
+/// The condition keys of a permission, in addition to the caller's. A permission that represents another request has that request's keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope<'r> {
     /// No others.
@@ -53,9 +54,9 @@ impl<'r> Need<'r> {
     /// On the source of a copy: the first action for its current version, the second for one that is named.
     pub(crate) fn on_source(source: &'r CopySource, [current, named]: [&'static str; 2]) -> Need<'r> {
         let action = if source.version.is_some() { named } else { current };
-        Need::read(action, (&source.bucket, String::from_utf8_lossy(&source.key)), source.version)
+        Need::read(action, &source.bucket, String::from_utf8_lossy(&source.key), source.version)
     }
-    pub(crate) fn read(action: &'static str, (bucket, key): (&'r str, Cow<'r, str>), version: Option<VersionId>) -> Need<'r> {
+    pub(crate) fn read(action: &'static str, bucket: &'r str, key: Cow<'r, str>, version: Option<VersionId>) -> Need<'r> {
         Need {
             action,
             bucket,
@@ -78,122 +79,6 @@ impl<'r> Need<'r> {
         ShortText::joined(&["arn:aws:s3:::", self.bucket, slash, self.key.as_deref().unwrap_or_default()])
     }
 }
-
-/// What a query parameter selects, and the actions that read, write and remove it.
-type Selected = (&'static str, &'static str, &'static str, &'static str);
-
-const OF_BUCKET: [Selected; 27] = [
-    ("abac", "s3:GetBucketAbac", "s3:PutBucketAbac", "s3:PutBucketAbac"),
-    (
-        "accelerate",
-        "s3:GetAccelerateConfiguration",
-        "s3:PutAccelerateConfiguration",
-        "s3:PutAccelerateConfiguration",
-    ),
-    ("acl", "s3:GetBucketAcl", "s3:PutBucketAcl", "s3:PutBucketAcl"),
-    (
-        "analytics",
-        "s3:GetAnalyticsConfiguration",
-        "s3:PutAnalyticsConfiguration",
-        "s3:PutAnalyticsConfiguration",
-    ),
-    ("cors", "s3:GetBucketCORS", "s3:PutBucketCORS", "s3:PutBucketCORS"),
-    (
-        "encryption",
-        "s3:GetEncryptionConfiguration",
-        "s3:PutEncryptionConfiguration",
-        "s3:PutEncryptionConfiguration",
-    ),
-    (
-        "intelligent-tiering",
-        "s3:GetIntelligentTieringConfiguration",
-        "s3:PutIntelligentTieringConfiguration",
-        "s3:PutIntelligentTieringConfiguration",
-    ),
-    (
-        "inventory",
-        "s3:GetInventoryConfiguration",
-        "s3:PutInventoryConfiguration",
-        "s3:PutInventoryConfiguration",
-    ),
-    (
-        "lifecycle",
-        "s3:GetLifecycleConfiguration",
-        "s3:PutLifecycleConfiguration",
-        "s3:PutLifecycleConfiguration",
-    ),
-    ("location", "s3:GetBucketLocation", "", ""),
-    ("logging", "s3:GetBucketLogging", "s3:PutBucketLogging", "s3:PutBucketLogging"),
-    (
-        "metrics",
-        "s3:GetMetricsConfiguration",
-        "s3:PutMetricsConfiguration",
-        "s3:PutMetricsConfiguration",
-    ),
-    // An extension for the root user alone: no policy grants or denies it.
-    ("namespace", "", "", ""),
-    (
-        "notification",
-        "s3:GetBucketNotification",
-        "s3:PutBucketNotification",
-        "s3:PutBucketNotification",
-    ),
-    (
-        "object-lock",
-        "s3:GetBucketObjectLockConfiguration",
-        "s3:PutBucketObjectLockConfiguration",
-        "",
-    ),
-    (
-        "ownershipControls",
-        "s3:GetBucketOwnershipControls",
-        "s3:PutBucketOwnershipControls",
-        "s3:PutBucketOwnershipControls",
-    ),
-    ("policy", "s3:GetBucketPolicy", "s3:PutBucketPolicy", "s3:DeleteBucketPolicy"),
-    ("policyStatus", "s3:GetBucketPolicyStatus", "", ""),
-    (
-        "publicAccessBlock",
-        "s3:GetBucketPublicAccessBlock",
-        "s3:PutBucketPublicAccessBlock",
-        "s3:PutBucketPublicAccessBlock",
-    ),
-    // An extension of our own.
-    ("quota", "s3:GetBucketQuota", "s3:PutBucketQuota", "s3:PutBucketQuota"),
-    (
-        "replication",
-        "s3:GetReplicationConfiguration",
-        "s3:PutReplicationConfiguration",
-        "s3:PutReplicationConfiguration",
-    ),
-    ("requestPayment", "s3:GetBucketRequestPayment", "s3:PutBucketRequestPayment", ""),
-    ("tagging", "s3:GetBucketTagging", "s3:PutBucketTagging", "s3:PutBucketTagging"),
-    ("uploads", "s3:ListBucketMultipartUploads", "", ""),
-    ("versioning", "s3:GetBucketVersioning", "s3:PutBucketVersioning", ""),
-    ("versions", "s3:ListBucketVersions", "", ""),
-    ("website", "s3:GetBucketWebsite", "s3:PutBucketWebsite", "s3:DeleteBucketWebsite"),
-];
-
-/// By method and parameter; of the newest version, and of one that is named.
-const OF_OBJECT: [(&str, &str, &str, &str); 17] = [
-    ("GET", "acl", "s3:GetObjectAcl", "s3:GetObjectVersionAcl"),
-    ("GET", "attributes", "s3:GetObjectAttributes", "s3:GetObjectVersionAttributes"),
-    ("GET", "legal-hold", "s3:GetObjectLegalHold", "s3:GetObjectLegalHold"),
-    ("GET", "retention", "s3:GetObjectRetention", "s3:GetObjectRetention"),
-    ("GET", "tagging", "s3:GetObjectTagging", "s3:GetObjectVersionTagging"),
-    ("GET", "torrent", "s3:GetObjectTorrent", "s3:GetObjectVersionTorrent"),
-    ("GET", "uploadId", "s3:ListMultipartUploadParts", "s3:ListMultipartUploadParts"),
-    ("PUT", "acl", "s3:PutObjectAcl", "s3:PutObjectVersionAcl"),
-    ("PUT", "legal-hold", "s3:PutObjectLegalHold", "s3:PutObjectLegalHold"),
-    ("PUT", "retention", "s3:PutObjectRetention", "s3:PutObjectRetention"),
-    ("PUT", "tagging", "s3:PutObjectTagging", "s3:PutObjectVersionTagging"),
-    ("POST", "restore", "s3:RestoreObject", "s3:RestoreObject"),
-    ("POST", "select", "s3:GetObject", "s3:GetObjectVersion"),
-    ("POST", "uploads", "s3:PutObject", "s3:PutObject"),
-    ("POST", "uploadId", "s3:PutObject", "s3:PutObject"),
-    ("DELETE", "tagging", "s3:DeleteObjectTagging", "s3:DeleteObjectVersionTagging"),
-    ("DELETE", "uploadId", "s3:AbortMultipartUpload", "s3:AbortMultipartUpload"),
-];
 
 /// Headers of a new object that need a permission of their own.
 const OF_NEW_OBJECT: [(&str, &str); 4] = [
@@ -235,7 +120,7 @@ pub(crate) fn needs_of<'q>(request: &'q Request<'_>) -> Needs<'q> {
     needs
 }
 
-/// Whether a write has a condition whose outcome tells more of the stored object than that it exists.
+/// Whether a write has a condition whose outcome reveals more about the stored object than its existence.
 fn tests_content(fields: &Fields<'_>) -> bool {
     fields.iter().any(|(name, value)| match name {
         "if-match" | "if-none-match" => !is_star(value),
@@ -279,12 +164,12 @@ pub(crate) fn action_of(request: &Request<'_>) -> Option<&'static str> {
         return (request.method == "GET" && !is_iam_query(request)).then_some("s3:ListAllMyBuckets");
     }
     let has = |name: &str| request.query.get(name).is_some();
+    let mut present = SUB_RESOURCES.iter().filter(|known| has(known.name));
     if request.address.key.is_none() {
-        let selected = OF_BUCKET.iter().find(|(name, ..)| has(name));
-        let action = match (selected, request.method) {
-            (Some((_, read, ..)), "GET") => read,
-            (Some((_, _, write, _)), "PUT") => write,
-            (Some((.., remove)), "DELETE") => remove,
+        let action = match (present.find_map(|known| known.bucket), request.method) {
+            (Some([read, ..]), "GET") => read,
+            (Some([_, write, _]), "PUT") => write,
+            (Some([.., remove]), "DELETE") => remove,
             (None, "GET" | "HEAD") => "s3:ListBucket",
             (None, "PUT") => "s3:CreateBucket",
             (None, "DELETE") => "s3:DeleteBucket",
@@ -295,10 +180,10 @@ pub(crate) fn action_of(request: &Request<'_>) -> Option<&'static str> {
     let is_version = has(version_id::PARAMETER);
     let selected = match request.operation == Operation::Control {
         false => None,
-        true => OF_OBJECT.iter().find(|(method, name, ..)| *method == request.method && has(name)),
+        true => present.find_map(|known| known.object_actions(request.method)),
     };
     match (selected, request.method) {
-        (Some((.., newest, named)), _) => Some(if is_version { named } else { newest }),
+        (Some([newest, named]), _) => Some(if is_version { named } else { newest }),
         (None, "GET" | "HEAD") => Some(if is_version { "s3:GetObjectVersion" } else { "s3:GetObject" }),
         (None, "PUT") => Some("s3:PutObject"),
         (None, "DELETE") => Some(if is_version { "s3:DeleteObjectVersion" } else { "s3:DeleteObject" }),

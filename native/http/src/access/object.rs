@@ -82,7 +82,8 @@ pub(crate) async fn authorize_source<O: Objects>(
 pub(crate) async fn authorized_sealing<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    (bucket, key): (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     asked: AskedEncryption,
 ) -> Result<Option<Sealing>, Failure> {
     let authorize = |key: &str| evaluator_of(request).map_or(Ok(()), |evaluator| authorize_key(evaluator, GENERATE_DATA_KEY, key));
@@ -124,7 +125,7 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
         }
         _ if has("uploadId") => state.objects.head_upload(bucket, &key, request.upload_id()?).await?.metadata,
         _ => {
-            let sealing = authorized_sealing(state, request, (bucket, &key), encryption::read(&request.fields)?).await?;
+            let sealing = authorized_sealing(state, request, bucket, &key, encryption::read(&request.fields)?).await?;
             let pairs = sealing.map(|sealing| sealing.pairs).unwrap_or_default();
             Metadata { pairs }
         }
@@ -142,7 +143,7 @@ fn authorize_key(evaluator: Evaluator<'_, '_>, action: &'static str, id: &str) -
     let tables = &evaluator.authorization.settings.tables;
     let arn = format!("arn:aws:kms:{}:{}:key/{}", tables.region, tables.account, kms_key_name(id));
     match evaluator.evaluate_outside_s3(action, &arn) {
-        decision @ Decision::ExplicitDeny(_) => Err(not_authorized(evaluator, (action, &arn), decision)),
+        decision @ Decision::ExplicitDeny(_) => Err(not_authorized(evaluator, action, &arn, decision)),
         Decision::Allow | Decision::ImplicitDeny(_) => Ok(()),
     }
 }

@@ -3,18 +3,19 @@
 use crate::access::evaluate::Evaluator;
 use crate::access::needs::Need;
 use crate::errors::{Failure, code};
+use crate::message::sub_resources::RESPONSE_OVERRIDES;
 use crate::request::Request;
 use crate::request::caller::Caller;
-use crate::request::route::{Operation, RESPONSE_OVERRIDES};
+use crate::request::route::Operation;
 use openlake_policy::{Decision, ROOT_ONLY_ACTIONS};
 
 /// AccessDenied for a permission in S3.
 pub(crate) fn lacks(evaluator: Evaluator<'_, '_>, need: &Need<'_>, decision: Decision) -> Failure {
-    not_authorized(evaluator, (need.action, need.resource().as_str()), decision)
+    not_authorized(evaluator, need.action, need.resource().as_str(), decision)
 }
 
 /// Names the caller, the permission and the kind of policy that denies it, in AWS's words.
-pub(crate) fn not_authorized(evaluator: Evaluator<'_, '_>, (action, resource): (&'static str, &str), decision: Decision) -> Failure {
+pub(crate) fn not_authorized(evaluator: Evaluator<'_, '_>, action: &'static str, resource: &str, decision: Decision) -> Failure {
     let caller = &evaluator.request.caller;
     let failure = match caller.session_arn(&evaluator.authorization.settings.tables.account) {
         None => denied(caller),
@@ -35,14 +36,14 @@ pub(crate) fn denied(caller: &Caller) -> Failure {
     Failure::plain(code::AccessDenied).with_element("Detail", detail)
 }
 
-/// What a client is told that did not sign its request, and had to.
+/// The error for an unsigned request that requires a signature.
 pub(crate) fn unsigned() -> Failure {
-    let detail = "The request is not signed, and no policy allows it to everyone.";
+    let detail = "The request is not signed, and no policy allows anonymous access.";
     Failure::plain(code::AccessDenied).with_element("Detail", detail.to_owned())
 }
 
-/// What S3 does for nobody without a signature, whatever a policy says; in its words.
-pub(crate) fn refuse_strangers(request: &Request<'_>) -> Result<(), Failure> {
+/// Rejects the operations that S3 never allows anonymously, regardless of policies, with S3's messages.
+pub(crate) fn refuse_anonymous(request: &Request<'_>) -> Result<(), Failure> {
     let has = |name: &str| request.query.get(name).is_some();
     let message = match (request.method, &request.address.key) {
         ("PUT", _) if has("acl") => "Anonymous users cannot invoke this API. Please authenticate.",
@@ -57,8 +58,8 @@ pub(crate) fn refuse_strangers(request: &Request<'_>) -> Result<(), Failure> {
     Err(Failure::new(code::AccessDenied, message))
 }
 
-/// What a policy may allow to everyone, and S3 does for nobody outside the owner's account all the same.
-pub(crate) fn refuse_what_only_owners_do(request: &Request<'_>, needs: &[Need<'_>]) -> Result<(), Failure> {
+/// Rejects the operations that S3 restricts to the bucket owner's account, even if a policy allows them to everyone.
+pub(crate) fn refuse_owner_only(request: &Request<'_>, needs: &[Need<'_>]) -> Result<(), Failure> {
     if needs
         .iter()
         .any(|need| ROOT_ONLY_ACTIONS.iter().any(|action| action.eq_ignore_ascii_case(need.action)))

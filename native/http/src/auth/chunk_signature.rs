@@ -46,11 +46,11 @@ impl ChunkSigner {
     pub(crate) fn sign_trailer(&mut self, hash: &[u8; 32]) -> &str {
         self.sign("AWS4-HMAC-SHA256-TRAILER", None, hash)
     }
-    /// Whether `signature` is right for the next chunk.
+    /// Whether `signature` is valid for the next chunk.
     pub(crate) fn accepts_chunk(&mut self, hash: &[u8; 32], signature: &str) -> bool {
         is_equal_in_constant_time(self.sign_chunk(hash).as_bytes(), signature.as_bytes())
     }
-    /// Whether `signature` is right for the trailer.
+    /// Whether `signature` is valid for the trailer.
     pub(crate) fn accepts_trailer(&mut self, hash: &[u8; 32], signature: &str) -> bool {
         is_equal_in_constant_time(self.sign_trailer(hash).as_bytes(), signature.as_bytes())
     }

@@ -1,4 +1,4 @@
-//! Compares signatures without telling how much of them is right.
+//! Compares signatures in constant time.
 
 /// Whether both are equal. The time that it takes does not depend on where they differ.
 pub(crate) fn is_equal_in_constant_time(left: &[u8], right: &[u8]) -> bool {

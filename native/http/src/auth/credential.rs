@@ -1,4 +1,4 @@
-//! Reads who claims to have signed a request, from the `Authorization` header or from a presigned query.
+//! Parses the credentials of a request, from the `Authorization` header or from a presigned query.
 //!
 //! ```text
 //! Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/s3/aws4_request, SignedHeaders=host;range, Signature=HEX
@@ -16,19 +16,19 @@ use std::borrow::Cow;
 pub(crate) const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 /// A presigned URL is valid for seven days at most (AWS, "Authenticating Requests: Using Query Parameters").
 const EXPIRES_SECONDS: i64 = 604_800;
-/// The same of a request to IAM or STS, whatever it says.
+/// The validity of a presigned IAM or STS request, regardless of its parameters.
 const QUERY_SECONDS: &str = "900";
 /// The end of every credential.
 const TERMINAL: &str = "aws4_request";
 
-/// Where the signature stood, and for how long a presigned one is valid.
+/// The location of the signature, and the validity of a presigned one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     Header,
     Query { expires_seconds: u64 },
 }
 
-/// What the request says of its signature. Nothing of it was checked yet.
+/// The unverified signature parameters of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Claim<'r> {
     pub form: Form,
@@ -229,12 +229,12 @@ pub(crate) fn asks_by_url(query: &Query) -> bool {
 /// Every service that requests are signed for here.
 const ALL_SERVICES: [&str; 3] = [SERVICE, QUERY_SERVICES[0], QUERY_SERVICES[1]];
 
-/// The access key that a request says it is signed with.
+/// The unverified access key of a request.
 pub(crate) fn access_key_in_header<'r>(head: &Head<'r>) -> Option<&'r str> {
     credential_in_header(head).map(|(key, _)| key)
 }
 
-/// Region and service for which a request says it is signed.
+/// The unverified region and service of a request's credential scope.
 pub(crate) fn scope_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, &'r str)> {
     credential_in_header(head).map(|(_, (_, region, service))| (region, service))
 }
@@ -260,7 +260,7 @@ pub(crate) fn access_key_in_query(query: &Query) -> Option<&str> {
 /// Date, region and service that a signature is made for.
 type Scope<'r> = (&'r str, &'r str, &'r str);
 
-/// Access key and scope of a credential, `KEY/YYYYMMDD/REGION/s3/aws4_request`; or what is wrong with it, as S3 says it wherever it stands.
+/// Parses the access key and scope of `KEY/YYYYMMDD/REGION/s3/aws4_request`. The error is S3's text, for a header or a query.
 pub(crate) fn read_credential<'r>(text: &'r str, services: &[&str]) -> Result<(&'r str, Scope<'r>), String> {
     let malformed = || "the Credential is mal-formed; expecting \"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\".".to_owned();
     // From its end, as an access key may contain slashes.

@@ -1,4 +1,4 @@
-//! Signatures of HTML forms. What is signed is the policy, as the form has it: base64 of a document that says what may be uploaded.
+//! Verifies the signatures of POST uploads. The signed text is the base64 POST policy, which restricts what may be uploaded.
 //!
 //! ```text
 //! version 4   x-amz-signature = HEX(HMAC-SHA256(signing key, policy)), with x-amz-algorithm, x-amz-credential, x-amz-date
@@ -18,13 +18,13 @@ use crate::message::fields::Fields;
 use openlake_checksum::sha1;
 
 const POLICY: &str = "policy";
-/// All fields that a signature needs, beside the policy.
+/// The fields that a signature requires in addition to the policy.
 const VERSION_4: [&str; 4] = ["x-amz-algorithm", "x-amz-credential", "x-amz-date", "x-amz-signature"];
 const VERSION_2: [&str; 2] = ["awsaccesskeyid", "signature"];
-/// A signing key is valid for so long, whatever the policy says.
+/// The maximum validity of a signing key, regardless of the policy's expiration.
 const KEY_SECONDS: u64 = 7 * 24 * 3600;
 
-/// The access key that a form says it is signed with.
+/// The unverified access key of a form.
 pub(crate) fn access_key_of_form<'f>(fields: &'f Fields<'_>) -> Option<&'f str> {
     let credential = fields.get(VERSION_4[1]).and_then(|text| read_credential(text, &[SERVICE]).ok());
     credential.map(|(key, _)| key).or(fields.get(VERSION_2[0]))
@@ -34,7 +34,7 @@ pub(crate) fn access_key_of_form<'f>(fields: &'f Fields<'_>) -> Option<&'f str> 
 pub(crate) fn verify(fields: &Fields<'_>, keys: &Keys, now_seconds: u64) -> Result<Option<String>, Failure> {
     let has_any = |names: &[&str]| names.iter().any(|name| fields.get(name).is_some());
     if has_any(&["x-amz-security-token"]) && !keys.of_session {
-        let message = "The access key is no temporary one, and takes no session token.";
+        let message = "A session token can only be used with temporary credentials.";
         return Err(Failure::new(code::InvalidToken, message));
     }
     if !has_any(&VERSION_4) && !has_any(&VERSION_2) {
@@ -104,7 +104,7 @@ fn sign_version_4<'f>(fields: &'f Fields<'_>, policy: &str, keys: &Keys, now_sec
     }
     Ok((
         access_key,
-        hex(&keys.signing_key(key, (day, region, service)).sign(policy.as_bytes())),
+        hex(&keys.signing_key(key, day, region, service).sign(policy.as_bytes())),
     ))
 }
 
@@ -138,7 +138,7 @@ mod tests {
     /// 2015-12-29T12:00:00Z
     const NOON: u64 = 1_451_390_400;
 
-    fn judge(fields: &[(&str, &str)], now_seconds: u64) -> Result<Option<String>, (&'static str, String)> {
+    fn evaluate(fields: &[(&str, &str)], now_seconds: u64) -> Result<Option<String>, (&'static str, String)> {
         let tables = Tables {
             identities: vec![Identity {
                 access_key: "AKIAIOSFODNN7EXAMPLE".to_owned(),
@@ -151,9 +151,9 @@ mod tests {
 
     #[test]
     fn the_example_of_aws_is_accepted_for_seven_days() {
-        assert_eq!(judge(&SIGNED, NOON), Ok(Some("AKIAIOSFODNN7EXAMPLE".to_owned())));
-        assert!(judge(&SIGNED, NOON + 6 * 86_400).is_ok());
-        let (code, message) = judge(&SIGNED, NOON + 7 * 86_400).unwrap_err();
+        assert_eq!(evaluate(&SIGNED, NOON), Ok(Some("AKIAIOSFODNN7EXAMPLE".to_owned())));
+        assert!(evaluate(&SIGNED, NOON + 6 * 86_400).is_ok());
+        let (code, message) = evaluate(&SIGNED, NOON + 7 * 86_400).unwrap_err();
         assert_eq!(
             (code, message.as_str()),
             ("AccessDenied", "Invalid according to Policy: Policy expired.")
@@ -170,19 +170,19 @@ mod tests {
                 ("signature", signature),
             ]
         };
-        assert!(judge(&fields(&signature), NOON).is_ok());
-        assert_eq!(judge(&fields("AAAA"), NOON).unwrap_err().0, "SignatureDoesNotMatch");
+        assert!(evaluate(&fields(&signature), NOON).is_ok());
+        assert_eq!(evaluate(&fields("AAAA"), NOON).unwrap_err().0, "SignatureDoesNotMatch");
     }
 
     #[test]
     fn a_form_needs_all_fields_of_its_signature() {
         for (name, _) in SIGNED {
             let others: Vec<(&str, &str)> = SIGNED.into_iter().filter(|(other, _)| *other != name).collect();
-            let (code, message) = judge(&others, NOON).unwrap_err();
+            let (code, message) = evaluate(&others, NOON).unwrap_err();
             assert_eq!(code, "InvalidArgument");
             assert!(message.contains(&format!("'{name}'")), "{message}");
         }
-        assert_eq!(judge(&SIGNED[..1], NOON), Ok(None), "anonymous");
+        assert_eq!(evaluate(&SIGNED[..1], NOON), Ok(None), "anonymous");
         for (name, value, code) in [
             ("policy", "e30=", "SignatureDoesNotMatch"),
             ("x-amz-signature", "", "SignatureDoesNotMatch"),
@@ -195,7 +195,7 @@ mod tests {
         ] {
             let mut fields: Vec<(&str, &str)> = SIGNED.into_iter().filter(|(other, _)| *other != name).collect();
             fields.push((name, value));
-            assert_eq!(judge(&fields, NOON).unwrap_err().0, code, "{name}: {value}");
+            assert_eq!(evaluate(&fields, NOON).unwrap_err().0, code, "{name}: {value}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The key pairs that may sign. Signing keys are derived once a day and kept, as that costs four HMACs.
+//! The access keys that may sign. A derived signing key costs four HMACs, so it is cached for its day.
 
 use crate::errors::{Failure, code};
 use crate::{Identity, Tables};
@@ -84,7 +84,7 @@ impl Keys {
     }
     /// The signing key of a scope (date, region, service): a chain of HMACs over these and `aws4_request`. Any region will do. It is part
     /// of what is signed, and many tools for stores like this one name a region of their own, like `minio`.
-    pub(crate) fn signing_key(&self, key: &Key, (date, region, service): (&str, &str, &str)) -> Rc<HmacKey> {
+    pub(crate) fn signing_key(&self, key: &Key, date: &str, region: &str, service: &str) -> Rc<HmacKey> {
         let mut scopes = key.scopes.borrow_mut();
         let known = scopes
             .iter()

@@ -6,7 +6,7 @@ use crate::message::encoding::from_hex;
 /// The value if the body is not signed.
 pub(crate) const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
 
-/// What the header says.
+/// The value of the header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PayloadHash {
     /// The SHA-256 of the whole body.
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn payload_forms_are_told_apart() {
+    fn payload_forms_are_distinguished() {
         assert_eq!(PayloadHash::parse(&"0".repeat(64)), Ok(PayloadHash::Whole([0; 32])));
         assert_eq!(
             PayloadHash::parse("STREAMING-UNSIGNED-PAYLOAD-TRAILER"),

@@ -1,20 +1,20 @@
-//! Tokens of temporary keys. Nobody stores them: a token says itself whose it is, and is signed with a secret key of the owner. Every node has
-//! those, so each can judge it, and sessions end when the owner's keys are replaced. `node/identity/session-token.ts` makes them.
+//! Session tokens of temporary credentials. A token is self-contained and signed with a secret key of the root user, so it is not stored
+//! and every node can validate it. Replacing the root keys ends all sessions. `node/identity/session-token.ts` issues the tokens.
 //!
 //! ```text
 //! token        BASE64(text) . HEX(HMAC-SHA256(session key, text))
-//! session key  HMAC-SHA256(secret key of the owner, "openlake session")
+//! session key  HMAC-SHA256(secret key of the root user, "openlake session")
 //! secret key   the first 40 digits of HEX(HMAC-SHA256(session key, "secret " access key))
 //! ```
 //!
-//! The text has one word and value a line. With `limited`, statements follow that allow no more than they say:
+//! The text has one keyword and value per line. `limited` is followed by the statements of the session policy:
 //!
 //! ```text
-//! record role.ci              the record whose rights the session has: of a role, or `key.ACCESSKEY` of a user. `root`: the owner's
+//! record role.ci              whose permissions the session has: a role, `key.ACCESSKEY` for a user, or `root`
 //! id AROA...                  that of the role, as another one may get its name
 //! key ASIA...                 the access key that the token belongs to
 //! until 1798027200            seconds since 1970
-//! name today                  what somebody who took a role calls himself
+//! name today                  the role session name
 //! limited
 //! allow
 //! action s3:getobject
@@ -34,15 +34,15 @@ use std::rc::Rc;
 
 const PURPOSE: &[u8] = b"openlake session";
 const SECRET_DIGITS: usize = 40;
-/// More tokens are not remembered at a time; each has up to 8 KiB.
+/// The maximum number of cached tokens. Each has up to 8 KiB.
 const MOST_TOKENS: usize = 1024;
 
-/// The record of sessions that have the owner's rights. There is none, as all nodes know him.
+/// The record name in sessions of the root user. No such record exists, because every node has the root keys.
 pub(crate) const OF_OWNER: &str = "root";
 
-/// A session that is under way.
+/// A valid session.
 pub(crate) struct Session {
-    /// Whose rights it has.
+    /// The identity whose permissions it has.
     pub record: String,
     pub id: Option<String>,
     pub name: Option<String>,
@@ -53,8 +53,8 @@ pub(crate) struct Session {
     until_seconds: u64,
 }
 
-/// Tokens that were read with one set of the owner's keys. To read one and derive its signing key takes seven HMACs, and a job sends the same
-/// one with every request.
+/// The token cache for one set of root keys. Validating a token and deriving its signing key takes seven HMACs, and a client sends the same
+/// token with every request.
 #[derive(Default)]
 pub(crate) struct KnownTokens(RefCell<HashMap<String, Rc<Session>>>);
 

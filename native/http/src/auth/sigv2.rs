@@ -22,6 +22,7 @@ use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
 use crate::message::fields::Fields;
 use crate::message::head::Head;
+use crate::message::sub_resources::{RESPONSE_OVERRIDES, SUB_RESOURCES};
 use crate::message::uri::{Query, is_ignored};
 use openlake_checksum::sha1;
 
@@ -30,44 +31,10 @@ const EXPIRES: &str = "Expires";
 const SIGNATURE: &str = "Signature";
 /// Headers that botocore puts into the query although they do not begin with `x-amz-`.
 const HOISTED: [&str; 2] = ["content-md5", "content-type"];
-/// Parameters that are signed.
-const SIGNED: [&str; 33] = [
-    "accelerate",
-    "acl",
-    "analytics",
-    "cors",
-    "delete",
-    "inventory",
-    "lifecycle",
-    "location",
-    "logging",
-    "metrics",
-    "notification",
-    "object-lock",
-    "partNumber",
-    "policy",
-    "replication",
-    "requestPayment",
-    "response-cache-control",
-    "response-content-disposition",
-    "response-content-encoding",
-    "response-content-language",
-    "response-content-type",
-    "response-expires",
-    "restore",
-    "select",
-    "select-type",
-    "tagging",
-    "torrent",
-    "uploadId",
-    "uploads",
-    "versionId",
-    "versioning",
-    "versions",
-    "website",
-];
-/// Parameters that are not signed, and only say which part of a list is wanted. All others are refused: whoever has the URL could add one,
-/// and so make a PUT of an object one of its retention.
+/// Parameters that are signed, in addition to the response overrides and most sub-resources.
+const SIGNED: [&str; 3] = ["partNumber", "select-type", "versionId"];
+/// Unsigned parameters that only select a page of a listing. All others are rejected, because a holder of the URL could add one and so
+/// change a PutObject into a PutObjectRetention.
 const OF_LISTS: [&str; 17] = [
     "bucket-region",
     "continuation-token",
@@ -119,12 +86,12 @@ pub(crate) fn verify<'r>(
     let fields = Fields::hoisted(&head.headers, query, &HOISTED);
     // The signed text consists of lines. With a line break in a value, the signature of one URL would also fit another one.
     if let Some((name, _)) = fields.iter().find(|(name, value)| name.contains('\n') || value.contains('\n')) {
-        let message = format!("The parameter {name:?} stands for a header and holds a line break.");
+        let message = format!("The parameter {name:?} represents a header and contains a line break.");
         return Err(Failure::new(code::InvalidArgument, message));
     }
     let payload_hash = PayloadHash::parse(fields.get("x-amz-content-sha256").unwrap_or(UNSIGNED_PAYLOAD))?;
     if matches!(payload_hash, PayloadHash::Streaming { signed: true, .. }) {
-        return Err(Failure::new(code::InvalidRequest, "Signed chunks need AWS4-HMAC-SHA256."));
+        return Err(Failure::new(code::InvalidRequest, "Signed chunks require AWS4-HMAC-SHA256."));
     }
     let key = keys.get(&access_key)?;
     let signs = |path: &str| {
@@ -148,12 +115,18 @@ pub(crate) fn verify<'r>(
 
 /// Refuses a parameter that the signature does not cover. `query` is without the parameters that the operation ignores.
 pub(crate) fn refuse_unsigned(query: &Query) -> Result<(), Failure> {
-    let is_harmless = |name: &str| SIGNED.contains(&name) || OF_LISTS.contains(&name) || is_ignored(name);
+    let is_harmless = |name: &str| is_signed(name) || OF_LISTS.contains(&name) || is_ignored(name);
     let Some((name, _)) = query.pairs.iter().find(|(name, _)| !is_harmless(name)) else {
         return Ok(());
     };
     let message = format!("Signature Version 2 does not cover the parameter {name:?}. Sign the request with AWS4-HMAC-SHA256.");
     Err(Failure::new(code::InvalidRequest, message))
+}
+
+fn is_signed(name: &str) -> bool {
+    SIGNED.contains(&name)
+        || RESPONSE_OVERRIDES.iter().any(|(parameter, _)| *parameter == name)
+        || SUB_RESOURCES.iter().any(|known| known.is_in_sigv2 && known.name == name)
 }
 
 fn string_to_sign(method: &str, path: &str, query: &Query, fields: &Fields<'_>, expires: &str) -> String {
@@ -172,7 +145,7 @@ fn string_to_sign(method: &str, path: &str, query: &Query, fields: &Fields<'_>, 
         text.push_str(&format!("{name}:{}\n", values.join(",")));
     }
     text.push_str(path);
-    let mut signed: Vec<&(String, String)> = query.pairs.iter().filter(|(name, _)| SIGNED.contains(&name.as_str())).collect();
+    let mut signed: Vec<&(String, String)> = query.pairs.iter().filter(|(name, _)| is_signed(name)).collect();
     signed.sort();
     for (number, (name, value)) in signed.into_iter().enumerate() {
         text.push(if number == 0 { '?' } else { '&' });
@@ -271,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_may_stand_in_the_query_or_be_sent_or_both() {
+    fn headers_may_be_in_the_query_or_be_sent_or_both() {
         let (target, expires) = target(PRESIGNED[3].1, PRESIGNED[3].2);
         assert_eq!(checked("PUT", &target, "", expires), Ok(vec![]));
         let sent = "content-type: text/plain\r\nx-amz-meta-a: 1\r\n";

@@ -1,4 +1,4 @@
-//! AWS Signature Version 4: was this request signed recently with a known key, and what does the signature say of the body?
+//! Verifies AWS Signature Version 4, and determines how the body is signed.
 //!
 //! The order of the checks decides which error the client gets. Cheap ones come first: form, scope, time, key, signature. No error reveals
 //! anything about a secret. Source: AWS, "Authenticating Requests (AWS Signature Version 4)".
@@ -39,7 +39,7 @@ pub(crate) fn verify(
     check_signed_headers(head, &claim)?;
     let (hash_text, payload_hash) = payload_hash(head, query, &claim)?;
     let key = keys.get(claim.access_key)?;
-    let signing_key = keys.signing_key(key, (claim.scope_date, claim.region, claim.service));
+    let signing_key = keys.signing_key(key, claim.scope_date, claim.region, claim.service);
 
     let canonical = canonical_request(head, path, query_text, claim.signed_headers, hash_text);
     let scope = claim.scope();
@@ -52,12 +52,12 @@ pub(crate) fn verify(
     let signature = hex(&signing_key.sign(&text));
     if !is_equal_in_constant_time(signature.as_bytes(), claim.signature.as_bytes()) {
         // With these a user finds the proxy or the client that changed the request.
-        let told = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+        let shown = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         return Err(Failure::plain(code::SignatureDoesNotMatch)
             .with_element("AWSAccessKeyId", claim.access_key.to_owned())
-            .with_element("StringToSign", told(&text))
+            .with_element("StringToSign", shown(&text))
             .with_element("SignatureProvided", claim.signature.to_owned())
-            .with_element("CanonicalRequest", told(&canonical)));
+            .with_element("CanonicalRequest", shown(&canonical)));
     }
     let signed_chunks = matches!(payload_hash, PayloadHash::Streaming { signed: true, .. });
     Ok(Verified {
@@ -97,7 +97,7 @@ fn check_time(claim: &Claim<'_>, now_seconds: u64) -> Result<(), Failure> {
     }
 }
 
-/// `host` and all `x-amz-` headers must be signed. Otherwise someone in between could change what a signed request means.
+/// `host` and all `x-amz-` headers must be signed. Otherwise a man in the middle could change the meaning of the request.
 fn check_signed_headers(head: &Head<'_>, claim: &Claim<'_>) -> Result<(), Failure> {
     if !claim.signs("host") {
         return Err(claim.malformed("the header 'host' must be signed".to_owned()));
@@ -115,7 +115,7 @@ fn check_signed_headers(head: &Head<'_>, claim: &Claim<'_>) -> Result<(), Failur
     Err(Failure::new(code::AccessDenied, message).with_element("HeadersNotSigned", names.join(", ")))
 }
 
-/// The text that the signature contains for the body, and what it says of it.
+/// The payload hash as it appears in the canonical request, and its parsed form.
 fn payload_hash<'r>(head: &Head<'r>, query: &'r Query, claim: &Claim<'_>) -> Result<(&'r str, PayloadHash), Failure> {
     let sent = head.header("x-amz-content-sha256");
     match claim.form {

@@ -1,4 +1,4 @@
-//! What both signature versions find out about a request, and what both refuse.
+//! The result of verifying a signature of either version, and the checks that both share.
 
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::auth::payload_hash::PayloadHash;
@@ -14,7 +14,7 @@ pub(crate) struct Signature {
     pub is_version_2: bool,
     /// Whether it covers the header `x-amz-content-sha256`, which anyone who has a presigned URL can add.
     pub covers_payload_hash: bool,
-    /// When it was made, in seconds since 1970, if it tells.
+    /// The signing time in seconds since 1970, if the signature has one.
     pub seconds: Option<u64>,
 }
 
@@ -33,7 +33,7 @@ impl Signature {
     }
 }
 
-/// Where a signature stands.
+/// The location of a signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SignaturePlace {
     Header,
@@ -49,12 +49,12 @@ pub(crate) struct Verified {
     pub chunk_signer: Option<ChunkSigner>,
     /// Whether it was a presigned URL. `x-amz-*` parameters count as headers then.
     pub presigned: bool,
-    /// When it was signed, if the signature tells.
+    /// The signing time, if the signature has one.
     pub signed_seconds: Option<u64>,
 }
 
 impl Verified {
-    /// For a request without a signature. What it says of its body is compared all the same.
+    /// For an unsigned request. Its payload hash is still verified.
     pub(crate) fn unsigned(head: &Head<'_>) -> Result<Verified, Failure> {
         let sent = head.header("x-amz-content-sha256");
         let payload_hash = match sent.map(PayloadHash::parse) {
@@ -66,8 +66,8 @@ impl Verified {
             }
             // No body has such a hash.
             Some(Err(failure)) if failure.code == code::InvalidArgument => {
-                let told = sent.unwrap_or_default().to_owned();
-                return Err(Failure::plain(code::XAmzContentSHA256Mismatch).with_element("ClientComputedContentSHA256", told));
+                let shown = sent.unwrap_or_default().to_owned();
+                return Err(Failure::plain(code::XAmzContentSHA256Mismatch).with_element("ClientComputedContentSHA256", shown));
             }
             Some(parsed) => parsed?,
         };
@@ -93,14 +93,14 @@ pub(crate) fn clock(seconds: u64) -> String {
     iso_date(seconds).replace(".000", "")
 }
 
-/// Refuses a token beside a long-term key, which needs none.
+/// Rejects a session token that accompanies a long-term access key.
 pub(crate) fn refuse_session_token(head: &Head<'_>, query: &Query) -> Result<(), Failure> {
     let token = head.header("x-amz-security-token").or(query.get_any_case("x-amz-security-token"));
     match token {
         None => Ok(()),
         Some(_) => Err(Failure::new(
             code::InvalidToken,
-            "The access key is no temporary one, and takes no session token.",
+            "A session token can only be used with temporary credentials.",
         )),
     }
 }

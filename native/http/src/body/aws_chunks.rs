@@ -40,7 +40,7 @@ impl AwsChunks {
         }
     }
 
-    /// The next decoded bytes; `None` after the last chunk, if all signatures are right.
+    /// The next decoded bytes. Returns `None` after the last chunk, if all signatures are valid.
     pub(crate) async fn next(&mut self, source: &mut Input, trailer_name: Option<&str>) -> Result<Option<Bytes>, BodyError> {
         loop {
             match self
@@ -98,7 +98,7 @@ impl AwsChunks {
         if name == "x-amz-trailer-signature" {
             let is_signature = self.signer.is_none() || value.len() == SIGNATURE_DIGITS;
             if !is_signature {
-                return Err(broken_chunks(format!("{name} has not {SIGNATURE_DIGITS} digits.")));
+                return Err(broken_chunks(format!("{name} must have {SIGNATURE_DIGITS} digits.")));
             }
             self.trailer_signature = value.to_owned();
         } else if Some(name.as_str()) == expected && self.trailer_value.is_none() {
@@ -106,11 +106,11 @@ impl AwsChunks {
             self.trailer_value = Some(value.to_owned());
         } else if self.signer.is_some() && self.trailer_value.is_some() {
             return Err(broken_chunks(format!(
-                "The trailer {name} stands where x-amz-trailer-signature must."
+                "Expected x-amz-trailer-signature, found the trailer {name}."
             )));
         } else {
             return Err(malformed(format!(
-                "The trailer {name} was not announced by x-amz-trailer, or comes twice."
+                "The trailer {name} was not announced by x-amz-trailer, or appears twice."
             )));
         }
         Ok(())

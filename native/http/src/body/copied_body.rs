@@ -1,4 +1,4 @@
-//! The body of a copy: a stored object, or a range of one, on its way into another object.
+//! The body of a copy: streams a stored object, or a range of it, into another object.
 
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::expected_digests::{ExpectedDigests, ValueIn};

@@ -1,4 +1,4 @@
-//! What the headers of a request say its body hashes to: payload hash, Content-MD5, and at most one S3 checksum.
+//! The digests that a request declares for its body: payload hash, Content-MD5, and at most one S3 checksum.
 
 use crate::auth::payload_hash::PayloadHash;
 use crate::errors::{Failure, code};
@@ -112,7 +112,7 @@ fn trailer_named(name: &str) -> Option<(Algorithm, &'static str)> {
     header.eq_ignore_ascii_case(name).then_some((algorithm, header))
 }
 
-/// Refuses unknown algorithms. If they were ignored, the client would believe that its checksum was compared.
+/// Rejects unknown algorithms. If they were ignored, the client would assume that its checksum was verified.
 fn refuse_unknown_checksums(fields: &Fields<'_>) -> Result<(), Failure> {
     const NO_VALUES: [&str; 3] = ["x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-checksum-mode"];
     for (name, value) in fields.iter() {
@@ -125,8 +125,10 @@ fn refuse_unknown_checksums(fields: &Fields<'_>) -> Result<(), Failure> {
         if Algorithm::from_header(named).is_none() {
             let known = Algorithm::ALL.map(Algorithm::name).join(", ");
             let message = "The algorithm type you specified in x-amz-checksum- header is invalid.";
-            return Err(Failure::new(code::InvalidRequest, message)
-                .with_element("Detail", format!("The checksum {named:?} is not known here; known are {known}.")));
+            return Err(Failure::new(code::InvalidRequest, message).with_element(
+                "Detail",
+                format!("The checksum {named:?} is not supported. Supported algorithms: {known}."),
+            ));
         }
     }
     Ok(())

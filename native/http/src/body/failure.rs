@@ -18,7 +18,7 @@ pub(crate) fn broken_chunks(detail: String) -> BodyError {
     }
 }
 
-/// The error for a body of another length than it was said to have.
+/// The error for a body whose length differs from the declared one.
 pub(crate) fn other_length(detail: String) -> BodyError {
     BodyError {
         elements: vec![("Detail", detail)],
@@ -29,10 +29,10 @@ pub(crate) fn other_length(detail: String) -> BodyError {
 /// The error for a body that could not be read to its end.
 pub(crate) fn body_error(end: BodyEnd) -> BodyError {
     match end {
-        BodyEnd::Broken => refusal(code::IncompleteBody, "The connection ended before the body.".to_owned()),
+        BodyEnd::Broken => refusal(code::IncompleteBody, "The connection closed before the end of the body.".to_owned()),
         BodyEnd::Slow(pace) => {
             let text = format!(
-                "{}. An upload needs {BYTES_PER_SECOND} B/s, and may pause for a while.",
+                "{}. The minimum upload rate is {BYTES_PER_SECOND} B/s; short pauses are allowed.",
                 speed(pace)
             );
             refusal(code::RequestTimeout, text)
@@ -40,12 +40,15 @@ pub(crate) fn body_error(end: BodyEnd) -> BodyError {
         // Clients repeat it, also those that look at the status only.
         BodyEnd::GaveWay(pace) => refusal(
             code::SlowDown,
-            no_effect(&format!("Others need this server's memory. {}", speed(pace))),
+            no_effect(&format!(
+                "The server is low on memory for bodies and ended this slow upload. {}",
+                speed(pace)
+            )),
         ),
         BodyEnd::Malformed(malformed) => refusal(code::BadRequest, malformed.0.to_owned()),
     }
 }
 
 fn speed(pace: Pace) -> String {
-    format!("{} B of the body came in {} s", pace.received, pace.waited.as_secs())
+    format!("Received {} B of the body in {} s", pace.received, pace.waited.as_secs())
 }

@@ -1,5 +1,5 @@
-//! The body of an HTML form: fields, then a file, which becomes an object. Whatever follows the file is ignored, but it must come: a form that
-//! breaks off stores nothing.
+//! The body of a POST upload: fields, then a file that becomes the object. Fields after the file are ignored, but a truncated form stores
+//! nothing.
 
 use crate::body::failure::{body_error, refusal};
 use crate::errors::{Failure, code};
@@ -9,15 +9,15 @@ use bytes::Bytes;
 use openlake_object::{BodyError, StoreError};
 use std::ops::RangeInclusive;
 
-/// S3's limit for all that stands in front of the file. It is received in pieces of this length, since no memory was asked for yet.
+/// S3's limit for everything before the file. It is also the receive size, because no body memory is reserved yet.
 const FIELDS_BYTES: usize = 20 * 1024;
 /// The file is received in smaller pieces than other bodies, as each is copied once.
 const PIECE_BYTES: u64 = 128 * 1024;
 /// The name of the field that is the file.
 const FILE: &str = "file";
-/// In any field, this stands for the name of the file.
+/// The placeholder for the file name in any field.
 const FILENAME: &str = "${filename}";
-/// What a form has behind its last field, beside the boundary: a line break in front of it, and two hyphens on each side. Nearly all clients
+/// The bytes after the last field in addition to the boundary: a line break before it, and two hyphens on each side. Nearly all clients
 /// send one more line break.
 const END_BYTES: u64 = 6;
 const LINE_BREAK_BYTES: u64 = 2;

@@ -115,7 +115,7 @@ impl Integrity {
             _ => Ok(()),
         }
     }
-    /// What the request says of its body.
+    /// The digests that the request declares.
     pub(crate) fn expected(&self) -> &ExpectedDigests {
         &self.expected
     }

@@ -1,7 +1,7 @@
 //! The body of a request as the object layer reads it.
 //!
-//! The bytes go to the drives while they arrive, before it is known whether signatures and checksums are right. The end of the body is
-//! reported only if all of them are, and the object is not published before that.
+//! The bytes are streamed to the drives before signatures and checksums are verified. The end of the body is reported only if all are
+//! valid, and the object is not published before that.
 
 use crate::auth::chunk_signature::ChunkSigner;
 use crate::auth::payload_hash::PayloadHash;
@@ -142,7 +142,7 @@ impl<'c> Payload<'c> {
         if let Some(piece) = piece {
             self.received += piece.len() as u64;
             if self.length.is_some_and(|length| self.received > length) {
-                // As S3, it tells first of a chunk that does not end where it should.
+                // Like S3, report a chunk with a wrong length first.
                 if let Coding::Chunks(chunks) = &mut self.coding
                     && let Err(error) = chunks.next(self.input, trailer_name).await
                     && error.code == code::IncompleteBody

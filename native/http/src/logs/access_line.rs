@@ -1,11 +1,11 @@
-//! A line of the access log: one JSON object for each request. Nothing of a signature is in it, nor the values of a query.
+//! A record of the access log: one JSON object per request. It contains no signature and no query values.
 
 use crate::date::iso_date;
 use crate::metrics::slow::SlowRequest;
-use openlake_policy::unescaped;
+use openlake_io::line_format::{lines, unescape};
 use std::fmt::Write;
 
-/// What the log says of a request beside what it says of a slow one.
+/// The fields of a record in addition to those of the slow request log.
 pub(crate) struct AccessLine<'r> {
     pub request: &'r SlowRequest,
     /// `root`, `user alice`, `role ci`, `anonymous` or `admin`; empty: the signature was refused.
@@ -16,7 +16,7 @@ pub(crate) struct AccessLine<'r> {
     pub version: &'r str,
     /// Of a copy: `BUCKET/KEY`.
     pub copy_source: &'r str,
-    /// The right that the client lacked.
+    /// The permission that the client lacked.
     pub denied: &'r str,
     /// Of a request of IAM or STS: a line with name and value for each thing that it was about.
     pub about: &'r str,
@@ -57,8 +57,8 @@ impl AccessLine<'_> {
             }
         }
         let mut about = String::new();
-        for (name, value) in self.about.lines().filter_map(|line| line.split_once(' ')) {
-            push_field(&mut about, name, &unescaped(value));
+        for (name, value) in lines(self.about) {
+            push_field(&mut about, name, &unescape(value));
         }
         if let Some(fields) = about.strip_suffix(',') {
             line.extend(["\"about\":{", fields, "},"]);

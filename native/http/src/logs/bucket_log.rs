@@ -1,15 +1,15 @@
-//! The log that a bucket asks for, and the names of the objects that its lines are delivered in.
+//! The logging configuration of a bucket, and the keys of the log objects.
 //!
 //! ```text
 //! bucket NAME         where the log is delivered
-//! id NUMBER           of that bucket: one that gets its name later may be somebody else's
+//! id NUMBER           of that bucket, because a later bucket with the same name may have another owner
 //! prefix TEXT         what names of its objects begin with
 //! names WORD          `simple`; or with folders by date: of the requests (`event`), or of the delivery (`delivery`)
 //! ```
-//! `%25` stands for a percent sign. `node/s3/settings/logging.ts` writes this text.
+//! `%25` encodes a percent sign. `node/s3/settings/logging.ts` writes this text.
 
 use crate::date::iso_date;
-use openlake_policy::unescaped;
+use openlake_io::line_format::{get, unescape};
 use std::sync::Arc;
 
 const DAY_SECONDS: u64 = 86_400;
@@ -24,7 +24,7 @@ pub(crate) struct LogPlace {
     pub prefix: String,
     /// Whether a folder for each day follows.
     pub has_folders: bool,
-    /// The day since 1970 that names tell; `None`: the time of the delivery.
+    /// The day since 1970 in the object keys. `None` uses the delivery time.
     pub day: Option<u64>,
 }
 
@@ -43,23 +43,20 @@ impl LogPlace {
     }
 }
 
-/// What a bucket's setting says.
+/// A parsed logging configuration.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct BucketLog {
     place: Arc<LogPlace>,
-    /// Whether names tell when the requests were made.
+    /// Whether object keys use the event time.
     is_by_event: bool,
 }
 
 impl BucketLog {
-    /// Reads the setting of the bucket `source`. `None`: it names no place. `scope`: account and region of this store.
-    pub(crate) fn parse(text: &str, source: &str, (account, region): (&str, &str)) -> Option<BucketLog> {
-        let value = |wanted: &str| {
-            let mut words = text.lines().filter_map(|line| line.split_once(' '));
-            words.find_map(|(word, value)| (word == wanted).then_some(value))
-        };
+    /// Reads the setting of the bucket `source`. `None`: it names no place.
+    pub(crate) fn parse(text: &str, source: &str, account: &str, region: &str) -> Option<BucketLog> {
+        let value = |keyword| get(text, keyword);
         let dates = value("names").filter(|word| *word != "simple");
-        let mut prefix = unescaped(value("prefix").unwrap_or_default());
+        let mut prefix = unescape(value("prefix").unwrap_or_default());
         if dates.is_some() {
             prefix += &format!("{account}/{region}/{source}/");
         }
@@ -93,13 +90,13 @@ mod tests {
     const NOON: u64 = 1_798_027_200;
 
     fn name(text: &str, of_request: u64) -> String {
-        let log = BucketLog::parse(text, "data", ("123", "eu-1")).expect("it names a bucket");
+        let log = BucketLog::parse(text, "data", "123", "eu-1").expect("it names a bucket");
         assert_eq!(log.place(of_request).bucket, "logs");
         log.place(of_request).object_name(NOON + 61, 0xab)
     }
 
     #[test]
-    fn names_tell_when_they_were_delivered_or_what_day_they_are_about() {
+    fn keys_contain_the_delivery_time_or_the_event_day() {
         let yesterday = NOON - DAY_SECONDS;
         assert_eq!(
             name("bucket logs\nprefix a b/%25\nnames simple\n", yesterday),
@@ -113,6 +110,6 @@ mod tests {
             name("bucket logs\nprefix x\nnames event\n", yesterday),
             "x123/eu-1/data/2026/12/22/2026-12-22-00-00-00-00000000000000AB"
         );
-        assert_eq!(BucketLog::parse("prefix a\n", "data", ("", "")), None);
+        assert_eq!(BucketLog::parse("prefix a\n", "data", "", ""), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Lines that wait for their delivery, of all cores of a node.
+//! The queue of log records that await delivery, shared by all cores of a node.
 
 use crate::logs::bucket_log::LogPlace;
 use openlake_io::Instant;
@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-/// With so many bytes for one place, nobody waits for more.
+/// A batch of this size for one destination is delivered immediately.
 const FULL_BYTES: usize = 4 << 20;
 /// If deliveries fail, or are slower than requests, lines are dropped and counted.
 const MOST_BYTES: usize = 64 << 20;
@@ -68,10 +68,10 @@ impl LogCollector {
         batch.lines.extend_from_slice(line.as_bytes());
         batch.lines.push(b'\n');
     }
-    /// Takes what is enough for an object, or has waited for `patience`.
-    pub(crate) fn take(&self, now: Instant, patience: Duration) -> Vec<(Arc<LogPlace>, Vec<u8>)> {
+    /// Takes the batches that are full or older than `max_wait`.
+    pub(crate) fn take(&self, now: Instant, max_wait: Duration) -> Vec<(Arc<LogPlace>, Vec<u8>)> {
         let mut waiting = self.waiting();
-        let is_due = |_: &Arc<LogPlace>, batch: &mut Batch| batch.lines.len() >= FULL_BYTES || now.since(batch.since) >= patience;
+        let is_due = |_: &Arc<LogPlace>, batch: &mut Batch| batch.lines.len() >= FULL_BYTES || now.since(batch.since) >= max_wait;
         let due: Vec<_> = waiting
             .batches
             .extract_if(is_due)
@@ -108,7 +108,7 @@ pub(crate) fn count(lines: &[u8]) -> u64 {
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const MAX_WAIT: Duration = Duration::from_secs(60);
 
     fn at(seconds: u64) -> Instant {
         Instant(seconds * 1_000_000_000)
@@ -127,8 +127,8 @@ mod tests {
         collector.add(place("a"), "1", at(0));
         collector.add(place("b"), "x", at(30));
         collector.add(place("a"), "2", at(59));
-        assert!(collector.take(at(59), PATIENCE).is_empty());
-        let due = collector.take(at(60), PATIENCE);
+        assert!(collector.take(at(59), MAX_WAIT).is_empty());
+        let due = collector.take(at(60), MAX_WAIT);
         assert_eq!(due.len(), 1);
         assert_eq!((due[0].0.bucket.as_str(), due[0].1.as_slice()), ("a", &b"1\n2\n"[..]));
         assert_eq!(collector.take(at(60), Duration::ZERO).len(), 1, "a node that ends takes all");
@@ -138,11 +138,11 @@ mod tests {
     fn a_failed_delivery_keeps_the_order_of_lines() {
         let collector = LogCollector::default();
         collector.add(place("a"), "1", at(0));
-        let (name, lines) = collector.take(at(60), PATIENCE).remove(0);
+        let (name, lines) = collector.take(at(60), MAX_WAIT).remove(0);
         collector.add(place("a"), "2", at(61));
         collector.give_back(name, lines, at(62));
-        assert!(collector.take(at(121), PATIENCE).is_empty());
-        assert_eq!(collector.take(at(122), PATIENCE)[0].1, b"1\n2\n");
+        assert!(collector.take(at(121), MAX_WAIT).is_empty());
+        assert_eq!(collector.take(at(122), MAX_WAIT)[0].1, b"1\n2\n");
     }
 
     #[test]
@@ -150,7 +150,7 @@ mod tests {
         let collector = LogCollector::default();
         let line = "x".repeat(1 << 20);
         (0..100).for_each(|_| collector.add(place("a"), &line, at(0)));
-        let (name, lines) = collector.take(at(0), PATIENCE).remove(0);
+        let (name, lines) = collector.take(at(0), MAX_WAIT).remove(0);
         let kept = count(&lines);
         assert_eq!((kept, collector.take_dropped()), (63, 37));
         collector.add(place("b"), &line, at(0));
@@ -165,7 +165,7 @@ mod tests {
         let line = "x".repeat((1 << 20) - 1);
         (0..64).for_each(|_| collector.add(place("full"), &line, at(0)));
         collector.add(place("audit"), "who did what", at(0));
-        let due = collector.take(at(60), PATIENCE);
+        let due = collector.take(at(60), MAX_WAIT);
         assert_eq!(due, [(place("audit"), b"who did what\n".to_vec())]);
         assert_eq!(collector.take_dropped(), 64);
     }

@@ -1,7 +1,7 @@
-//! Which buckets ask for a log of their requests, as one core knows it.
+//! One core's cache of the buckets' logging configurations.
 //!
-//! It is asked for each request, and looks up only what may have changed. No request waits for that: lines wait instead. So a bucket whose
-//! settings can't be read just now is served like any other.
+//! It is consulted for each request and refreshed only after a bucket change. Log records wait for the refresh, requests do not. So a
+//! bucket whose settings are temporarily unreadable is still served.
 
 use crate::Tables;
 use crate::logs::bucket_log::BucketLog;
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// The name of the setting.
 const SETTING: &str = "logging";
-/// More buckets are not remembered at a time.
+/// The maximum number of cached buckets.
 const MOST_BUCKETS: usize = 4096;
 /// More lines of a bucket don't wait for its setting.
 const MOST_LINES: usize = 10_000;
@@ -39,7 +39,7 @@ enum Known {
 /// The text of the setting, if there is one.
 type Found = Result<Option<Rc<str>>, StoreError>;
 
-/// What is known of a bucket as of so many changes of buckets.
+/// A bucket's cached configuration, as of a count of bucket changes.
 struct Entry {
     changes: u64,
     known: Known,
@@ -69,7 +69,7 @@ impl KnownLogs {
         self.0.borrow().values().any(|entry| matches!(entry.known, Known::Asked(_)))
     }
     /// Adds lines to the bucket's log, if it has one.
-    pub(crate) fn add<O: Objects>(self: &Rc<Self>, (runtime, objects): (&Runtime, &O), bucket: &str, lines: Vec<Line>, to: &Place) {
+    pub(crate) fn add<O: Objects>(self: &Rc<Self>, runtime: &Runtime, objects: &O, bucket: &str, lines: Vec<Line>, to: &Place) {
         let changes = objects.bucket_changes();
         let mut buckets = self.0.borrow_mut();
         match buckets.get_mut(bucket) {
@@ -98,18 +98,17 @@ impl KnownLogs {
                 let found = objects.bucket_setting(&bucket, SETTING, false).await;
                 // Lines that came meanwhile may be about a newer setting.
                 match std::mem::replace(&mut changes, objects.bucket_changes()) {
-                    before if before == changes || found.is_err() => return own.learn(&bucket, (changes, found), &to, runtime.now()),
+                    before if before == changes || found.is_err() => return own.learn(&bucket, changes, found, &to, runtime.now()),
                     _ => {}
                 }
             }
         });
     }
-    fn learn(&self, bucket: &str, (changes, found): (u64, Found), to: &Place, now: Instant) {
+    fn learn(&self, bucket: &str, changes: u64, found: Found, to: &Place, now: Instant) {
         let mut buckets = self.0.borrow_mut();
         let Some(entry) = buckets.get_mut(bucket) else { return };
         entry.changes = changes;
-        let scope = (to.tables.account.as_str(), to.tables.region.as_str());
-        let log = found.map(|text| text.and_then(|text| BucketLog::parse(&text, bucket, scope)));
+        let log = found.map(|text| text.and_then(|text| BucketLog::parse(&text, bucket, &to.tables.account, &to.tables.region)));
         let known = match log {
             Ok(Some(log)) => Known::Log(Rc::new(log)),
             Ok(None) => Known::None,

@@ -1,41 +1,11 @@
-//! What S3's log of a bucket calls an operation: `REST.GET.OBJECT`.
+//! The operation names in server access logs, such as `REST.GET.OBJECT`.
 
+use crate::message::sub_resources::SUB_RESOURCES;
 use crate::message::uri::Query;
 use crate::metrics::kind::RequestKind;
 
-/// By query parameter: what it selects in a bucket, and in an object if that has another name.
-const SELECTED: [(&str, &str, &str); 27] = [
-    ("abac", "ABAC", ""),
-    ("accelerate", "ACCELERATE", ""),
-    ("acl", "ACL", ""),
-    ("analytics", "ANALYTICS", ""),
-    ("attributes", "OBJECT_ATTRIBUTES", ""),
-    ("cors", "CORS", ""),
-    ("delete", "MULTI_OBJECT_DELETE", ""),
-    ("encryption", "ENCRYPTION", ""),
-    ("inventory", "INVENTORY", ""),
-    ("legal-hold", "LEGAL_HOLD", ""),
-    ("lifecycle", "LIFECYCLE", ""),
-    ("location", "LOCATION", ""),
-    ("logging", "LOGGING_STATUS", ""),
-    ("metrics", "METRICS", ""),
-    ("notification", "NOTIFICATION", ""),
-    ("object-lock", "OBJECT_LOCK_CONFIGURATION", ""),
-    ("ownershipControls", "OWNERSHIP_CONTROLS", ""),
-    ("policy", "BUCKETPOLICY", ""),
-    ("policyStatus", "POLICY_STATUS", ""),
-    ("publicAccessBlock", "PUBLIC_ACCESS_BLOCK", ""),
-    ("replication", "REPLICATION", ""),
-    ("requestPayment", "REQUEST_PAYMENT", ""),
-    ("retention", "OBJECT_LOCK_RETENTION", ""),
-    ("tagging", "TAGGING", "OBJECT_TAGGING"),
-    ("versioning", "VERSIONING", ""),
-    ("versions", "BUCKETVERSIONS", ""),
-    ("website", "WEBSITE", ""),
-];
-
 /// The name. `query`: as it was sent. `names_key`: the request is about an object. `is_copy`: it names a source.
-pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, (names_key, is_copy): (bool, bool)) -> String {
+pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, names_key: bool, is_copy: bool) -> String {
     let query = Query::parse(query).unwrap_or_default();
     let has = |name: &str| query.get(name).is_some();
     let (method, subject) = match kind {
@@ -50,10 +20,10 @@ pub(crate) fn operation_name(kind: RequestKind, method: &str, query: &str, (name
         _ if has("uploads") => (method, "UPLOADS"),
         _ if has("uploadId") => (method, if has("partNumber") { "PART" } else { "UPLOAD" }),
         _ => {
-            let selected = SELECTED.iter().find(|(parameter, ..)| has(parameter));
+            let selected = SUB_RESOURCES.iter().find_map(|known| known.log_name.filter(|_| has(known.name)));
             let subject = match selected {
-                Some((_, _, of_object)) if names_key && !of_object.is_empty() => of_object,
-                Some((_, of_bucket, _)) => of_bucket,
+                Some("TAGGING") if names_key => "OBJECT_TAGGING",
+                Some(name) => name,
                 None if names_key || kind == RequestKind::PostObject => "OBJECT",
                 None => "BUCKET",
             };
@@ -69,7 +39,7 @@ mod tests {
 
     #[test]
     fn operations_have_the_names_that_programs_look_for() {
-        let of = |kind, method, query, names_key| operation_name(kind, method, query, (names_key, false));
+        let of = |kind, method, query, names_key| operation_name(kind, method, query, names_key, false);
         for (kind, method, query, names_key, name) in [
             (RequestKind::GetObject, "GET", "", true, "REST.GET.OBJECT"),
             (RequestKind::GetObject, "GET", "versionId=tagging", true, "REST.GET.OBJECT"),

@@ -1,4 +1,4 @@
-//! A line of a bucket's log, in the format of S3's server access logs: fields between spaces, `-` for what a request does not have.
+//! A record in S3's server access log format: space-separated fields, with `-` for a missing value.
 
 use crate::date::http_date;
 use crate::logs::operation_name::operation_name;
@@ -22,7 +22,7 @@ const SECRETS: [&str; 7] = [
     "x-amz-copy-source-server-side-encryption-customer-key",
 ];
 
-/// What a line says of its object besides the name.
+/// The fields of a record that describe its object.
 #[derive(Clone, Default)]
 pub(crate) struct Described {
     pub object_bytes: Option<u64>,
@@ -70,7 +70,7 @@ impl Record<'_> {
         let (bucket, key) = request.object.split_once('/').unwrap_or((&request.object, ""));
         let (_, query) = head.target.split_once('?').unwrap_or((head.target, ""));
         let is_copy = sender.copy_source.is_some() && !key.is_empty();
-        let mut operation = operation_name(self.kind, head.method, query, (!key.is_empty(), is_copy));
+        let mut operation = operation_name(self.kind, head.method, query, !key.is_empty(), is_copy);
         if self.is_visit {
             operation = operation.replacen("REST", "WEBSITE", 1);
         }

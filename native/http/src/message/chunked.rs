@@ -88,11 +88,11 @@ impl ChunkDecoder {
                 Ok(Event::Data(taken))
             }
             State::DataEnd => {
-                if !self.take_line(input, 2, "A chunk is longer than its header says.", false)? {
+                if !self.take_line(input, 2, "A chunk is longer than its declared size.", false)? {
                     return Ok(Event::Starved);
                 }
                 if !self.line.is_empty() {
-                    return Err(Malformed("A chunk is longer than its header says."));
+                    return Err(Malformed("A chunk is longer than its declared size."));
                 }
                 self.state = State::Header;
                 Ok(Event::ChunkEnd)
@@ -274,7 +274,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_judged_without_panic(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
+        fn arbitrary_bytes_cause_no_panic(bytes in proptest::collection::vec(any::<u8>(), 0..100)) {
             let _ = decode(&[&bytes]);
         }
     }

@@ -1,4 +1,4 @@
-//! Text beyond ASCII in header values, in the encoded words of RFC 2047: `=?UTF-8?B?w4Q=?=` is `Ä`.
+//! Non-ASCII header values as RFC 2047 encoded words: `=?UTF-8?B?w4Q=?=` is `Ä`.
 
 use crate::message::encoding::{base64, from_base64, hex_digit};
 use std::borrow::Cow;
@@ -11,8 +11,8 @@ pub(crate) fn encode(text: &str) -> Cow<'_, str> {
     Cow::Owned(format!("=?UTF-8?B?{}?=", base64(text.as_bytes())))
 }
 
-/// What a value says that is made of encoded words alone. `None` for others, and where [`encode`] would not lead back to encoded words: such
-/// a value has to stay as it is.
+/// Decodes a value that consists only of encoded words. Returns `None` for other values, and if [`encode`] would not produce encoded words
+/// again: such a value must stay unchanged.
 pub(crate) fn decode(value: &str) -> Option<String> {
     if !value.starts_with("=?") {
         return None;
@@ -25,7 +25,7 @@ pub(crate) fn decode(value: &str) -> Option<String> {
     (!text.is_ascii() && !text.contains(char::is_control)).then_some(text)
 }
 
-/// Appends what a word says, in UTF-8. Of a character that is cut in two, each word holds a part.
+/// Appends the decoded word as UTF-8. A character may be split across two words.
 fn decode_word(word: &str, decoded: &mut Vec<u8>) -> Option<()> {
     let mut fields = word.strip_prefix("=?")?.strip_suffix("?=")?.split('?');
     let (charset, encoding, text) = (fields.next()?, fields.next()?, fields.next()?);

@@ -35,7 +35,8 @@ impl<'r> Fields<'r> {
         fields.hoisted.retain(|(name, _)| !SIGV4_PARAMETERS.contains(&name.as_str()));
         fields
     }
-    /// The headers that were sent and all `x-amz-` parameters, which leave `query`. `others`: more parameters that stand for headers.
+    /// The sent headers plus all `x-amz-` parameters, which are removed from `query`. `others` lists more parameters that represent
+    /// headers.
     pub(crate) fn hoisted(sent: &'r [(&'r str, &'r str)], query: &mut Query, others: &[&str]) -> Fields<'r> {
         let mut hoisted = Vec::new();
         query.pairs.retain_mut(|(name, value)| {
@@ -57,8 +58,8 @@ impl<'r> Fields<'r> {
             hoisted: fields,
         }
     }
-    /// Removes the checksum of an empty body from what stood in the query. SDKs that presign an upload do not know its body yet, and sign the
-    /// checksum of none; any other checksum there is meant.
+    /// Removes the checksum of an empty body if it came from the query. SDKs presign an upload before they know its body, and sign the
+    /// checksum of an empty one. Any other checksum is intentional.
     pub(crate) fn forget_checksum_of_nothing(&mut self) {
         let is_of_nothing = |(name, value): &(String, String)| {
             let algorithm = Algorithm::from_header(name).filter(|algorithm| algorithm.header_name() == name);

@@ -44,13 +44,13 @@ enum State {
     Done,
 }
 
-/// What the text of a delimiter turns out to be, by what stands behind it.
+/// The classification of a possible delimiter, by the bytes that follow it.
 enum Line {
-    /// A delimiter, of which so many bytes are left. Another part follows.
+    /// A delimiter with this many remaining bytes. Another part follows.
     Delimiter(usize),
     End,
     Content,
-    /// More input will tell.
+    /// More input is needed.
     Open,
 }
 

@@ -68,7 +68,7 @@ impl Scan {
                     Some(_) => return Err(HeadError::malformed("A CR is not followed by LF.")),
                 },
                 b' ' | b'\t' if before(1) == Some(b'\n') => return Err(HeadError::malformed("A header line is folded.")),
-                0 => return Err(HeadError::malformed("A head holds a NUL byte.")),
+                0 => return Err(HeadError::malformed("The request line or a header contains a NUL byte.")),
                 _ => {}
             }
             self.position += 1;
@@ -110,10 +110,10 @@ impl<'head> Head<'head> {
         let mut request = httparse::Request::new(&mut []);
         match request.parse_with_uninit_headers(bytes, &mut slots) {
             Ok(httparse::Status::Complete(length)) if length == bytes.len() => {}
-            Ok(_) => return Err(HeadError::malformed("The head ends early.")),
+            Ok(_) => return Err(HeadError::malformed("The request headers are incomplete.")),
             Err(httparse::Error::TooManyHeaders) => return Err(HeadError::TOO_LARGE),
             Err(httparse::Error::HeaderName) => return Err(HeadError::malformed("A header name is not a token followed by a colon.")),
-            Err(httparse::Error::HeaderValue) => return Err(HeadError::malformed("A header value holds a control character.")),
+            Err(httparse::Error::HeaderValue) => return Err(HeadError::malformed("A header value contains a control character.")),
             Err(httparse::Error::Version) => return Err(HeadError::malformed("The protocol is neither HTTP/1.1 nor HTTP/1.0.")),
             Err(_) => return Err(HeadError::malformed("The request line is not METHOD SP TARGET SP HTTP/1.1.")),
         }
@@ -139,7 +139,7 @@ impl<'head> Head<'head> {
             keep_alive: version == 1,
             expects_continue: false,
         };
-        head.judge(version)?;
+        head.validate(version)?;
         Ok(head)
     }
 
@@ -149,7 +149,7 @@ impl<'head> Head<'head> {
     }
 
     /// Reads the headers that concern the connection: the body's length, keep-alive, `Expect` and `Host`.
-    fn judge(&mut self, version: u8) -> Result<(), HeadError> {
+    fn validate(&mut self, version: u8) -> Result<(), HeadError> {
         let (mut hosts, mut length, mut chunked) = (0, None, false);
         for (name, value) in &self.headers {
             match *name {
@@ -166,7 +166,7 @@ impl<'head> Head<'head> {
                 "transfer-encoding" => {
                     return Err(HeadError {
                         code: code::NotImplemented,
-                        reason: "The only Transfer-Encoding is chunked.",
+                        reason: "The only supported Transfer-Encoding is chunked.",
                     });
                 }
                 "connection" => {
@@ -185,8 +185,8 @@ impl<'head> Head<'head> {
             }
         }
         self.framing = match (length, chunked) {
-            (Some(_), true) => return Err(HeadError::malformed("Content-Length and Transfer-Encoding exclude each other.")),
-            (None, true) if version == 0 => return Err(HeadError::malformed("HTTP/1.0 knows no Transfer-Encoding.")),
+            (Some(_), true) => return Err(HeadError::malformed("Content-Length and Transfer-Encoding are mutually exclusive.")),
+            (None, true) if version == 0 => return Err(HeadError::malformed("HTTP/1.0 does not support Transfer-Encoding.")),
             (None, true) => Framing::Chunked,
             (Some(length), false) => Framing::Length(length),
             (None, false) => Framing::None,

@@ -27,7 +27,7 @@ pub(crate) struct Reply<R> {
     pub content: Content<R>,
     /// The operation's name, if the control plane answered; otherwise empty.
     pub operation: String,
-    /// What became of each object that the request named in its body, for logs: a line with status, error code, version id and key for each.
+    /// The result for each object that the request body named, for logs: one line each with status, error code, version ID and key.
     pub objects: String,
     /// Whom and what a request of IAM or STS was about, for logs: a line with name and value for each.
     pub about: String,

@@ -1,4 +1,4 @@
-//! Texts that a request needs for a moment. Their memory is used again at once, so it is in the cache; the allocator's mostly is not.
+//! Short-lived strings of a request. Their memory is reused immediately, so unlike the allocator's it is usually in the CPU cache.
 
 use std::cell::RefCell;
 
@@ -44,7 +44,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_says_what_a_string_would_whatever_was_there_before(parts in vec(".{0,100}", 0..5)) {
+        fn it_equals_a_string_whatever_the_buffer_held_before(parts in vec(".{0,100}", 0..5)) {
             let whole = parts.concat();
             let joined = ShortText::joined(&parts.iter().map(String::as_str).collect::<Vec<_>>());
             prop_assert_eq!(joined.as_str(), whole.as_str());

@@ -1,7 +1,7 @@
 //! The target of a request: bucket, key and query.
 //!
-//! Keys are opaque: `../x`, `a//b`, `a/` and `a` are four different keys, and paths are never normalised. Percent escapes are decoded once,
-//! as RFC 3986 says. `+` is a plus in paths and a space in queries.
+//! Keys are opaque: `../x`, `a//b`, `a/` and `a` are four different keys, and paths are never normalized. Percent escapes are decoded once,
+//! as RFC 3986 requires. `+` is a plus in paths and a space in queries.
 
 use crate::errors::{Failure, code};
 use crate::message::encoding::{percent_decode, query_decode};
@@ -30,7 +30,7 @@ pub(crate) fn split_target(target: &str) -> Result<(&str, &str), Failure> {
         ));
     }
     if target.contains('#') {
-        return Err(Failure::new(code::InvalidURI, "The request target holds a fragment."));
+        return Err(Failure::new(code::InvalidURI, "The request target contains a fragment."));
     }
     Ok(target.split_once('?').unwrap_or((target, "")))
 }
@@ -43,7 +43,7 @@ pub(crate) fn path_style<'r>(host: Option<&str>, path: &'r str, domains: &[Strin
     }
 }
 
-/// The bucket's name in a path in path style, as it stands there; empty if there is none.
+/// The undecoded bucket name of a path-style path, or empty if there is none.
 pub(crate) fn bucket_of_path(path: &str) -> &str {
     let path = path.strip_prefix('/').unwrap_or(path);
     path.split_once('/').map_or(path, |(bucket, _)| bucket)
@@ -97,8 +97,8 @@ pub(crate) fn check_key(key: &[u8]) -> Result<(), Failure> {
     Err(Failure::new(code::KeyTooLongError, message))
 }
 
-/// The bucket whose website a host is: its name stands in front of one of `websites`, or is one of them. `domains` are for S3 clients, unless
-/// the other list has a longer one that fits.
+/// The bucket of a website host: the host is a subdomain of one of `websites`, or equals one. `domains` are S3 endpoints, which take
+/// precedence unless a longer website domain matches.
 pub(crate) fn website_of_host(host: &str, domains: &[String], websites: &[String]) -> Option<String> {
     if websites.is_empty() {
         return None;
@@ -112,7 +112,7 @@ fn bucket_of_host(host: &str, domains: &[String]) -> Option<String> {
     in_front(host, domains).filter(|bucket| !bucket.is_empty())
 }
 
-/// What stands in front of the longest domain that fits.
+/// The subdomain before the longest matching domain.
 fn in_front(host: &str, domains: &[String]) -> Option<String> {
     if domains.is_empty() {
         return None;
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_may_stand_in_the_host() {
+    fn virtual_hosted_style_names_the_bucket() {
         let domains = ["example.org", "s3.example.org", "localhost"].map(str::to_owned);
         for (host, path) in [
             ("models.s3.example.org:9000", "/models/a/b"),

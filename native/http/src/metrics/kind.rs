@@ -1,4 +1,4 @@
-//! The kinds of requests that are counted apart.
+//! The kinds of requests that have separate counters.
 
 /// Kinds of requests, under the names that metrics use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

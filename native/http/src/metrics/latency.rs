@@ -1,4 +1,4 @@
-//! Histograms of how long requests take, by operation.
+//! Request latency histograms, by operation.
 
 use crate::metrics::kind::RequestKind;
 use std::cell::RefCell;

@@ -1,4 +1,4 @@
-//! Requests that name memory of the client (S3 over RDMA): how they end, why some can't use it, and how much is moved.
+//! Metrics of S3 over RDMA: request outcomes, reasons for fallback, and bytes transferred.
 
 use crate::errors::{Failure, code};
 use crate::message::reply::Reply;
@@ -10,21 +10,21 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// Different reasons that a core remembers. Usually there are a few.
+/// The maximum number of distinct reasons per core. There are usually few.
 const REASONS: usize = 16;
 
-/// What became of the requests, and of their bytes.
+/// The outcomes and bytes of RDMA requests.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RdmaCounters {
-    /// The bytes went through the window.
+    /// The body was transferred by RDMA.
     pub moved: u64,
-    /// The window could not be used.
+    /// The client's memory region could not be used.
     pub declined: u64,
-    /// The window was used, and the transfer broke off.
+    /// The RDMA transfer started and failed.
     pub failed: u64,
-    /// Bytes written into windows.
+    /// Bytes written to clients' regions.
     pub written_bytes: u64,
-    /// Bytes read from windows.
+    /// Bytes read from clients' regions.
     pub read_bytes: u64,
     /// Why requests were declined or failed, with their number.
     pub reasons: BTreeMap<String, u64>,
@@ -47,12 +47,12 @@ impl RdmaCounters {
 #[derive(Default)]
 struct State {
     counters: RdmaCounters,
-    /// Windows whose transfers broke off, while their requests are not answered yet.
+    /// The failed transfers whose requests have no response yet.
     broken: u64,
 }
 
 impl State {
-    /// A request went on without its window. Which of those that are under way had the broken one makes no difference to the sums.
+    /// Counts a request that did not use RDMA. The totals do not depend on which of the requests in flight had the failed transfer.
     fn give_up(&mut self, reason: String) {
         if self.broken > 0 {
             self.broken -= 1;
@@ -72,7 +72,7 @@ impl State {
 pub(crate) struct RdmaMetrics(Rc<RefCell<State>>);
 
 impl RdmaMetrics {
-    /// Windows whose bytes are counted here.
+    /// Wraps `regions` to count their bytes here.
     pub(crate) fn watch(&self, regions: Rc<dyn Regions>) -> Rc<dyn Regions> {
         Rc::new(WatchedRegions {
             regions,
@@ -80,7 +80,7 @@ impl RdmaMetrics {
         })
     }
 
-    /// Counts a request that had a token, by what the client is told. Errors that have nothing to do with the window don't count.
+    /// Counts a request with a token by its response. Errors unrelated to RDMA are not counted.
     pub(crate) fn count<R>(&self, outcome: &Result<Reply<R>, Failure>) {
         let reason = match outcome {
             Ok(reply) => match value_of(&reply.lines, "x-amz-rdma-reply").as_deref() {
@@ -137,7 +137,7 @@ fn value_of(lines: &[u8], name: &str) -> Option<String> {
     })
 }
 
-/// Windows whose bytes are counted.
+/// Opens regions that count their bytes.
 struct WatchedRegions {
     regions: Rc<dyn Regions>,
     metrics: RdmaMetrics,
@@ -162,7 +162,7 @@ struct WatchedRegion {
     tally: Tally,
 }
 
-/// Counts for one window.
+/// The counters of one region.
 #[derive(Clone)]
 struct Tally {
     metrics: RdmaMetrics,
@@ -211,7 +211,7 @@ mod tests {
     use openlake_fabric::Wire;
     use std::future::ready;
 
-    /// A window of 100 bytes. Whatever lies behind them can't be reached.
+    /// A region of 100 bytes. Access beyond them fails.
     struct Small;
 
     impl Regions for Small {
@@ -230,7 +230,7 @@ mod tests {
         }
     }
 
-    fn told(headers: &[(&str, &str)]) -> Result<Reply<()>, Failure> {
+    fn reply_with(headers: &[(&str, &str)]) -> Result<Reply<()>, Failure> {
         let mut reply = Reply::new(200);
         headers.iter().for_each(|(name, value)| reply.header(name, value));
         Ok(reply)
@@ -256,36 +256,39 @@ mod tests {
         assert!(region.read(0, 50).now_or_never().is_some_and(|read| read.is_ok()));
         let seen = metrics.snapshot();
         assert_eq!((seen.written_bytes, seen.read_bytes), (7, 50));
-        // The request with the broken window, and another one.
+        // The request with the failed transfer, and another one.
         for _ in 0..2 {
-            metrics.count(&told(&[("x-amz-rdma-reply", "501"), ("x-amz-rdma-detail", "too far")]));
+            metrics.count(&reply_with(&[("x-amz-rdma-reply", "501"), ("x-amz-rdma-detail", "too far")]));
         }
         let seen = metrics.snapshot();
         assert_eq!((seen.failed, seen.declined), (1, 1));
     }
 
     #[test]
-    fn requests_are_counted_by_what_the_client_is_told() {
+    fn requests_are_counted_by_their_response() {
         let metrics = RdmaMetrics::default();
         let no_nic = ("x-amz-rdma-detail", "no card");
         let declined = Failure::plain(code::RDMANotSupported).with_element("Detail", "no card".to_owned());
         let outcomes = [
-            told(&[("x-amz-rdma-reply", "206")]),
-            told(&[("x-amz-rdma-reply", "501"), no_nic]),
+            reply_with(&[("x-amz-rdma-reply", "206")]),
+            reply_with(&[("x-amz-rdma-reply", "501"), no_nic]),
             Err(declined),
             // A HEAD, an object that is not there, and a queue pair that is prepared.
-            told(&[]),
-            told(&[("x-amz-rdma-reply", "200:01")]),
+            reply_with(&[]),
+            reply_with(&[("x-amz-rdma-reply", "200:01")]),
             Err(Failure::plain(code::NoSuchKey)),
         ];
         outcomes.iter().for_each(|outcome| metrics.count(outcome));
         for number in 0..100 {
-            metrics.count(&told(&[("x-amz-rdma-reply", "501"), ("x-amz-rdma-detail", &number.to_string())]));
+            metrics.count(&reply_with(&[
+                ("x-amz-rdma-reply", "501"),
+                ("x-amz-rdma-detail", &number.to_string()),
+            ]));
         }
         let seen = metrics.snapshot();
         assert_eq!((seen.moved, seen.declined, seen.failed), (1, 102, 0));
         let transfers = RdmaMetrics::default();
-        transfers.count_transfer(true, &told(&[("x-amz-rdma-bytes-transferred", "5")]));
+        transfers.count_transfer(true, &reply_with(&[("x-amz-rdma-bytes-transferred", "5")]));
         transfers.count_transfer::<()>(false, &Err(Failure::new(code::RDMATransferFailed, "it broke")));
         let counted = transfers.snapshot();
         assert_eq!(

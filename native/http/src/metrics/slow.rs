@@ -1,4 +1,4 @@
-//! Slow requests: which ones they are, and where their time went.
+//! Identifies slow requests and breaks down their latency.
 
 use crate::message::uri::Address;
 use std::fmt;
@@ -32,7 +32,7 @@ impl Times {
     }
 }
 
-/// What the log says of a slow request. Query and headers are left out, as they may contain a signature.
+/// The log record of a slow request. It omits query and headers, which may contain a signature.
 #[derive(Clone, Debug)]
 pub struct SlowRequest {
     pub operation: String,

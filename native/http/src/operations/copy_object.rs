@@ -4,7 +4,7 @@ use crate::access::object::authorized_sealing;
 use crate::errors::{Failure, code};
 use crate::message::reply::Reply;
 use crate::objects::Objects;
-use crate::operations::copying::{self, RESTARTS, algorithm_of, open_source};
+use crate::operations::copying::{self, CopyTarget, RESTARTS, algorithm_of, open_source};
 use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::precondition::{precheck, put_in_call, unmet_condition};
 use crate::request::Request;
@@ -40,10 +40,10 @@ pub(crate) async fn copy_object<O: Objects>(
     let is_itself = !names_older && (request.address.bucket.as_ref(), &source.key) == (Some(&source.bucket), &key);
     let name = request.address.bucket.as_deref().unwrap_or_default();
     let asks_for_nothing = is_itself && !attributes.changes_something() && wanted.is_none() && encryption == AskedEncryption::ByBucket;
-    let lock = object_lock::of_new(&state.objects, (name, bucket), lock).await?;
+    let lock = object_lock::of_new(&state.objects, name, bucket, lock).await?;
     let call = request.call_mark(&condition);
     if condition != Condition::None {
-        precheck(&state.objects, (bucket, &key), &condition, call).await?;
+        precheck(&state.objects, bucket, &key, &condition, call).await?;
     }
     for _ in 0..RESTARTS {
         let (opened, reader) = open_source(state, request, &source, None, settings.tables.limits.object_bytes).await?;
@@ -55,7 +55,7 @@ pub(crate) async fn copy_object<O: Objects>(
         let mut metadata = attributes.over(&info.metadata)?;
         metadata.pairs.extend_from_slice(&lock.pairs);
         // No two bodies have the same key, so each try gets a new one.
-        let sealing = authorized_sealing(state, request, (bucket, &key), encryption.clone()).await?;
+        let sealing = authorized_sealing(state, request, bucket, &key, encryption.clone()).await?;
         // A copy onto itself is how an object gets its bucket's default encryption, or loses an encryption or a storage class.
         if asks_for_nothing && sealing.is_none() && !loses_in_copy(&info.metadata) {
             return Err(Failure::new(
@@ -64,8 +64,13 @@ pub(crate) async fn copy_object<O: Objects>(
             ));
         }
         metadata.pairs.extend(sealing.iter().flat_map(|sealing| sealing.pairs.clone()));
-        let keys = (sealing.map(|sealing| sealing.key), None);
-        let mut body = copying::body::<O>(state, (&opened, reader), metadata, Some(checksum), keys);
+        let copy = CopyTarget {
+            metadata,
+            checksum: Some(checksum),
+            data_key: sealing.map(|sealing| sealing.key),
+            customer_key: None,
+        };
+        let mut body = copying::body(state, &opened, reader, copy);
         let target = PutTarget {
             bucket,
             key: key.clone(),
@@ -84,7 +89,7 @@ pub(crate) async fn copy_object<O: Objects>(
             Err(StoreError::PreconditionFailed) if !condition.holds(None) => {
                 return Err(unmet_condition(&state.objects, bucket, &key).await);
             }
-            Err(error) => copying::may_restart(state, (&source, &opened), body, error).await?,
+            Err(error) => copying::may_restart(state, &source, &opened, body, error).await?,
         }
     }
     Err(copying::overwritten_too_often())

@@ -62,8 +62,8 @@ pub(crate) async fn open_source<O: Objects>(
         opened => opened.map_err(about_source)?,
     };
     authorize_source(state, request, source, &info.metadata).await?;
-    encryption::open(customer.as_ref(), (bucket, &source.key), &info, &mut reader)?;
-    copy_source::judge(&request.fields, &info)?;
+    encryption::open(customer.as_ref(), bucket, &source.key, &info, &mut reader)?;
+    copy_source::evaluate(&request.fields, &info)?;
     if let Some(Range::FromTo(first, last)) = range
         && last - first + 1 != length
     {
@@ -83,7 +83,8 @@ pub(crate) async fn open_source<O: Objects>(
 /// Otherwise why it failed.
 pub(crate) async fn may_restart<O: Objects>(
     state: &ServerState<O>,
-    (source, read): (&CopySource, &Source),
+    source: &CopySource,
+    read: &Source,
     body: CopiedBody<O::Reader>,
     error: StoreError,
 ) -> Result<(), Failure> {
@@ -106,14 +107,19 @@ pub(crate) fn overwritten_too_often() -> Failure {
     Failure::new(code::ServiceUnavailable, no_effect(&text))
 }
 
-/// The source's bytes as a body that has `metadata` and a checksum of `algorithm`. The last two: what encrypts an object, or comes with a part.
-pub(crate) fn body<O: Objects>(
-    state: &ServerState<O>,
-    (source, reader): (&Source, O::Reader),
-    metadata: Metadata,
-    checksum: Option<Algorithm>,
-    (data_key, customer_key): (Option<DataKey>, Option<CustomerKey>),
-) -> CopiedBody<O::Reader> {
+/// The attributes of the object or part that a copy writes.
+#[derive(Default)]
+pub(crate) struct CopyTarget {
+    pub metadata: Metadata,
+    pub checksum: Option<Algorithm>,
+    /// Encrypts an object.
+    pub data_key: Option<DataKey>,
+    /// Comes with a part.
+    pub customer_key: Option<CustomerKey>,
+}
+
+/// The source's bytes as the body of `target`.
+pub(crate) fn body<O: Objects>(state: &ServerState<O>, source: &Source, reader: O::Reader, target: CopyTarget) -> CopiedBody<O::Reader> {
     let (info, length) = (&source.info, source.length);
     let is_plain = info.etag_parts == 0 && length == info.size;
     let md5 = (is_plain && !info.metadata.has_opaque_etag()).then_some(info.etag);
@@ -124,11 +130,11 @@ pub(crate) fn body<O: Objects>(
     let bytes = CopiedBytes {
         length,
         md5,
-        checksum,
+        checksum: target.checksum,
         known_checksums: if is_plain { known_checksums() } else { Vec::new() },
-        metadata,
-        data_key,
-        customer_key,
+        metadata: target.metadata,
+        data_key: target.data_key,
+        customer_key: target.customer_key,
         lanes: &state.digest_lanes,
     };
     CopiedBody::new(reader, bytes)
@@ -161,7 +167,7 @@ pub(crate) fn result<R>(element: &str, request: &Request<'_>, source: &Source, s
     if let Some(version) = &source.version {
         reply.header("x-amz-copy-source-version-id", version);
     }
-    encryption::tell_of_new(&mut reply, &stored.metadata, &request.fields);
+    encryption::add_headers_of_new(&mut reply, &stored.metadata, &request.fields);
     name_new_version(&mut reply, stored);
     reply.with(Content::Bytes(Bytes::from(xml)))
 }

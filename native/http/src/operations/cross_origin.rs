@@ -1,11 +1,11 @@
-//! What browsers ask and need for pages of other sites (CORS): the preflight, and headers on all other replies.
+//! CORS: answers preflight requests, and adds the CORS headers to all other responses.
 
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::reply::{Content, Reply};
 use crate::message::uri::Address;
 use crate::objects::Objects;
-use crate::request::cross_origin::{Question, allow};
+use crate::request::cross_origin::{CorsRequest, allow};
 use crate::state::ServerState;
 use crate::state::settings::Settings;
 use bytes::Bytes;
@@ -46,8 +46,8 @@ pub(crate) async fn preflight<O: Objects>(
         Err(StoreError::NoSuchBucket) => return Err(refuse("Bucket not found")),
         rules => rules?.ok_or_else(|| refuse("CORS is not enabled for this bucket."))?,
     };
-    let question = Question { origin, method, headers };
-    let allowed = allow(&rules, &question).ok_or_else(|| forbidden(Failure::plain(code::AccessForbidden)))?;
+    let asked = CorsRequest { origin, method, headers };
+    let allowed = allow(&rules, &asked).ok_or_else(|| forbidden(Failure::plain(code::AccessForbidden)))?;
     let mut reply = Reply::new(200);
     for (name, value) in allowed {
         reply.header(name, &value);
@@ -63,7 +63,7 @@ pub(crate) fn is_name(text: &str) -> bool {
 }
 
 /// Adds what the browser must see before it shows a reply, also a failure, to the page that asked.
-pub(crate) async fn tell_browser<O: Objects>(
+pub(crate) async fn add_cors_headers<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
     head: &Head<'_>,
@@ -76,12 +76,12 @@ pub(crate) async fn tell_browser<O: Objects>(
     let Ok(Some(rules)) = state.objects.bucket_setting(&bucket, RULES, false).await else {
         return outcome;
     };
-    let question = Question {
+    let asked = CorsRequest {
         origin,
         method: head.method,
         headers: Vec::new(),
     };
-    let mut headers = allow(&rules, &question).unwrap_or_default();
+    let mut headers = allow(&rules, &asked).unwrap_or_default();
     headers.push((VARY.0, VARY.1.to_owned()));
     match outcome {
         Ok(mut reply) => {

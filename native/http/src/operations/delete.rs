@@ -28,7 +28,7 @@ pub(crate) async fn delete_object<O: Objects>(state: &ServerState<O>, request: &
         if condition != Some(Condition::None) || described.is_some() {
             return Err(Failure::plain(code::NotImplemented)
                 .with_element("Header", "If-Match".to_owned())
-                .with_element("Detail", "A condition beside a version id is not implemented.".to_owned()));
+                .with_element("Detail", "A condition combined with a version ID is not implemented.".to_owned()));
         }
         let bypasses = bypasses_governance(&request.fields);
         let removed = state.objects.delete_version(bucket, &key, version, bypasses).await?;
@@ -38,9 +38,6 @@ pub(crate) async fn delete_object<O: Objects>(state: &ServerState<O>, request: &
     let Some(condition) = condition else {
         return Err(unmet_condition(&state.objects, bucket, &key).await);
     };
-    if let Some(described) = described {
-        return delete_described(state, request, (bucket, key), (condition, described)).await;
-    }
     let conditional = condition != Condition::None;
     let call = request.call_mark(&condition);
     let target = PutTarget {
@@ -48,6 +45,9 @@ pub(crate) async fn delete_object<O: Objects>(state: &ServerState<O>, request: &
         key: key.clone(),
         condition,
     };
+    if let Some(described) = described {
+        return delete_described(state, request, target, described).await;
+    }
     match state.objects.delete_in_call(target, call).await {
         Ok(marker) => Ok(deleted_by(marker)),
         // S3 answers 404 if the key is absent, 412 if it holds another object.
@@ -56,16 +56,16 @@ pub(crate) async fn delete_object<O: Objects>(state: &ServerState<O>, request: &
     }
 }
 
-/// Deletes the object only if size and time are what the client says. It must be the same object still when it goes.
+/// Deletes the object only if its size and modification time match, and only the version that was compared.
 async fn delete_described<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    (bucket, key): (BucketView, Bytes),
-    (condition, described): (Condition, DescribedObject),
+    PutTarget { bucket, key, condition }: PutTarget,
+    described: DescribedObject,
 ) -> Result<Reply<O::Reader>, Failure> {
     for _ in 0..TRIES {
         let info = match state.objects.head(bucket, &key, None).await {
-            Err(StoreError::NoSuchKey | StoreError::Deleted(_)) if was_deleted(state, request, (bucket, &key), &condition).await => {
+            Err(StoreError::NoSuchKey | StoreError::Deleted(_)) if was_deleted(state, request, bucket, &key, &condition).await => {
                 return Ok(deleted(None, false));
             }
             found => found?,
@@ -95,7 +95,8 @@ async fn delete_described<O: Objects>(
 async fn was_deleted<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    (bucket, key): (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     condition: &Condition,
 ) -> bool {
     match request.call_mark(condition) {

@@ -1,4 +1,4 @@
-//! All operations that the control plane answers. The body is read and verified before it is asked.
+//! Forwards operations to the control plane, after reading and verifying the body.
 
 use crate::access::authorize::hide_missing_key;
 use crate::access::object::authorize_unseen_key;
@@ -17,7 +17,7 @@ use crate::{ControlReply, ControlRequest, NoReply};
 use bytes::{Bytes, BytesMut};
 use openlake_object::{Body, HeldMemory, StoreError};
 
-/// What the control plane says to logs alone (`node/s3/objects/outcomes.ts`, `node/iam/audit.ts`).
+/// Headers from the control plane that are only for logs (`node/s3/objects/outcomes.ts`, `node/iam/audit.ts`).
 const OBJECTS: &str = "openlake-objects";
 const ABOUT: &str = "openlake-about";
 const SIZE: &str = "openlake-object-size";
@@ -70,13 +70,13 @@ pub(crate) async fn forward_with_notes<O: Objects>(
     };
     let sent = request.fields.iter().filter(|(name, _)| !name.starts_with(NOTE_PREFIX));
     let notes = notes.into_iter().map(|(name, value)| (name.to_owned(), value));
-    let question = ControlRequest {
+    let asked = ControlRequest {
         request_id: request.id.to_owned(),
         method: request.method.to_owned(),
         bucket: request.address.bucket.clone(),
         key: request.address.key.as_ref().map(|key| String::from_utf8_lossy(key).into_owned()),
         query: request.query.pairs.clone(),
-        headers: told(sent.map(pair).chain(notes), input),
+        headers: forwarded_headers(sent.map(pair).chain(notes), input),
         body,
         access_key: request.access_key.clone(),
         principal: request.caller.principal().to_string(),
@@ -85,7 +85,7 @@ pub(crate) async fn forward_with_notes<O: Objects>(
             .then(|| request.caller.session_name().unwrap_or_default().to_owned()),
         terms: terms_of(state, request, input.client()).await?,
     };
-    let reply = state.control.ask(question).await;
+    let reply = state.control.ask(asked).await;
     let reply = reply.map_err(|reason| unanswered(reason, request.method))?;
     if reply.status == 404 && error_code_in(&reply.body) == code::NoSuchKey {
         let failure = hide_missing_key(state, request, Failure::plain(code::NoSuchKey)).await;
@@ -97,14 +97,14 @@ pub(crate) async fn forward_with_notes<O: Objects>(
 }
 
 /// Header lines for the control plane. It writes URLs for clients, and learns from one of them whether they use TLS.
-pub(crate) fn told(lines: impl Iterator<Item = (String, String)>, input: &Input) -> Vec<(String, String)> {
+pub(crate) fn forwarded_headers(lines: impl Iterator<Item = (String, String)>, input: &Input) -> Vec<(String, String)> {
     const SCHEME: &str = "x-forwarded-proto";
     let ends_here = input.is_secured();
     let own = ends_here.then(|| (SCHEME.to_owned(), "https".to_owned()));
     lines.filter(|(name, _)| !ends_here || name != SCHEME).chain(own).collect()
 }
 
-/// What the control plane said, as a reply to a request of this method.
+/// Converts the control plane's reply into the response for this method.
 pub(crate) fn reply_of<R>(method: &str, reply: ControlReply) -> Reply<R> {
     let ControlReply {
         status,
@@ -139,18 +139,18 @@ pub(crate) fn reply_of<R>(method: &str, reply: ControlReply) -> Reply<R> {
     reply.with(content)
 }
 
-/// What a client is told whose request got no reply from the control plane.
+/// The error for a request that got no reply from the control plane.
 pub(crate) fn unanswered(reason: NoReply, method: &str) -> Failure {
     let is_read = matches!(method, "GET" | "HEAD");
     match reason {
         NoReply::Busy => Failure::new(
             code::SlowDown,
-            no_effect("This server has too many lists and bucket operations to do"),
+            no_effect("The server has too many list and bucket requests in flight"),
         ),
-        NoReply::Silent if is_read => Failure::new(code::ServiceUnavailable, no_effect("This server's control plane does not answer")),
+        NoReply::Silent if is_read => Failure::new(code::ServiceUnavailable, no_effect("The server's control plane is not responding")),
         NoReply::Silent => Failure::new(
             code::ServiceUnavailable,
-            unknown_outcome("This server's control plane does not answer."),
+            unknown_outcome("The server's control plane is not responding."),
         ),
     }
 }

@@ -87,6 +87,6 @@ async fn notes_of_object<O: Objects>(state: &ServerState<O>, request: &Request<'
     };
     let (bucket, key) = request.object(&state.objects).await?;
     let info = state.objects.head(bucket, &key, request.version()?).await?;
-    encryption::must_open(Some(&customer), (bucket, &key), &info)?;
+    encryption::must_open(Some(&customer), bucket, &key, &info)?;
     Ok(vec![(UNLOCKED, conditions::etag(&info))])
 }

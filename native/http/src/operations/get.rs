@@ -6,9 +6,9 @@ use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::get_part::{get_part, head_part};
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{judge_conditions, modified_seconds, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
 use crate::request::Request;
-use crate::request::conditions::{self, Verdict};
+use crate::request::conditions::{self, Outcome};
 use crate::request::encryption;
 use crate::request::range;
 use crate::state::ServerState;
@@ -24,7 +24,7 @@ pub(crate) async fn get_object<O: Objects>(
     let customer = encryption::key_to_read(&request.fields)?;
     let (bucket, key) = request.object(&state.objects).await?;
     if let Some(number) = part {
-        return get_part(state, request, (bucket, &key), customer, number).await;
+        return get_part(state, request, bucket, &key, customer, number).await;
     }
     let mut range = asked_range(request);
     let mut answer = fetch(state, request, bucket, &key, range).await?;
@@ -36,12 +36,12 @@ pub(crate) async fn get_object<O: Objects>(
     }
     let (info, first, length, mut reader) = answer;
     authorize_read(request, &info.metadata, true)?;
-    encryption::open(customer.as_ref(), (bucket, &key), &info, &mut reader)?;
-    if let Some(reply) = judge_conditions(request, (bucket, &info))? {
+    encryption::open(customer.as_ref(), bucket, &key, &info, &mut reader)?;
+    if let Some(reply) = evaluate_conditions(request, bucket, &info)? {
         return Ok(reply);
     }
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
-    let reply = object_head(request, (bucket, &info), range.map(|_| (first, length)))?;
+    let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
     with_body(request, reply, reader, length).await
 }
@@ -55,12 +55,12 @@ pub(crate) async fn head_object<O: Objects>(
     let customer = encryption::key_to_read(&request.fields)?;
     let (bucket, key) = request.object(&state.objects).await?;
     if let Some(number) = part {
-        return head_part(state, request, (bucket, &key), customer, number).await;
+        return head_part(state, request, bucket, &key, customer, number).await;
     }
     let info = state.objects.head(bucket, &key, request.version()?).await?;
     authorize_read(request, &info.metadata, wants_checksum(request))?;
-    encryption::must_open(customer.as_ref(), (bucket, &key), &info)?;
-    if let Some(reply) = judge_conditions(request, (bucket, &info))? {
+    encryption::must_open(customer.as_ref(), bucket, &key, &info)?;
+    if let Some(reply) = evaluate_conditions(request, bucket, &info)? {
         return Ok(reply);
     }
     let counts = conditions::range_counts(&request.fields, &conditions::etag(&info), modified_seconds(&info));
@@ -70,7 +70,7 @@ pub(crate) async fn head_object<O: Objects>(
         Some(range) => Some(range::resolve(range, info.size).ok_or(StoreError::InvalidRange { size: info.size })?),
     };
     let length = range.map_or(info.size, |(_, length)| length);
-    let reply = object_head(request, (bucket, &info), range)?.with(Content::HeadOnly(length));
+    let reply = object_head(request, bucket, &info, range)?.with(Content::HeadOnly(length));
     Ok(with_expiration(state, request, &info, reply).await)
 }
 
@@ -89,8 +89,8 @@ async fn fetch<O: Objects>(
             authorize_read(request, &info.metadata, true)?;
             let etag = conditions::etag(&info);
             let modified = modified_seconds(&info);
-            match conditions::judge(&request.fields, &etag, modified) {
-                Verdict::Serve if !range::is_end_of_nothing(range, size) && conditions::range_counts(&request.fields, &etag, modified) => {
+            match conditions::evaluate(&request.fields, &etag, modified) {
+                Outcome::Serve if !range::is_end_of_nothing(range, size) && conditions::range_counts(&request.fields, &etag, modified) => {
                     let failure = Failure::from(StoreError::InvalidRange { size });
                     Err(failure.with_element("RangeRequested", request.fields.get("range").unwrap_or_default().to_owned()))
                 }

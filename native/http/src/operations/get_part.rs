@@ -1,12 +1,12 @@
-//! GetObject and HeadObject with `partNumber`: one part of an object that was uploaded in parts. The reply says how many parts there are, so
-//! that clients can read them in parallel. Any other object has one part, itself.
+//! GetObject and HeadObject with `partNumber`: one part of a multipart object. The response has the part count, so that clients can read
+//! the parts in parallel. Any other object has a single part.
 
 use crate::access::object::authorize_read;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{judge_conditions, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{evaluate_conditions, object_head, wants_checksum, with_body};
 use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
@@ -19,7 +19,8 @@ const TRIES: u32 = 4;
 pub(crate) async fn get_part<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    (bucket, key): (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     customer: Option<CustomerKey>,
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
@@ -31,19 +32,19 @@ pub(crate) async fn get_part<O: Objects>(
             .part_span(bucket, key, version, (number, wants_checksum(request)))
             .await?;
         authorize_read(request, &info.metadata, true)?;
-        encryption::must_open(customer.as_ref(), (bucket, key), &info)?;
-        if let Some(reply) = judge_conditions(request, (bucket, &info))? {
+        encryption::must_open(customer.as_ref(), bucket, key, &info)?;
+        if let Some(reply) = evaluate_conditions(request, bucket, &info)? {
             return Ok(reply);
         }
         let (first, length) = span.ok_or_else(|| no_such_part(number, &info))?;
-        let reply = with_expiration(state, request, &info, part_head(request, (bucket, &info), (first, length))?).await;
+        let reply = with_expiration(state, request, &info, part_head(request, bucket, &info, (first, length))?).await;
         if length == 0 {
             return Ok(reply.with(Content::Bytes(Bytes::new())));
         }
         let range = Range::FromTo(first, first.saturating_add(length - 1));
         match state.objects.get(bucket, key, version, Some(range)).await {
             Ok((found, _, length, mut reader)) if found.version == info.version => {
-                encryption::open(customer.as_ref(), (bucket, key), &found, &mut reader)?;
+                encryption::open(customer.as_ref(), bucket, key, &found, &mut reader)?;
                 return with_body(request, reply, reader, length).await;
             }
             Ok(_) | Err(StoreError::InvalidRange { .. }) => {}
@@ -57,7 +58,8 @@ pub(crate) async fn get_part<O: Objects>(
 pub(crate) async fn head_part<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
-    (bucket, key): (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     customer: Option<CustomerKey>,
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
@@ -67,18 +69,18 @@ pub(crate) async fn head_part<O: Objects>(
         .part_span(bucket, key, request.version()?, (number, wants_checksum(request)))
         .await?;
     authorize_read(request, &info.metadata, wants_checksum(request))?;
-    encryption::must_open(customer.as_ref(), (bucket, key), &info)?;
-    if let Some(reply) = judge_conditions(request, (bucket, &info))? {
+    encryption::must_open(customer.as_ref(), bucket, key, &info)?;
+    if let Some(reply) = evaluate_conditions(request, bucket, &info)? {
         return Ok(reply);
     }
     let span = span.ok_or_else(|| no_such_part(number, &info))?;
-    let reply = part_head(request, (bucket, &info), span)?.with(Content::HeadOnly(span.1));
+    let reply = part_head(request, bucket, &info, span)?.with(Content::HeadOnly(span.1));
     Ok(with_expiration(state, request, &info, reply).await)
 }
 
-fn part_head<R>(request: &Request<'_>, (bucket, info): (BucketView, &ObjectInfo), span: (u64, u64)) -> Result<Reply<R>, Failure> {
+fn part_head<R>(request: &Request<'_>, bucket: BucketView, info: &ObjectInfo, span: (u64, u64)) -> Result<Reply<R>, Failure> {
     // Content-Range cannot express zero bytes.
-    let mut reply = object_head(request, (bucket, info), (span.1 > 0).then_some(span))?;
+    let mut reply = object_head(request, bucket, info, (span.1 > 0).then_some(span))?;
     if info.etag_parts > 0 {
         reply.header("x-amz-mp-parts-count", &info.etag_parts.to_string());
     }

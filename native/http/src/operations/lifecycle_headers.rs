@@ -1,4 +1,4 @@
-//! Headers that say when a lifecycle rule expires an object or aborts a multipart upload.
+//! The headers that report when a lifecycle rule expires an object or aborts a multipart upload.
 
 use crate::date::http_date;
 use crate::message::encoding::push_percent_encoded;
@@ -12,7 +12,7 @@ use std::rc::Rc;
 /// The rules of the request's bucket.
 pub(crate) async fn rules_of<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Option<Rc<LifecycleRules>> {
     let bucket = request.address.bucket.as_ref()?;
-    state.lifecycle_rules.of((&state.runtime, &state.objects), bucket).await
+    state.lifecycle_rules.of(&state.runtime, &state.objects, bucket).await
 }
 
 /// Adds `x-amz-expiration` if a rule expires the object that the request read or wrote. A noncurrent version has none.

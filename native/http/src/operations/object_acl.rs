@@ -4,6 +4,7 @@ use crate::errors::{Failure, code};
 use crate::objects::Objects;
 use crate::request::Request;
 use crate::state::ServerState;
+use openlake_io::line_format;
 
 /// Canned ACLs that S3 calls public, and the other ones that grant something.
 const PUBLIC: [&str; 3] = ["public-read", "public-read-write", "authenticated-read"];
@@ -28,7 +29,7 @@ pub(crate) async fn refuse_object_acl<O: Objects>(state: &ServerState<O>, reques
         return Ok(());
     }
     let block = state.objects.bucket_setting(bucket, "public-access", false).await?;
-    if request.fields.iter().any(is_public) && block.is_some_and(|text| text.lines().any(|line| line == "block-acls")) {
+    if request.fields.iter().any(is_public) && block.is_some_and(|text| line_format::get(&text, "block-acls").is_some()) {
         let message = "Public access control lists (ACLs) are blocked by the BlockPublicAcls block public access setting.";
         return Err(Failure::new(code::AccessDenied, message));
     }

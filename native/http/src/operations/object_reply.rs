@@ -5,10 +5,10 @@ use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::date::http_date;
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
+use crate::message::sub_resources::RESPONSE_OVERRIDES;
 use crate::objects::ObjectReader;
 use crate::request::RDMA_TOKEN;
-use crate::request::conditions::{self, Verdict};
-use crate::request::route::RESPONSE_OVERRIDES;
+use crate::request::conditions::{self, Outcome};
 use crate::request::{Request, attributes, encryption, version_id};
 use bytes::Bytes;
 use openlake_object::{BucketView, LEGAL_HOLD, LOCK_MODE, ObjectInfo, RETAIN_UNTIL, STORAGE_CLASS, VersionId, Versioning};
@@ -28,7 +28,7 @@ pub(crate) async fn with_body<R: ObjectReader>(
     if length == 0 {
         return Ok(reply.with(Content::Bytes(Bytes::new())));
     }
-    // What goes into a client's window is not read ahead, as other nodes may write it there themselves.
+    // Do not read ahead for an RDMA request, because other nodes may write the blocks to the client directly.
     let ready = request.fields.get(RDMA_TOKEN).and_then(|_| reader.next_ready());
     // The first bytes are read before the status is sent, so that an error can still become the reply.
     let first = match ready {
@@ -48,17 +48,17 @@ pub(crate) async fn with_body<R: ObjectReader>(
     Ok(reply)
 }
 
-/// Judges If-Match and the like: 304 as a reply, 412 as a failure, `None` if the object is to be sent.
-pub(crate) fn judge_conditions<R>(request: &Request<'_>, (bucket, info): (BucketView, &ObjectInfo)) -> Result<Option<Reply<R>>, Failure> {
-    if !conditions::are_there(&request.fields) {
+/// Evaluates conditional headers: returns a 304 reply, a 412 failure, or `None` if the object is to be sent.
+pub(crate) fn evaluate_conditions<R>(request: &Request<'_>, bucket: BucketView, info: &ObjectInfo) -> Result<Option<Reply<R>>, Failure> {
+    if !conditions::are_present(&request.fields) {
         return Ok(None);
     }
-    match conditions::judge(&request.fields, &conditions::etag(info), modified_seconds(info)) {
-        Verdict::Serve => Ok(None),
-        Verdict::Failed => Err(Failure::plain(code::PreconditionFailed)),
-        Verdict::NotModified => {
+    match conditions::evaluate(&request.fields, &conditions::etag(info), modified_seconds(info)) {
+        Outcome::Serve => Ok(None),
+        Outcome::Failed => Err(Failure::plain(code::PreconditionFailed)),
+        Outcome::NotModified => {
             let mut reply = Reply::new(304);
-            push_validators(&mut reply, (bucket, info));
+            push_validators(&mut reply, bucket, info);
             for (name, value) in
                 attributes::returned(&info.metadata, false).filter(|(name, _)| *name == "cache-control" || *name == "expires")
             {
@@ -72,13 +72,14 @@ pub(crate) fn judge_conditions<R>(request: &Request<'_>, (bucket, info): (Bucket
 /// The reply's head: 200, or 206 if `range` (first byte, length) is given.
 pub(crate) fn object_head<R>(
     request: &Request<'_>,
-    (bucket, info): (BucketView, &ObjectInfo),
+    bucket: BucketView,
+    info: &ObjectInfo,
     range: Option<(u64, u64)>,
 ) -> Result<Reply<R>, Failure> {
     let partial = range.is_some();
     let (first, length) = range.unwrap_or((0, info.size));
     let mut reply = Reply::new(if partial { 206 } else { 200 });
-    push_validators(&mut reply, (bucket, info));
+    push_validators(&mut reply, bucket, info);
     reply.object_bytes = Some(info.size);
     reply.header("accept-ranges", "bytes");
     if partial {
@@ -108,7 +109,7 @@ pub(crate) fn object_head<R>(
         has_checksum |= name.starts_with(CHECKSUM_PREFIX);
         has_checksum_type |= name == "x-amz-checksum-type";
     }
-    encryption::tell_of_key(&mut reply, &info.metadata, &request.fields);
+    encryption::add_key_headers(&mut reply, &info.metadata, &request.fields);
     let tags = info.metadata.tags().count();
     let read_tags = || match request.query.get(version_id::PARAMETER) {
         Some(_) => "s3:GetObjectVersionTagging",
@@ -125,7 +126,7 @@ pub(crate) fn object_head<R>(
             if value.contains(char::is_control) {
                 return Err(Failure::new(
                     code::InvalidArgument,
-                    format!("The value of {parameter} holds a control character."),
+                    format!("The value of {parameter} contains a control character."),
                 ));
             }
             reply.header(header, value);
@@ -141,13 +142,13 @@ pub(crate) fn object_head<R>(
     Ok(reply)
 }
 
-/// Whether the client asks for the checksum. With a window it would compare it with a body that is empty.
+/// Whether to return the checksum. An RDMA client would compare it with the empty HTTP body.
 pub(crate) fn wants_checksum(request: &Request<'_>) -> bool {
     let mode = request.fields.get("x-amz-checksum-mode");
     mode.is_some_and(|mode| mode.eq_ignore_ascii_case("enabled")) && request.fields.get(RDMA_TOKEN).is_none()
 }
 
-fn push_validators<R>(reply: &mut Reply<R>, (bucket, info): (BucketView, &ObjectInfo)) {
+fn push_validators<R>(reply: &mut Reply<R>, bucket: BucketView, info: &ObjectInfo) {
     reply.header("etag", &conditions::quoted_etag(info));
     reply.header("last-modified", &http_date(modified_seconds(info)));
     if let Some(version) = version_in(bucket, info.version_id) {
@@ -160,7 +161,7 @@ pub(crate) fn version_in(bucket: BucketView, version: VersionId) -> Option<Strin
     (bucket.versioning != Versioning::Off).then(|| version.to_string())
 }
 
-/// Names the version that was written. As in S3, that is told only if it got an id of its own.
+/// Adds the version ID of the new version. As in S3, the null version is not reported.
 pub(crate) fn name_new_version<R>(reply: &mut Reply<R>, stored: &ObjectInfo) {
     if stored.version_id != VersionId::Null {
         reply.header(VERSION_ID, &stored.version_id.to_string());

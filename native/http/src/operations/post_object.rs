@@ -10,7 +10,7 @@
 //!         x-amz-tagging           the tags of the object, as PutObject has them
 //! ```
 //!
-//! No client can ask the control plane for this, as methods have no blanks.
+//! A client cannot send this method, because HTTP methods contain no spaces.
 
 use crate::access::authorize::authorize;
 use crate::access::identify::{note_use, of_key};
@@ -29,7 +29,7 @@ use crate::message::uri::is_ignored;
 use crate::message::uri::{Address, Query, check_key, endpoint, path_style, split_target};
 use crate::objects::Objects;
 use crate::operations::cross_origin::is_name;
-use crate::operations::forward::{reply_of, told, unanswered};
+use crate::operations::forward::{forwarded_headers, reply_of, unanswered};
 use crate::operations::lifecycle_headers::with_expiration;
 use crate::operations::object_acl::refuse_object_acl;
 use crate::operations::object_reply::upload_reply;
@@ -60,7 +60,8 @@ pub(crate) fn form_target(settings: &Settings, head: &Head<'_>) -> Option<String
 pub(crate) async fn post_object<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
-    (head, id): (&Head<'_>, &str),
+    head: &Head<'_>,
+    id: &str,
     bucket: String,
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
@@ -93,23 +94,23 @@ pub(crate) async fn post_object<O: Objects>(
 
     // The logs name the signer even if the form violates its policy.
     let signature = access_key.as_deref().map(|key| (&holder, key, signature_of_form(&signed)));
-    Request::of_form(id, (&bucket, &key), Fields::default(), signature).note_sender(input, &settings.tables.account);
+    Request::of_form(id, &bucket, &key, Fields::default(), signature).note_sender(input, &settings.tables.account);
 
     let in_object = |failure: Failure| in_bucket(failure).with_element("Key", key.clone());
-    let question = ControlRequest {
+    let asked = ControlRequest {
         request_id: id.to_owned(),
         method: METHOD.to_owned(),
         bucket: Some(bucket.clone()),
         key: Some(key.clone()),
         query: Vec::new(),
-        headers: told(headers_for_control(settings, head, &fields).into_iter(), input),
+        headers: forwarded_headers(headers_for_control(settings, head, &fields).into_iter(), input),
         body: Bytes::new(),
         access_key: access_key.clone().unwrap_or_default(),
         principal: caller.principal().to_string(),
         session: None,
         terms: None,
     };
-    let answer = state.control.ask(question).await.map_err(|reason| unanswered(reason, "GET"))?;
+    let answer = state.control.ask(asked).await.map_err(|reason| unanswered(reason, "GET"))?;
     if answer.status >= 400 {
         return Ok(reply_of(head.method, answer));
     }
@@ -118,11 +119,11 @@ pub(crate) async fn post_object<O: Objects>(
 
     // They are sent as headers when the object is read.
     if let Some((name, value)) = fields.iter().find(|(name, _)| name.starts_with("x-amz-") && !is_name(name)) {
-        let message = "The name of the field has characters that names of headers can't have.";
+        let message = "The field name contains characters that are not valid in a header name.";
         return Err(in_object(Failure::argument(name, value, message)));
     }
     let fields = Fields::of_form(as_headers(head, fields, tags));
-    let upload = Request::of_form(id, (&bucket, &key), fields.clone(), signature);
+    let upload = Request::of_form(id, &bucket, &key, fields.clone(), signature);
     note_use(state, settings, head, &upload.caller, now_seconds);
     authorize(state, &upload, input.client()).await.map_err(in_object)?;
     refuse_object_acl(state, &upload).await.map_err(in_object)?;
@@ -138,14 +139,14 @@ pub(crate) async fn post_object<O: Objects>(
             key: Bytes::from(key.clone()),
             condition: Condition::None,
         };
-        let (objects, place) = (&state.objects, (bucket.as_str(), target.bucket));
-        payload.carry(object_lock::of_new(objects, place, lock).await?);
-        payload.seal(authorized_sealing(state, &upload, (target.bucket, &target.key), encryption).await?);
+        let objects = &state.objects;
+        payload.carry(object_lock::of_new(objects, &bucket, target.bucket, lock).await?);
+        payload.seal(authorized_sealing(state, &upload, target.bucket, &target.key, encryption).await?);
         Ok::<_, Failure>(objects.put(target, &mut payload).await?)
     };
     let info = store.await.map_err(in_object)?;
     let mut stored = with_expiration(state, &upload, &info, upload_reply(&info, payload.checksum())).await;
-    encryption::tell_of_new(&mut stored, &info.metadata, &fields);
+    encryption::add_headers_of_new(&mut stored, &info.metadata, &fields);
     let with_etag = |text: &str| fill_template(text, &[("etag", conditions::etag(&info))]);
     stored.status = reply.status;
     for (name, value) in &reply.headers {
@@ -162,7 +163,7 @@ fn check_head(head: &Head<'_>) -> Result<String, Failure> {
     if let Some((name, _)) = head.headers.iter().find(|(name, _)| ["if-match", "if-none-match"].contains(name)) {
         return Err(Failure::plain(code::NotImplemented)
             .with_element("Header", (*name).to_owned())
-            .with_element("Detail", "Forms have no conditions.".to_owned()));
+            .with_element("Detail", "POST uploads do not support conditional writes.".to_owned()));
     }
     let boundary = boundary_of(head.header("content-type").unwrap_or_default()).ok_or_else(|| {
         let condition = "Bucket POST must be of the enclosure-type multipart/form-data";

@@ -17,7 +17,8 @@ pub(crate) async fn unmet_condition<O: Objects>(objects: &O, bucket: BucketView,
 /// Fails if `condition` does not hold for what is stored, unless an earlier try of the same call stored it.
 pub(crate) async fn precheck<O: Objects>(
     objects: &O,
-    (bucket, key): (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     condition: &Condition,
     call: Option<CallMark>,
 ) -> Result<(), Failure> {

@@ -34,15 +34,15 @@ pub(crate) async fn put_object<'c, O: Objects>(
     payload.carry(metadata);
     let (bucket, key) = request.object(&state.objects).await?;
     let name = request.address.bucket.as_deref().unwrap_or_default();
-    payload.carry(object_lock::of_new(&state.objects, (name, bucket), lock).await?);
-    payload.seal(authorized_sealing(state, request, (bucket, &key), encryption).await?);
+    payload.carry(object_lock::of_new(&state.objects, name, bucket, lock).await?);
+    payload.seal(authorized_sealing(state, request, bucket, &key, encryption).await?);
     let Some(condition) = condition else {
         return Err(unmet_condition(&state.objects, bucket, &key).await);
     };
     let call = request.call_mark(&condition);
     if condition != Condition::None && payload.length() > PRECHECK_BYTES {
         // The store checks the condition again, atomically with the write.
-        precheck(&state.objects, (bucket, &key), &condition, call).await?;
+        precheck(&state.objects, bucket, &key, &condition, call).await?;
     }
     let needs_object = !condition.holds(None);
     let target = PutTarget {
@@ -54,7 +54,7 @@ pub(crate) async fn put_object<'c, O: Objects>(
         Ok(info) => {
             let mut reply = upload_reply(&info, payload.checksum());
             reply.header("x-amz-object-size", &info.size.to_string());
-            encryption::tell_of_new(&mut reply, &info.metadata, &request.fields);
+            encryption::add_headers_of_new(&mut reply, &info.metadata, &request.fields);
             Ok(with_expiration(state, request, &info, reply).await)
         }
         // S3 answers 404 if the key is absent, 412 if it holds another object.

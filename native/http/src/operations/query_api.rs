@@ -1,6 +1,6 @@
-//! Requests of IAM and STS: `POST /` with a form that names the action. The control plane carries them out and judges them by their forms.
+//! IAM and STS requests: `POST /` with a form that names the action. The control plane authorizes and runs them.
 //!
-//! Their signatures contain the hash of the body, which no header tells, so the body is read first.
+//! Their signatures cover the hash of the body, which is not in a header, so the body is read first.
 
 use crate::access::authorize::authorize_for_control;
 use crate::access::identify::{identify, note_use};
@@ -25,13 +25,14 @@ const HASH: &str = "x-amz-content-sha256";
 pub(crate) async fn ask_by_query<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
-    (head, id): (&Head<'_>, &str),
+    head: &Head<'_>,
+    id: &str,
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
     let mut form = BytesMut::new();
     while let Some(piece) = input.next().await.map_err(|_| Failure::plain(code::IncompleteBody).closing())? {
         if form.len() + piece.len() > FORM_BYTES {
-            let message = format!("The form of such a request may have at most {FORM_BYTES} bytes.");
+            let message = format!("The body of an IAM or STS request may have at most {FORM_BYTES} bytes.");
             return Err(Failure::new(code::MaxMessageLengthExceeded, message).closing());
         }
         form.extend_from_slice(&piece);
@@ -42,7 +43,7 @@ pub(crate) async fn ask_by_query<O: Objects>(
     head.headers.push((HASH, &hash));
     let signer = identify(state, settings, &head).await?;
     let now_seconds = state.runtime.wall_ms() / 1000;
-    let mut request = Request::authenticate(&head, id, &settings.tables.domains, (&settings.keys, signer), now_seconds)?;
+    let mut request = Request::authenticate(&head, id, &settings.tables.domains, &settings.keys, signer, now_seconds)?;
     request.note_sender(input, &settings.tables.account);
     note_use(state, settings, &head, &request.caller, now_seconds);
     if !request.caller.is_anonymous() {

@@ -1,5 +1,5 @@
-//! What clients of IAM and STS are told when a request does not get as far as to the control plane: in the form and with the codes of AWS's
-//! query APIs, as their tools read no others.
+//! Errors of IAM and STS requests that fail before they reach the control plane. They use the format and codes of AWS's query APIs, which
+//! clients require.
 
 use crate::auth::credential::ALGORITHM;
 use crate::auth::keys::QUERY_SERVICES;
@@ -19,11 +19,11 @@ const MISSING: &str = "MissingAuthenticationToken";
 const MINUTES: u64 = 15;
 
 /// Status, code and message.
-type Told = (u16, &'static str, String);
+type ErrorContent = (u16, &'static str, String);
 
 /// The reply to a request of a query API that failed.
 pub(crate) fn query_refusal<R>(settings: &Settings, failure: &Failure, head: &Head<'_>, request_id: &str, now_seconds: u64) -> Reply<R> {
-    let told = settings.tell(failure);
+    let error = settings.error_content(failure);
     let (status, code, message) = fault_of_signature(head, now_seconds).unwrap_or_else(|| match failure.code {
         code::InvalidAccessKeyId | code::InvalidToken => (
             403,
@@ -40,8 +40,8 @@ pub(crate) fn query_refusal<R>(settings: &Settings, failure: &Failure, head: &He
                            and signing method. Consult the service documentation for details.";
             (403, NO_MATCH, message.to_owned())
         }
-        code::SlowDown => (told.status, code::ServiceUnavailable, told.message.to_owned()),
-        _ => (told.status, failure.code, told.message.to_owned()),
+        code::SlowDown => (error.status, code::ServiceUnavailable, error.message.to_owned()),
+        _ => (error.status, failure.code, error.message.to_owned()),
     });
     let is_sts = head.header("authorization").unwrap_or(head.target).contains("sts");
     let namespace = if is_sts {
@@ -55,7 +55,7 @@ pub(crate) fn query_refusal<R>(settings: &Settings, failure: &Failure, head: &He
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<ErrorResponse xmlns=\"https://{namespace}/\"><Error><Type>{side}</Type>\
          <Code>{code}</Code><Message>{message}</Message></Error><RequestId>{request_id}</RequestId></ErrorResponse>"
     );
-    let mut reply = told.reply(failure);
+    let mut reply = error.reply(failure);
     reply.status = status;
     reply.header("content-type", "text/xml");
     reply.header("x-amzn-requestid", request_id);
@@ -63,7 +63,7 @@ pub(crate) fn query_refusal<R>(settings: &Settings, failure: &Failure, head: &He
 }
 
 /// What is wrong with the form or the time of a signature, in the order in which AWS looks for it.
-fn fault_of_signature(head: &Head<'_>, now_seconds: u64) -> Option<Told> {
+fn fault_of_signature(head: &Head<'_>, now_seconds: u64) -> Option<ErrorContent> {
     let (_, query) = split_target(head.target).ok()?;
     let query = Query::parse(query).ok()?;
     let incomplete = |message: String| Some((400, INCOMPLETE, message));
@@ -159,7 +159,7 @@ fn wrong_time(signed_seconds: u64, now_seconds: u64) -> Option<String> {
 }
 
 /// `credential`: `KEY/YYYYMMDD/REGION/SERVICE/aws4_request`.
-fn fault_of_scope(credential: &str, timestamp: &str) -> Option<Told> {
+fn fault_of_scope(credential: &str, timestamp: &str) -> Option<ErrorContent> {
     let parts: Vec<&str> = credential.split('/').collect();
     let [_, date, _, service, terminal] = parts[..] else {
         let expected = "Credential must have exactly 5 slash-delimited elements, e.g. keyid/date/region/service/term";

@@ -27,6 +27,6 @@ pub(crate) async fn upload_part<'c, O: Objects>(
         .put_part(bucket, &key, request.upload_id()?, number, &mut payload)
         .await?;
     let mut reply = upload_reply(&info, payload.checksum());
-    encryption::tell_of_new(&mut reply, &info.metadata, &request.fields);
+    encryption::add_headers_of_new(&mut reply, &info.metadata, &request.fields);
     Ok(reply)
 }

@@ -5,13 +5,12 @@ use crate::body::expected_digests::CHECKSUM_PREFIX;
 use crate::errors::Failure;
 use crate::message::reply::Reply;
 use crate::objects::Objects;
-use crate::operations::copying::{self, RESTARTS, open_source};
+use crate::operations::copying::{self, CopyTarget, RESTARTS, open_source};
 use crate::request::Request;
 use crate::request::copy_source::{self, CopySource};
 use crate::request::encryption;
 use crate::state::ServerState;
 use crate::state::settings::Settings;
-use openlake_object::Metadata;
 
 /// UploadPartCopy: an object, or a range of one, becomes a part.
 pub(crate) async fn upload_part_copy<O: Objects>(
@@ -28,16 +27,20 @@ pub(crate) async fn upload_part_copy<O: Objects>(
     let upload = request.upload_id()?;
     for _ in 0..RESTARTS {
         let (opened, reader) = open_source(state, request, &source, range, settings.tables.limits.object_bytes).await?;
-        let mut body = copying::body::<O>(state, (&opened, reader), Metadata::default(), None, (None, customer.clone()));
+        let target = CopyTarget {
+            customer_key: customer.clone(),
+            ..CopyTarget::default()
+        };
+        let mut body = copying::body(state, &opened, reader, target);
         match state.objects.put_part(bucket, &key, upload, number, &mut body).await {
             Ok(mut stored) => {
-                // S3 tells the checksum of a copied part only if its upload named the algorithm.
+                // S3 returns the checksum of a copied part only if its upload specified the algorithm.
                 if !body.names_checksum {
                     stored.metadata.pairs.retain(|(name, _)| !name.starts_with(CHECKSUM_PREFIX));
                 }
                 return Ok(copying::result("CopyPartResult", request, &opened, &stored));
             }
-            Err(error) => copying::may_restart(state, (&source, &opened), body, error).await?,
+            Err(error) => copying::may_restart(state, &source, &opened, body, error).await?,
         }
     }
     Err(copying::overwritten_too_often())

@@ -1,5 +1,4 @@
-//! Answers the visitors of a website. They sign nothing, and get what the bucket's policy allows to everyone. `request/website.rs` decides
-//! which page that is.
+//! Serves static websites. Requests are anonymous and get what the bucket policy allows to everyone. `request/website.rs` selects the page.
 
 use crate::access::authorize::authorize;
 use crate::errors::{Failure, code};
@@ -68,7 +67,7 @@ async fn find<O: Objects>(state: &ServerState<O>, settings: &Settings, visitor: 
     let found = visitor.read(state, &page, Fields::new(&visitor.head.headers)).await;
     let status = found
         .as_ref()
-        .map_or_else(|failure| settings.tell(failure).status, |reply| reply.status);
+        .map_or_else(|failure| settings.error_content(failure).status, |reply| reply.status);
     if let (403 | 404, Some((page, redirect))) = (status, website.folder(&visit))
         && visitor.is_there(state, &page).await
     {
@@ -78,7 +77,7 @@ async fn find<O: Objects>(state: &ServerState<O>, settings: &Settings, visitor: 
         return Ok(send_to(&redirect));
     }
     match (found, &website.error) {
-        (Err(failure), Some(page)) if (400..500).contains(&status) => Ok(visitor.explain(state, settings, (failure, status), page).await),
+        (Err(failure), Some(page)) if (400..500).contains(&status) => Ok(visitor.explain(state, settings, failure, status, page).await),
         (found, _) => found,
     }
 }
@@ -87,7 +86,7 @@ impl Visitor<'_> {
     /// The reply with an object, or with the way that is stored with it.
     async fn read<O: Objects>(&self, state: &ServerState<O>, key: &str, fields: Fields<'_>) -> Result<Reply<O::Reader>, Failure> {
         check_key(key.as_bytes())?;
-        let request = Request::of_visitor(self.id, self.head.method, (&self.bucket, key), fields);
+        let request = Request::of_visitor(self.id, self.head.method, &self.bucket, key, fields);
         authorize(state, &request, self.client)
             .await
             .map_err(|failure| match failure.code {
@@ -115,7 +114,7 @@ impl Visitor<'_> {
     /// Whether the visitor could have an object.
     async fn is_there<O: Objects>(&self, state: &ServerState<O>, key: &str) -> bool {
         let fields = self.unconditional();
-        let request = Request::of_visitor(self.id, "HEAD", (&self.bucket, key), Fields::new(&fields));
+        let request = Request::of_visitor(self.id, "HEAD", &self.bucket, key, Fields::new(&fields));
         check_key(key.as_bytes()).is_ok()
             && authorize(state, &request, self.client).await.is_ok()
             && head_object(state, &request, None).await.is_ok()
@@ -126,7 +125,8 @@ impl Visitor<'_> {
         &self,
         state: &ServerState<O>,
         settings: &Settings,
-        (failure, status): (Failure, u16),
+        failure: Failure,
+        status: u16,
         page: &str,
     ) -> Reply<O::Reader> {
         let fields = self.unconditional();
@@ -136,11 +136,11 @@ impl Visitor<'_> {
                     reply.status = status;
                 }
                 reply.header("x-amz-error-code", failure.code);
-                reply.header("x-amz-error-message", settings.tell(&failure).message);
+                reply.header("x-amz-error-message", settings.error_content(&failure).message);
                 failure.headers.iter().for_each(|(name, value)| reply.header(name, value));
                 reply
             }
-            Err(cause) => error_page(settings, (&failure, Some(&cause)), self.id, self.head.method == "HEAD"),
+            Err(cause) => error_page(settings, &failure, Some(&cause), self.id, self.head.method == "HEAD"),
         }
     }
 
@@ -169,10 +169,10 @@ pub(crate) fn host<'r>(head: &Head<'r>) -> &'r str {
     }
 }
 
-/// What the visitor speaks. A proxy that ends TLS says so.
+/// The visitor's protocol, which a TLS-terminating proxy reports in a header.
 fn protocol(visitor: &Visitor<'_>) -> &'static str {
-    let told = visitor.head.header("x-forwarded-proto").unwrap_or_default();
-    match told.split(',').next() {
+    let forwarded = visitor.head.header("x-forwarded-proto").unwrap_or_default();
+    match forwarded.split(',').next() {
         _ if visitor.client.is_secured => "https",
         Some(first) if first.trim().eq_ignore_ascii_case("https") => "https",
         _ => "http",

@@ -18,10 +18,10 @@ use openlake_io::Runtime;
 use openlake_object::{ClientRegion, Piece};
 use std::rc::Rc;
 
-/// What may be under way into one window.
+/// The maximum bytes in flight to one region.
 const AHEAD_BYTES: usize = 8 << 20;
 
-/// GetObject, with its bytes in the client's window where that is possible.
+/// Runs GetObject, and writes the body to the client's region if possible.
 pub(crate) async fn download<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
@@ -36,10 +36,14 @@ pub(crate) async fn download<O: Objects>(
     let reason = match negotiate(state, request, input, token).await? {
         Proposal::Declined(reason) => reason,
         Proposal::Accepted { remote, .. } if remote.length < reply.body_bytes() => {
-            let detail = format!("The window has {} bytes, and the reply {}.", remote.length, reply.body_bytes());
+            let detail = format!(
+                "The memory region has {} bytes, but the response has {}.",
+                remote.length,
+                reply.body_bytes()
+            );
             return Err(Failure::plain(code::InvalidRDMAToken).with_element("Detail", detail));
         }
-        Proposal::Accepted { region, remote } => match fill(&state.runtime, (&*region, remote), &mut reply).await? {
+        Proposal::Accepted { region, remote } => match fill(&state.runtime, &*region, remote, &mut reply).await? {
             Ok(()) => return Ok(reply),
             Err(reason) => {
                 // What was read is gone, so the object is read again, for the body.
@@ -55,11 +59,12 @@ pub(crate) async fn download<O: Objects>(
     Ok(reply)
 }
 
-/// Moves the content of a reply into a window: by the nodes that hold it where that is possible, and from here. Returns when nobody writes
-/// there any more. The inner error is the window's.
+/// Writes the content of a reply to a region, directly from the nodes that store it where possible. Returns when no write can still arrive.
+/// The inner error is an RDMA failure.
 async fn fill<R: ObjectReader>(
     runtime: &Runtime,
-    (region, remote): (&dyn Region, RemoteRegion),
+    region: &dyn Region,
+    remote: RemoteRegion,
     reply: &mut Reply<R>,
 ) -> Result<Result<(), String>, Failure> {
     let client = Rc::new(ClientRegion::new(runtime, remote));
@@ -90,7 +95,7 @@ async fn fill<R: ObjectReader>(
             failure = outcome.err();
         }
     }
-    // Also after an error: nothing may be on its way when the reply is sent.
+    // Even after an error, no write may be in flight when the reply is sent.
     while let Some((_, outcome)) = writes.next().await {
         failure = failure.or(outcome.err());
     }

@@ -13,11 +13,11 @@ use openlake_fabric::{Region, RemoteRegion, Wire};
 use std::net::IpAddr;
 use std::rc::Rc;
 
-/// Says what became of the token.
+/// Reports whether the transfer was accepted.
 pub(crate) const REPLY: &str = "x-amz-rdma-reply";
 pub(crate) const MOVED: &str = "x-amz-rdma-bytes-transferred";
 
-/// A window that can be used, or why the client has to go on without.
+/// A usable region, or the reason why the client must fall back to HTTP.
 pub(crate) enum Proposal {
     Accepted { region: Rc<dyn Region>, remote: RemoteRegion },
     Declined(String),
@@ -51,10 +51,10 @@ pub(crate) async fn negotiate<O: Objects>(
         Token::Foreign(reason) => return Ok(Proposal::Declined(reason.to_owned())),
     };
     let regions = state.regions.borrow().clone();
-    // Whoever is somewhere else can't have memory of this machine, and must not get at that of others.
+    // A remote client cannot own memory on this host, and must not access that of local processes.
     let is_local = remote.wire == Wire::Shm || remote.host().is_some_and(is_own);
     if is_local && !input.is_from_here() {
-        let reason = "the window is on this server's machine, and the request comes from another one";
+        let reason = "the memory region is on the server's host, but the request comes from another host";
         return Ok(Proposal::Declined(reason.to_owned()));
     }
     if remote.wire != Wire::Shm && !state.settings().allows_rdma_to(remote.host()) {
@@ -82,7 +82,7 @@ pub(crate) fn token_of<'q>(request: &'q Request<'_>) -> Result<&'q str, Failure>
     Ok(request.fields.get(RDMA_TOKEN).unwrap_or_default())
 }
 
-/// The headers that tell a client to go on without.
+/// The headers that instruct a client to fall back to HTTP.
 pub(crate) fn refusal(token: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
     [(REPLY, "501")].into_iter().chain(names_queue_pair(token).then_some(UNSUPPORTED))
 }

@@ -1,4 +1,4 @@
-//! The content of a reply, piece by piece, for clients that get it by another way than the body.
+//! Iterates over the content of a reply for an RDMA transfer.
 
 use crate::errors::{Failure, code};
 use crate::message::reply::{Content, Reply};
@@ -45,7 +45,7 @@ impl<R: ObjectReader> Pieces<R> {
         Ok((!piece.is_empty()).then_some((start, piece)))
     }
 
-    /// The same, if possible in the client's window already.
+    /// Like `next`, with the piece delivered directly to the client's region if possible.
     pub(crate) async fn next_into(&mut self, region: &Rc<ClientRegion>) -> Result<Option<(u64, Piece)>, Failure> {
         let start = self.taken;
         let mut piece = Piece::Bytes(std::mem::take(&mut self.first));

@@ -3,11 +3,11 @@
 //!
 //! ```text
 //! POST /.hipobj-rc/prepare   names the operation and the client's queue pair; the reply names one of the server
-//! POST /.hipobj-rc/ready     both are connected, the bytes move, and the reply says what became of them
+//! POST /.hipobj-rc/ready     both are connected, the bytes are transferred, and the reply reports the result
 //! POST /.hipobj-rc/cancel    ends a transfer early
 //! ```
 //!
-//! They hide no object, as no bucket's name begins with a full stop. A client that is told `unsupported` goes on over HTTP.
+//! These paths cannot collide with objects, because no bucket name begins with a period. On `unsupported` a client falls back to HTTP.
 
 pub(crate) mod headers;
 mod prepare;
@@ -53,7 +53,7 @@ impl Step {
             "/.hipobj-rc/prepare" => Some(Step::Prepare),
             "/.hipobj-rc/ready" => Some(Step::Ready),
             "/.hipobj-rc/cancel" => Some(Step::Cancel),
-            // elbencho's way to use cuObject without cards of NVIDIA.
+            // elbencho's protocol for using cuObject without NVIDIA NICs.
             "/.s3rdma-rc/connect" | "/.s3rdma-rc/disconnect" => Some(Step::Foreign),
             _ => None,
         }
@@ -64,20 +64,21 @@ impl Step {
 pub(crate) async fn serve<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
-    (head, id): (&Head<'_>, &str),
+    head: &Head<'_>,
+    id: &str,
     step: Step,
     input: &mut Input,
 ) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
     let (name, protocol) = PROTOCOL;
-    // Whoever speaks another protocol may not sign either.
+    // Checked before authentication, because clients of other protocols may not sign their requests.
     if step == Step::Foreign || head.header(name) != Some(protocol) {
-        let reason = "clients with queue pairs are served by the protocol hipobj-rc-v2 only";
+        let reason = "the only supported queue pair protocol is hipobj-rc-v2";
         return (RequestKind::Refused, Err(unsupported(reason)));
     }
     let now_seconds = state.runtime.wall_ms() / 1000;
     let signer = identify(state, settings, head).await;
     let authenticated =
-        signer.and_then(|signer| Request::authenticate(head, id, &settings.tables.domains, (&settings.keys, signer), now_seconds));
+        signer.and_then(|signer| Request::authenticate(head, id, &settings.tables.domains, &settings.keys, signer, now_seconds));
     let checked = authenticated.and_then(|request| {
         if request.caller.is_anonymous() {
             return Err(unsigned());
@@ -110,7 +111,7 @@ pub(crate) async fn serve<O: Objects>(
     (kind, outcome.map_err(|failure| failure.with_header(name, protocol.to_owned())))
 }
 
-/// Ends a transfer. It is over when the client has the reply, so that it may use its memory anew. Nobody learns whether there was one.
+/// Cancels a transfer. Once the client has the reply, it may reuse its memory. The reply does not reveal whether the transfer existed.
 async fn cancel<O: Objects>(state: &ServerState<O>, request: &Request<'_>) -> Result<Reply<O::Reader>, Failure> {
     let id = session_id(&request.fields)?;
     let sessions = state.queue_pairs.borrow().1.clone();

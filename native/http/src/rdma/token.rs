@@ -1,6 +1,6 @@
-//! `x-amz-rdma-token`: where the client's memory is that takes a reply's body, or has a request's.
+//! Parses `x-amz-rdma-token`, which describes the client's memory region for the body.
 //!
-//! The forms in use have no common grammar. Each is told by its shape:
+//! The known formats have no common grammar, so each is recognized by its shape:
 //!
 //! ```text
 //! ADDRESS:SIZE:ofi1:WIRE:ENDPOINT:KEY              libfabric
@@ -16,11 +16,11 @@ use openlake_fabric::{RemoteRegion, Wire};
 
 const LONGEST_ENDPOINT_BYTES: usize = 192;
 
-/// What a token says.
+/// A parsed token.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Token {
     Region(RemoteRegion),
-    /// Valid, but of a kind that is not spoken here. The client is to go on without.
+    /// A valid token of an unsupported kind. The client must fall back to HTTP.
     Foreign(&'static str),
 }
 
@@ -29,8 +29,8 @@ impl Token {
         let fields: Vec<&str> = text.split(':').collect();
         let token = match fields.as_slice() {
             [address, size, "ofi1", rest @ ..] => libfabric(address, size, rest),
-            ["rc", ..] => Some(Token::Foreign("connections of the client's own protocol are not made here")),
-            [only] if names_queue_pair(only) => Some(Token::Foreign("hipObject's connections are not made here")),
+            ["rc", ..] => Some(Token::Foreign("client-specific connection protocols are not supported")),
+            [only] if names_queue_pair(only) => Some(Token::Foreign("hipObject's connection tokens are not supported")),
             [descriptor @ .., _, _] if descriptor.len() == 7 && is_descriptor(descriptor) => Some(CUOBJECT),
             [descriptor @ .., _, _, ""] if descriptor.len() == 7 && is_descriptor(descriptor) => Some(CUOBJECT),
             descriptor if is_descriptor(descriptor) => Some(CUOBJECT),
@@ -46,12 +46,12 @@ impl Token {
     }
 }
 
-const CUOBJECT: Token = Token::Foreign("dynamic connections (DC), which cuObject needs, are not made here");
+const CUOBJECT: Token = Token::Foreign("dynamic connections (DC), which cuObject requires, are not supported");
 
 fn libfabric(address: &str, size: &str, rest: &[&str]) -> Option<Token> {
     let (wire, endpoint, key) = match rest {
         [wire, endpoint, key] => (wire, endpoint, key),
-        [_, _, _, _] => return Some(Token::Foreign("keys that authorize the use of an endpoint are not known here")),
+        [_, _, _, _] => return Some(Token::Foreign("endpoint authorization keys are not supported")),
         _ => return None,
     };
     let endpoint = bytes(endpoint).filter(|name| !name.is_empty() && name.len() <= LONGEST_ENDPOINT_BYTES)?;
@@ -66,7 +66,7 @@ fn libfabric(address: &str, size: &str, rest: &[&str]) -> Option<Token> {
             key,
         }),
         None if wire.is_empty() => return None,
-        None => Token::Foreign("the wire protocol of the client's endpoint is not spoken here"),
+        None => Token::Foreign("the wire protocol of the client's endpoint is not supported"),
     })
 }
 
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_form_is_told_by_its_shape() {
+    fn every_format_is_recognized_by_its_shape() {
         let region = Token::parse("7f0000001000:800000:ofi1:rxm.1:0200A0f07f0000010000000000000000:2a").expect("a token");
         let Token::Region(region) = region else { panic!("{region:?}") };
         assert_eq!(

@@ -56,7 +56,7 @@ pub(crate) fn payload<'c>(
     let length = if announced > 0 { announced } else { room };
     refuse_above(limit, length)?;
     if length > room {
-        let detail = format!("The window has {room} bytes, and Content-Length is {length}.");
+        let detail = format!("The memory region has {room} bytes, but Content-Length is {length}.");
         return Err(Failure::plain(code::InvalidRDMAToken).with_element("Detail", detail));
     }
     let expected = expected_in_region(ExpectedDigests::read(&request.fields, request.payload_hash)?);
@@ -69,7 +69,7 @@ pub(crate) fn payload<'c>(
     Ok(Payload::external(input, source.boxed_local(), length, expected, lanes))
 }
 
-/// What the window's bytes must hash to. SDKs also send hashes of the request's own body, which is empty; those say nothing of the window.
+/// The expected digests of the region's bytes. SDKs also send digests of the empty HTTP body, which are ignored.
 fn expected_in_region(mut expected: ExpectedDigests) -> ExpectedDigests {
     if !matches!(expected.payload_hash, PayloadHash::Whole(hash) if hash != Sha256::new().finish()) {
         expected.payload_hash = PayloadHash::Unsigned;

@@ -39,7 +39,7 @@ const NOT_INHERITED: [&str; 8] = [
 /// The class that has no header.
 const DEFAULT_CLASS: &str = "STANDARD";
 
-/// What the headers of an upload say that is stored with the object.
+/// The metadata to store, from the headers of an upload.
 pub(crate) fn read(fields: &Fields<'_>) -> Result<Metadata, Failure> {
     let mut metadata = Metadata {
         pairs: [description(fields)?, placement(fields)?].concat(),
@@ -78,7 +78,7 @@ pub(crate) fn description(fields: &Fields<'_>) -> Result<Vec<(String, String)>, 
             None => Cow::Borrowed(value),
         };
         refuse_control_characters(name, &value)?;
-        // An empty standard header says nothing.
+        // An empty standard header is ignored.
         if value.is_empty() && user_name.is_none() {
             continue;
         }
@@ -103,7 +103,7 @@ pub(crate) fn describes(name: &str) -> bool {
     STANDARD.contains(&name) || name == "content-encoding" || name.starts_with(USER_PREFIX)
 }
 
-/// Storage class and redirect, which no copy inherits. The rules for headers have judged their values.
+/// Storage class and redirect location, which a copy does not inherit. The header rules have validated their values.
 pub(crate) fn placement(fields: &Fields<'_>) -> Result<Vec<(String, String)>, Failure> {
     let mut pairs = Vec::new();
     for name in [STORAGE_CLASS, REDIRECT] {
@@ -115,10 +115,10 @@ pub(crate) fn placement(fields: &Fields<'_>) -> Result<Vec<(String, String)>, Fa
     Ok(pairs)
 }
 
-/// Headers of a presigned URL come from its query, where any character can stand.
+/// The headers of a presigned URL come from its query, which can contain any character.
 fn refuse_control_characters(name: &str, value: &str) -> Result<(), Failure> {
     if value.contains(|character: char| character.is_control() && character != '\t') {
-        let message = format!("The value of {name} holds a control character.");
+        let message = format!("The value of {name} contains a control character.");
         return Err(Failure::new(code::InvalidArgument, message));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What a copy carries besides its bytes: from its source, or from its request, as that says.
+//! The metadata and tags of a copy, which come from its source or from its request according to the directives.
 
 use crate::errors::Failure;
 use crate::message::fields::Fields;
@@ -8,7 +8,7 @@ use openlake_object::{CUSTOMER_ALGORITHM, ENCRYPTION, Metadata, STORAGE_CLASS};
 const METADATA_DIRECTIVE: &str = "x-amz-metadata-directive";
 const TAGGING_DIRECTIVE: &str = "x-amz-tagging-directive";
 
-/// What the request of a copy says; `None`: as the source has it.
+/// The attributes that a copy request specifies. `None` inherits the source's.
 pub(crate) struct AttributesOfCopy {
     description: Option<Vec<(String, String)>>,
     tags: Option<Vec<(String, String)>>,
@@ -20,7 +20,7 @@ impl AttributesOfCopy {
     pub(crate) fn read(fields: &Fields<'_>) -> Result<AttributesOfCopy, Failure> {
         let replaces_metadata = replaces(fields, METADATA_DIRECTIVE, "metadata")?;
         let replaces_tags = replaces(fields, TAGGING_DIRECTIVE, "tagging")?;
-        // S3 judges metadata also where a copy has no use for it.
+        // S3 validates metadata even if the copy does not use it.
         let description = attributes::description(fields)?;
         Ok(AttributesOfCopy {
             description: replaces_metadata.then_some(description),

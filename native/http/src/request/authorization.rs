@@ -1,4 +1,4 @@
-//! What a request keeps of its authorization, for the checks that follow while its operation runs.
+//! The authorization state that a request keeps for the checks during its operation.
 
 use crate::state::ServerState;
 use crate::state::bucket_policies::BucketPolicies;

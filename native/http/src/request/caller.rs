@@ -1,4 +1,4 @@
-//! Who makes a request.
+//! The caller of a request.
 
 use crate::auth::keys::Keys;
 use crate::auth::session_token::Session;
@@ -8,10 +8,10 @@ use std::rc::Rc;
 
 /// Whose key a request names. Its signature was not checked yet.
 pub(crate) enum KeyHolder {
-    /// The owner; or nobody, whose signature then fits none of the owner's keys.
+    /// The root user. An unknown key also ends here, and its signature then matches no root key.
     Owner,
-    /// The owner, by temporary keys.
-    OwnerForNow(Rc<Session>),
+    /// The root user, with temporary credentials.
+    OwnerSession(Rc<Session>),
     Signer(Signing),
 }
 
@@ -20,21 +20,21 @@ impl KeyHolder {
     pub(crate) fn keys<'k>(&'k self, owner: &'k Keys) -> &'k Keys {
         match self {
             KeyHolder::Owner => owner,
-            KeyHolder::OwnerForNow(session) => &session.keys,
+            KeyHolder::OwnerSession(session) => &session.keys,
             KeyHolder::Signer(signer) => signer.keys(),
         }
     }
     pub(crate) fn is_temporary(&self) -> bool {
         match self {
             KeyHolder::Owner => false,
-            KeyHolder::OwnerForNow(_) => true,
+            KeyHolder::OwnerSession(_) => true,
             KeyHolder::Signer(signer) => signer.session.is_some(),
         }
     }
     /// Who it is, if the signature is valid.
     pub(crate) fn caller(&self) -> Caller {
         match self {
-            KeyHolder::Owner | KeyHolder::OwnerForNow(_) => Caller::Owner,
+            KeyHolder::Owner | KeyHolder::OwnerSession(_) => Caller::Owner,
             KeyHolder::Signer(signer) => Caller::Signer(signer.clone()),
         }
     }
@@ -66,7 +66,7 @@ impl Caller {
             Caller::Anonymous => Principal::Anonymous,
         }
     }
-    /// The ARN of the user, or of the role that somebody has taken. `None`: nobody signed, or the record does not tell.
+    /// The ARN of the user or assumed role. `None` for an anonymous caller, or if the record has none.
     pub(crate) fn arn(&self, account: &str) -> Option<String> {
         match self {
             Caller::Anonymous => None,
@@ -81,14 +81,14 @@ impl Caller {
             }
         }
     }
-    /// The ARN in errors and logs of AWS: that of the session, if somebody has taken a role.
+    /// The ARN that AWS uses in errors and logs: the session's, for an assumed role.
     pub(crate) fn session_arn(&self, account: &str) -> Option<String> {
         match (self.principal(), self.session_name()) {
             (Principal::Role(role), Some(name)) => Some(format!("arn:aws:sts::{account}:assumed-role/{role}/{name}")),
             _ => self.arn(account),
         }
     }
-    /// What never changes when somebody is renamed.
+    /// The unique ID, which a rename does not change.
     pub(crate) fn id(&self, account: &str) -> Option<String> {
         match self {
             Caller::Anonymous => None,
@@ -106,7 +106,7 @@ impl Caller {
             Caller::Owner | Caller::Anonymous => &[],
         }
     }
-    /// What somebody who has taken a role calls himself.
+    /// The role session name.
     pub(crate) fn session_name(&self) -> Option<&str> {
         match self {
             Caller::Signer(signer) => signer.session.as_ref()?.name.as_deref(),

@@ -1,4 +1,4 @@
-//! Conditional requests. Reads follow the order of RFC 9110 section 13.2.2; writes turn into conditions of the object layer.
+//! Conditional requests. Reads follow the order of RFC 9110 section 13.2.2; for writes the headers become conditions of the object layer.
 
 use crate::date::parse_http_date;
 use crate::errors::{Failure, code};
@@ -8,7 +8,7 @@ use openlake_object::{Condition, ObjectInfo};
 
 /// What the conditions of a read lead to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum Outcome {
     Serve,
     /// 304
     NotModified,
@@ -29,31 +29,31 @@ pub(crate) fn quoted_etag(info: &ObjectInfo) -> String {
     ["\"", &etag(info), "\""].concat()
 }
 
-/// Whether there are any conditions for [`judge`].
-pub(crate) fn are_there(fields: &Fields<'_>) -> bool {
+/// Whether there are any conditions for [`evaluate`].
+pub(crate) fn are_present(fields: &Fields<'_>) -> bool {
     const NAMES: [&str; 4] = ["if-match", "if-none-match", "if-modified-since", "if-unmodified-since"];
     fields.iter().any(|(name, _)| name.starts_with("if-") && NAMES.contains(&name))
 }
 
-/// Judges the conditions of a GET or HEAD. `etag` has no quotes, `modified_seconds` counts from 1970.
-pub(crate) fn judge(fields: &Fields<'_>, etag: &str, modified_seconds: u64) -> Verdict {
+/// Evaluates the conditions of a GET or HEAD. `etag` has no quotes, and `modified_seconds` counts from 1970.
+pub(crate) fn evaluate(fields: &Fields<'_>, etag: &str, modified_seconds: u64) -> Outcome {
     let date = |name: &str| fields.get(name).and_then(parse_http_date);
     let matched = fields.get("if-match");
     if matched.is_some_and(|list| !names(list, etag, false)) {
-        return Verdict::Failed;
+        return Outcome::Failed;
     }
     if matched.is_none() && date("if-unmodified-since").is_some_and(|limit| modified_seconds > limit) {
-        return Verdict::Failed;
+        return Outcome::Failed;
     }
     match fields.get("if-none-match") {
-        Some(list) if names(list, etag, true) => Verdict::NotModified,
-        Some(_) => Verdict::Serve,
-        None if date("if-modified-since").is_some_and(|limit| modified_seconds <= limit) => Verdict::NotModified,
-        None => Verdict::Serve,
+        Some(list) if names(list, etag, true) => Outcome::NotModified,
+        Some(_) => Outcome::Serve,
+        None if date("if-modified-since").is_some_and(|limit| modified_seconds <= limit) => Outcome::NotModified,
+        None => Outcome::Serve,
     }
 }
 
-/// Whether the Range header counts. If-Range may say that it does not.
+/// Whether the Range header applies, according to If-Range.
 pub(crate) fn range_counts(fields: &Fields<'_>, etag: &str, modified_seconds: u64) -> bool {
     match fields.get("if-range") {
         None => true,
@@ -124,8 +124,8 @@ mod tests {
     const SAME: &str = "Sun, 06 Nov 1994 08:49:37 GMT";
     const BEFORE: &str = "Sun, 06 Nov 1994 08:49:36 GMT";
 
-    fn verdict(headers: &[(&str, &str)]) -> Verdict {
-        judge(&Fields::new(headers), ETAG, MODIFIED)
+    fn verdict(headers: &[(&str, &str)]) -> Outcome {
+        evaluate(&Fields::new(headers), ETAG, MODIFIED)
     }
 
     #[test]
@@ -133,23 +133,23 @@ mod tests {
         let quoted = format!("\"{ETAG}\"");
         let weak = format!("W/\"{ETAG}\"");
         for (headers, expected) in [
-            (vec![], Verdict::Serve),
-            (vec![("if-match", quoted.as_str())], Verdict::Serve),
-            (vec![("if-match", ETAG)], Verdict::Serve),
-            (vec![("if-match", "*")], Verdict::Serve),
-            (vec![("if-match", "\"x\"")], Verdict::Failed),
-            (vec![("if-match", weak.as_str())], Verdict::Failed),
-            (vec![("if-match", quoted.as_str()), ("if-unmodified-since", BEFORE)], Verdict::Serve),
-            (vec![("if-unmodified-since", BEFORE)], Verdict::Failed),
-            (vec![("if-unmodified-since", SAME)], Verdict::Serve),
-            (vec![("if-unmodified-since", "nonsense")], Verdict::Serve),
-            (vec![("if-none-match", quoted.as_str())], Verdict::NotModified),
-            (vec![("if-none-match", weak.as_str())], Verdict::NotModified),
-            (vec![("if-none-match", "\"x\", *")], Verdict::NotModified),
-            (vec![("if-none-match", "\"x\""), ("if-modified-since", SAME)], Verdict::Serve),
-            (vec![("if-modified-since", SAME)], Verdict::NotModified),
-            (vec![("if-modified-since", BEFORE)], Verdict::Serve),
-            (vec![("if-match", "\"x\""), ("if-none-match", quoted.as_str())], Verdict::Failed),
+            (vec![], Outcome::Serve),
+            (vec![("if-match", quoted.as_str())], Outcome::Serve),
+            (vec![("if-match", ETAG)], Outcome::Serve),
+            (vec![("if-match", "*")], Outcome::Serve),
+            (vec![("if-match", "\"x\"")], Outcome::Failed),
+            (vec![("if-match", weak.as_str())], Outcome::Failed),
+            (vec![("if-match", quoted.as_str()), ("if-unmodified-since", BEFORE)], Outcome::Serve),
+            (vec![("if-unmodified-since", BEFORE)], Outcome::Failed),
+            (vec![("if-unmodified-since", SAME)], Outcome::Serve),
+            (vec![("if-unmodified-since", "nonsense")], Outcome::Serve),
+            (vec![("if-none-match", quoted.as_str())], Outcome::NotModified),
+            (vec![("if-none-match", weak.as_str())], Outcome::NotModified),
+            (vec![("if-none-match", "\"x\", *")], Outcome::NotModified),
+            (vec![("if-none-match", "\"x\""), ("if-modified-since", SAME)], Outcome::Serve),
+            (vec![("if-modified-since", SAME)], Outcome::NotModified),
+            (vec![("if-modified-since", BEFORE)], Outcome::Serve),
+            (vec![("if-match", "\"x\""), ("if-none-match", quoted.as_str())], Outcome::Failed),
         ] {
             assert_eq!(verdict(&headers), expected, "{headers:?}");
         }

@@ -1,10 +1,10 @@
-//! The headers that say what a copy is made of.
+//! The headers that specify the source of a copy.
 
 use crate::errors::{Failure, code};
 use crate::message::encoding::percent_decode;
 use crate::message::fields::Fields;
 use crate::message::uri::refuse_reserved;
-use crate::request::conditions::{self, Verdict};
+use crate::request::conditions::{self, Outcome};
 use crate::request::version_id;
 use bytes::Bytes;
 use openlake_object::{ObjectInfo, Range, VersionId};
@@ -49,15 +49,15 @@ impl CopySource {
 }
 
 /// Fails with 412 unless the source meets the conditions `x-amz-copy-source-if-...`, which combine as those of a GET do.
-pub(crate) fn judge(fields: &Fields<'_>, source: &ObjectInfo) -> Result<(), Failure> {
+pub(crate) fn evaluate(fields: &Fields<'_>, source: &ObjectInfo) -> Result<(), Failure> {
     let named = fields
         .iter()
         .filter_map(|(name, value)| Some((["if-", name.strip_prefix(CONDITION_PREFIX)?].concat(), value)));
     let named: Vec<(String, &str)> = named.collect();
     let named: Vec<(&str, &str)> = named.iter().map(|(name, value)| (name.as_str(), *value)).collect();
-    match conditions::judge(&Fields::new(&named), &conditions::etag(source), source.last_modified_ms / 1000) {
-        Verdict::Serve => Ok(()),
-        Verdict::Failed | Verdict::NotModified => Err(Failure::plain(code::PreconditionFailed)
+    match conditions::evaluate(&Fields::new(&named), &conditions::etag(source), source.last_modified_ms / 1000) {
+        Outcome::Serve => Ok(()),
+        Outcome::Failed | Outcome::NotModified => Err(Failure::plain(code::PreconditionFailed)
             .with_element("Condition", named.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", "))),
     }
 }

@@ -1,7 +1,7 @@
-//! Judges requests that a browser makes for the page of another site (CORS), by the rules of their bucket.
+//! Evaluates cross-origin requests against the CORS rules of their bucket.
 //!
-//! The control plane writes the rules as text, one word and value a line (`node/s3/settings/cors.ts`). Each rule begins with the line
-//! `rule`. Lines with other words than these are for the control plane alone.
+//! The control plane stores the rules as one keyword and value per line (`node/s3/settings/cors.ts`). Each rule begins with the line
+//! `rule`. Other keywords than these are only for the control plane.
 //!
 //! ```text
 //! rule
@@ -13,26 +13,26 @@
 //! ```
 
 /// What a page asks for.
-pub(crate) struct Question<'r> {
+pub(crate) struct CorsRequest<'r> {
     pub origin: &'r str,
     pub method: &'r str,
     /// Headers that it wants to send; only a preflight names them.
     pub headers: Vec<&'r str>,
 }
 
-/// The headers that tell the browser what is allowed; `None`: no rule fits.
-pub(crate) fn allow(rules: &str, question: &Question<'_>) -> Option<Vec<(&'static str, String)>> {
-    let lines: Vec<(&str, &str)> = rules.lines().map(|line| line.split_once(' ').unwrap_or((line, ""))).collect();
+/// The CORS response headers, or `None` if no rule matches.
+pub(crate) fn allow(rules: &str, asked: &CorsRequest<'_>) -> Option<Vec<(&'static str, String)>> {
+    let lines: Vec<(&str, &str)> = openlake_io::line_format::lines(rules).collect();
     let mut rules = lines.split(|(word, _)| *word == "rule");
-    rules.find_map(|rule| answer(rule, question))
+    rules.find_map(|rule| answer(rule, asked))
 }
 
-fn answer(rule: &[(&str, &str)], question: &Question<'_>) -> Option<Vec<(&'static str, String)>> {
+fn answer(rule: &[(&str, &str)], asked: &CorsRequest<'_>) -> Option<Vec<(&'static str, String)>> {
     let all = |word: &'static str| rule.iter().filter(move |(name, _)| *name == word).map(|(_, value)| *value);
-    let origin = all("origin").find(|pattern| fits(pattern, question.origin))?;
-    all("method").find(|method| *method == question.method)?;
+    let origin = all("origin").find(|pattern| fits(pattern, asked.origin))?;
+    all("method").find(|method| *method == asked.method)?;
     let may_send = |header: &&str| all("header").any(|pattern| fits(&pattern.to_ascii_lowercase(), &header.to_ascii_lowercase()));
-    if !question.headers.iter().all(may_send) {
+    if !asked.headers.iter().all(may_send) {
         return None;
     }
     let list = |values: Vec<&str>| values.join(", ");
@@ -40,12 +40,12 @@ fn answer(rule: &[(&str, &str)], question: &Question<'_>) -> Option<Vec<(&'stati
     if origin == "*" {
         headers.push(("access-control-allow-origin", "*".to_owned()));
     } else {
-        headers.push(("access-control-allow-origin", question.origin.to_owned()));
+        headers.push(("access-control-allow-origin", asked.origin.to_owned()));
         headers.push(("access-control-allow-credentials", "true".to_owned()));
     }
     headers.push(("access-control-allow-methods", list(all("method").collect())));
-    if !question.headers.is_empty() {
-        headers.push(("access-control-allow-headers", list(question.headers.clone()).to_ascii_lowercase()));
+    if !asked.headers.is_empty() {
+        headers.push(("access-control-allow-headers", list(asked.headers.clone()).to_ascii_lowercase()));
     }
     let exposed: Vec<&str> = all("expose").collect();
     if !exposed.is_empty() {
@@ -73,12 +73,12 @@ mod tests {
                          header content-type\nexpose ETag\nexpose x-amz-request-id\nage 3000\nrule\norigin *\nmethod GET\n";
 
     fn allowed(origin: &str, method: &str, headers: &[&str]) -> Option<String> {
-        let question = Question {
+        let asked = CorsRequest {
             origin,
             method,
             headers: headers.to_vec(),
         };
-        let headers = allow(RULES, &question)?;
+        let headers = allow(RULES, &asked)?;
         Some(headers.iter().map(|(name, value)| format!("{name}: {value}\n")).collect())
     }
 
@@ -111,16 +111,16 @@ mod tests {
         ] {
             assert_eq!(allowed(origin, method, headers), None, "{origin} {method} {headers:?}");
         }
-        let question = Question {
+        let asked = CorsRequest {
             origin: "https://example.org",
             method: "GET",
             headers: Vec::new(),
         };
-        assert_eq!(allow("", &question), None);
+        assert_eq!(allow("", &asked), None);
     }
 
     #[test]
-    fn a_star_stands_for_any_text_once() {
+    fn one_star_matches_any_text() {
         for (pattern, text, expected) in [
             ("*", "", true),
             ("a*c", "abbc", true),

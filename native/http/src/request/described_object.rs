@@ -1,4 +1,4 @@
-//! What a deletion may say of its object besides the ETag: size and time. S3 has these conditions for directory buckets only.
+//! Conditional deletes by size and modification time. S3 supports these conditions only for directory buckets.
 
 use crate::date::parse_http_date;
 use crate::errors::Failure;
@@ -18,7 +18,7 @@ pub(crate) struct DescribedObject {
 }
 
 impl DescribedObject {
-    /// `None` if the client says nothing of the kind.
+    /// Returns `None` if the request has no such condition.
     pub(crate) fn read(fields: &Fields<'_>) -> Result<Option<DescribedObject>, Failure> {
         let read = |name: &str, parse: fn(&str) -> Option<u64>, expected: &str| {
             let value = fields.get(name).map(|text| {

@@ -1,5 +1,4 @@
-//! What a request says of encryption, in the headers `x-amz-server-side-encryption*`: how a new object is to be encrypted, and the customer's
-//! key for one that is there.
+//! The `x-amz-server-side-encryption*` headers: the encryption of a new object, and the customer-provided key of an existing one.
 
 use crate::errors::{Failure, code};
 use crate::message::encoding::base64;
@@ -51,7 +50,7 @@ pub(crate) fn read(fields: &Fields<'_>) -> Result<AskedEncryption, Failure> {
 }
 
 fn missing(name: &str, value: &str) -> Failure {
-    let detail = format!("The header {name} with the value {value:?} asks for what is not implemented here.");
+    let detail = format!("The header {name} with the value {value:?} requests a feature that is not implemented.");
     Failure::plain(code::NotImplemented)
         .with_element("Header", name.to_owned())
         .with_element("Detail", detail)
@@ -128,7 +127,7 @@ fn key_under(fields: &Fields<'_>, prefix: &str, is_to_store: bool) -> Result<Opt
 }
 
 /// Refuses a request without the customer's key that its object needs, and one with a key for another object.
-pub(crate) fn must_open(customer: Option<&CustomerKey>, (bucket, key): (BucketView, &Bytes), info: &ObjectInfo) -> Result<(), Failure> {
+pub(crate) fn must_open(customer: Option<&CustomerKey>, bucket: BucketView, key: &Bytes, info: &ObjectInfo) -> Result<(), Failure> {
     let refuse = |message: &str| Err(Failure::new(code::InvalidRequest, message));
     match (customer, info.metadata.needs_customer_key()) {
         (None, false) => Ok(()),
@@ -144,29 +143,30 @@ pub(crate) fn must_open(customer: Option<&CustomerKey>, (bucket, key): (BucketVi
 /// The same for a body that is about to be read, which is decrypted by the key from here on.
 pub(crate) fn open<R: ObjectReader>(
     customer: Option<&CustomerKey>,
-    object: (BucketView, &Bytes),
+    bucket: BucketView,
+    key: &Bytes,
     info: &ObjectInfo,
     reader: &mut R,
 ) -> Result<(), Failure> {
-    must_open(customer, object, info)?;
+    must_open(customer, bucket, key, info)?;
     if let Some(customer) = customer {
         reader.unlock(customer);
     }
     Ok(())
 }
 
-/// Tells how a new object or part is encrypted, by its metadata.
-pub(crate) fn tell_of_new<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
+/// Adds the response headers for the encryption of a new object or part.
+pub(crate) fn add_headers_of_new<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
     for name in ENCRYPTION_REPLY_HEADERS {
         if let Some(value) = metadata.get(name) {
             reply.header(name, value);
         }
     }
-    tell_of_key(reply, metadata, fields);
+    add_key_headers(reply, metadata, fields);
 }
 
 /// Repeats the digest of the customer's key, by which clients know that it was used.
-pub(crate) fn tell_of_key<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
+pub(crate) fn add_key_headers<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
     let name = [CUSTOMER, "key-md5"].concat();
     if metadata.get(CUSTOMER_ALGORITHM).is_some()
         && let Some(digest) = fields.get(&name)

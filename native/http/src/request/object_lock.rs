@@ -1,4 +1,4 @@
-//! The lock that a request asks for its object, in the headers `x-amz-object-lock-*`.
+//! The Object Lock settings in the `x-amz-object-lock-*` headers of a request.
 
 use crate::errors::Failure;
 use crate::message::fields::Fields;
@@ -7,7 +7,7 @@ use openlake_object::{AskedLock, BucketView, LEGAL_HOLD, LOCK_MODE, Metadata, RE
 
 const BOTH: &str = "x-amz-object-lock-retain-until-date and x-amz-object-lock-mode must both be supplied.";
 
-/// Reads the headers. Whether the date is still to come is judged when the object is stored.
+/// Parses the headers. That the date is in the future is validated when the object is stored.
 pub(crate) fn read(fields: &Fields<'_>) -> Result<AskedLock, Failure> {
     let header = |name: &str| fields.get(name).filter(|value| !value.is_empty());
     let retention = match (header(LOCK_MODE), header(RETAIN_UNTIL)) {
@@ -36,7 +36,7 @@ pub fn read_lock(headers: &[(String, String)]) -> Result<AskedLock, (&'static st
 }
 
 /// What locks an object that is about to be stored, by its request or its bucket. Buckets without versions are not asked.
-pub(crate) async fn of_new<O: Objects>(objects: &O, (name, bucket): (&str, BucketView), asked: AskedLock) -> Result<Metadata, Failure> {
+pub(crate) async fn of_new<O: Objects>(objects: &O, name: &str, bucket: BucketView, asked: AskedLock) -> Result<Metadata, Failure> {
     if bucket.versioning == Versioning::Off && asked == AskedLock::default() {
         return Ok(Metadata::default());
     }
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_header_is_said_of_that_header() {
+    fn an_error_names_the_invalid_header() {
         let date = (RETAIN_UNTIL, "2030-01-01T00:00:00Z");
         for (headers, name, value) in [
             (vec![(LOCK_MODE, "GOVERNANCE")], RETAIN_UNTIL, ""),
@@ -82,8 +82,8 @@ mod tests {
             (vec![(LEGAL_HOLD, "on")], LEGAL_HOLD, "on"),
         ] {
             let failure = read(&Fields::new(&headers)).unwrap_err();
-            let told = [("ArgumentName", name.to_owned()), ("ArgumentValue", value.to_owned())];
-            assert_eq!((failure.code, &failure.elements[..]), ("InvalidArgument", &told[..]));
+            let error = [("ArgumentName", name.to_owned()), ("ArgumentValue", value.to_owned())];
+            assert_eq!((failure.code, &failure.elements[..]), ("InvalidArgument", &error[..]));
         }
     }
 }

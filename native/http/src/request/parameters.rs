@@ -5,56 +5,8 @@
 //! sub-resource always stays: if it is not implemented, the control plane refuses it. Other methods keep all parameters, so an unknown
 //! sub-resource never overwrites or deletes anything.
 
+use crate::message::sub_resources::{RESPONSE_OVERRIDES, SUB_RESOURCES};
 use crate::message::uri::{Address, Query};
-
-/// The sub-resources of S3's buckets and objects.
-const SUB_RESOURCES: [&str; 43] = [
-    "abac",
-    "accelerate",
-    "acl",
-    "analytics",
-    "annotation",
-    "attributes",
-    "cors",
-    "default-storage-class",
-    "delete",
-    "encryption",
-    "intelligent-tiering",
-    "inventory",
-    "legal-hold",
-    "lifecycle",
-    "location",
-    "logging",
-    "metadataAnnotationTable",
-    "metadataConfiguration",
-    "metadataInventoryTable",
-    "metadataJournalTable",
-    "metadataTable",
-    "metrics",
-    "notification",
-    "object-lock",
-    "ownershipControls",
-    "part",
-    "policy",
-    "policyStatus",
-    "publicAccessBlock",
-    "renameObject",
-    "replication",
-    "requestPayment",
-    "restore",
-    "retention",
-    "select",
-    "session",
-    "tagging",
-    "torrent",
-    "uploadId",
-    "uploads",
-    "versioning",
-    "versions",
-    "website",
-];
-/// OpenLake's own sub-resources of buckets.
-const EXTENSIONS: [&str; 2] = ["namespace", "quota"];
 
 /// Removes the parameters that a read ignores.
 pub(crate) fn remove_ignored(method: &str, address: &Address, query: &mut Query) {
@@ -62,7 +14,11 @@ pub(crate) fn remove_ignored(method: &str, address: &Address, query: &mut Query)
         return;
     }
     let is_bucket = address.bucket.is_some() && address.key.is_none();
-    let is_sub_resource = |name: &str| SUB_RESOURCES.contains(&name) || is_bucket && EXTENSIONS.contains(&name);
+    let is_sub_resource = |name: &str| {
+        SUB_RESOURCES
+            .iter()
+            .any(|known| known.name == name && (is_bucket || !known.is_extension))
+    };
     let selected = query.pairs.iter().map(|(name, _)| name.as_str()).find(|name| is_sub_resource(name));
     let known: &[&str] = match (&address.bucket, &address.key) {
         (None, _) => &["bucket-region", "continuation-token", "max-buckets", "prefix"],
@@ -70,9 +26,10 @@ pub(crate) fn remove_ignored(method: &str, address: &Address, query: &mut Query)
         (Some(_), None) => of_bucket(selected, query.get("list-type").is_some()),
         (Some(_), Some(_)) => of_object(selected),
     };
-    query
-        .pairs
-        .retain(|(name, _)| known.contains(&name.as_str()) || is_sub_resource(name));
+    let is_object_read = address.key.is_some() && selected.is_none();
+    let is_override = |name: &str| is_object_read && RESPONSE_OVERRIDES.iter().any(|(parameter, _)| *parameter == name);
+    let is_known = |name: &str| known.contains(&name) || is_override(name) || is_sub_resource(name);
+    query.pairs.retain(|(name, _)| is_known(name));
 }
 
 fn of_bucket(sub_resource: Option<&str>, has_list_type: bool) -> &'static [&'static str] {
@@ -111,16 +68,7 @@ fn of_bucket(sub_resource: Option<&str>, has_list_type: bool) -> &'static [&'sta
 
 fn of_object(sub_resource: Option<&str>) -> &'static [&'static str] {
     match sub_resource {
-        None => &[
-            "partNumber",
-            "response-cache-control",
-            "response-content-disposition",
-            "response-content-encoding",
-            "response-content-language",
-            "response-content-type",
-            "response-expires",
-            "versionId",
-        ],
+        None => &["partNumber", "versionId"],
         Some("uploadId") => &["max-parts", "part-number-marker"],
         Some(_) => &["versionId"],
     }

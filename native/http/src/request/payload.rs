@@ -1,4 +1,4 @@
-//! The body of a request: how long it is, and from where it is read.
+//! Determines the length of a request's body, and opens it for reading.
 
 use crate::auth::payload_hash::PayloadHash;
 use crate::body::expected_digests::ExpectedDigests;
@@ -26,7 +26,7 @@ impl Request<'_> {
         };
         Ok(match (self.payload_hash, self.framing) {
             (PayloadHash::Streaming { .. }, _) | (_, Framing::Chunked) => decoded,
-            // The body is aws-chunked, but nothing says in which form. Its chunks would be stored as part of the object.
+            // The body is aws-chunked, but its form is not declared. The chunk framing would be stored as part of the object.
             (_, Framing::Length(length)) if decoded.is_some_and(|decoded| decoded != length) => {
                 return Err(Failure::new(
                     code::InvalidRequest,
@@ -43,7 +43,7 @@ impl Request<'_> {
         // A client that resumes an upload sends only the rest. It must not replace what is there.
         if self.fields.get("content-range").is_some() {
             return Err(
-                Failure::new(code::NotImplemented, "An upload with Content-Range is not implemented here.")
+                Failure::new(code::NotImplemented, "An upload with Content-Range is not implemented.")
                     .with_element("Header", "Content-Range".to_owned()),
             );
         }

@@ -83,7 +83,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_resolved_range_lies_within(first in any::<u64>(), last in any::<u64>(), size in any::<u64>()) {
+        fn a_resolved_range_is_within_the_object(first in any::<u64>(), last in any::<u64>(), size in any::<u64>()) {
             for range in [Range::FromTo(first, last.max(first)), Range::From(first), Range::Last(first)] {
                 if let Some((start, length)) = resolve(range, size) {
                     prop_assert!(length > 0 && start.checked_add(length).is_some_and(|end| end <= size));

@@ -3,20 +3,12 @@
 
 use crate::errors::{Failure, code};
 use crate::message::fields::Fields;
+use crate::message::sub_resources::RESPONSE_OVERRIDES;
 use crate::message::uri::{Address, Query, is_ignored};
 use crate::request::copy_source::COPY_SOURCE;
 use crate::request::described_object;
 use crate::request::version_id;
 
-/// Query parameters of GetObject and HeadObject that replace headers of the reply.
-pub(crate) const RESPONSE_OVERRIDES: [(&str, &str); 6] = [
-    ("response-content-type", "content-type"),
-    ("response-content-language", "content-language"),
-    ("response-expires", "expires"),
-    ("response-cache-control", "cache-control"),
-    ("response-content-disposition", "content-disposition"),
-    ("response-content-encoding", "content-encoding"),
-];
 /// What can be changed of a single version. Every other write makes one.
 const VERSIONED: [&str; 6] = ["acl", "encryption", "legal-hold", "restore", "retention", "tagging"];
 /// S3's largest part number.
@@ -99,7 +91,7 @@ pub(crate) fn route(method: &str, address: &Address, query: &Query, fields: &Fie
     }
 }
 
-/// Refuses what S3 has no operation for and answers in words of its own, whoever asks.
+/// Rejects the requests for which S3 has no operation and returns a specific error, regardless of the caller.
 fn refuse_impossible(method: &str, address: &Address, query: &Query, fields: &Fields<'_>) -> Result<(), Failure> {
     let has = |name: &str| query.get(name).is_some();
     let invalid = |message: &str| Err(Failure::new(code::InvalidRequest, message));
@@ -239,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn what_s3_has_no_operation_for_is_told_from_what_is_missing_here() {
+    fn invalid_operations_are_distinguished_from_unimplemented_ones() {
         for (method, target, code) in [
             ("POST", "/", "MethodNotAllowed"),
             ("POST", "/b/k", "MethodNotAllowed"),

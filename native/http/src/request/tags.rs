@@ -10,7 +10,8 @@ const TAGGING: &str = "x-amz-tagging";
 const TAGS: usize = 10;
 const KEY_CHARACTERS: usize = 128;
 const VALUE_CHARACTERS: usize = 256;
-/// What S3 takes of ASCII beside letters and digits. Beyond it all text is taken: words of many languages have more than letters.
+/// The ASCII characters that S3 accepts in addition to letters and digits. All non-ASCII text is accepted, because many scripts need more
+/// than letters.
 const SIGNS: &str = " +-=._:/@";
 /// Only AWS itself gives keys that begin so.
 const SYSTEM_PREFIX: &str = "aws:";

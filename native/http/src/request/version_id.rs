@@ -8,7 +8,7 @@ pub(crate) const PARAMETER: &str = "versionId";
 /// In the place of ids that other stores gave: no version has it.
 const OF_NONE: &str = "00000000000000000000000000000000";
 
-/// Reads an id. What could be one of another store is taken too, since a client that moved here is right to hear that the version is not there.
+/// Parses a version ID. IDs in other stores' formats are accepted too, so that a migrated client gets NoSuchVersion.
 pub(crate) fn read(text: &str) -> Result<VersionId, Failure> {
     let refuse = |message: &str| Err(Failure::argument(PARAMETER, text, message));
     if text.is_empty() {

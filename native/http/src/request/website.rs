@@ -1,7 +1,7 @@
-//! What the visitor of a website gets for a path: an object, or another address.
+//! Resolves the path of a website request to an object or a redirect.
 //!
-//! The control plane writes the configuration of a bucket as text, one word and value a line (`node/s3/settings/website.ts`). In values,
-//! `%`, line feeds and carriage returns are escaped.
+//! The control plane stores the configuration as one keyword and value per line (`node/s3/settings/website.ts`). In values, `%`, line feeds
+//! and carriage returns are escaped.
 //!
 //! ```text
 //! index index.html        the page of each folder
@@ -9,15 +9,16 @@
 //! rule                    begins a rule; the first one that fits redirects the visitor
 //! prefix docs/            which keys it is about
 //! status 404              of the reply that would come without it
-//! host www.example.com    the rest says where to
+//! host www.example.com    the remaining lines are the redirect target
 //! protocol https
 //! code 302
 //! replace-prefix guide/   or `replace-key`
 //! ```
 //!
-//! `host` and `protocol` in front of all rules are about every request; then there is nothing else.
+//! `host` and `protocol` before any rule redirect all requests, and exclude all other lines.
 
-use crate::message::encoding::{percent_decode, push_percent_encoded};
+use crate::message::encoding::push_percent_encoded;
+use openlake_io::line_format::{lines, unescape};
 
 const MOVED: u16 = 301;
 
@@ -70,9 +71,8 @@ struct Target {
 impl Website {
     pub(crate) fn read(text: &str) -> Website {
         let mut website = Website::default();
-        for line in text.lines() {
-            let (word, value) = line.split_once(' ').unwrap_or((line, ""));
-            let value = unescaped(value);
+        for (word, value) in lines(text) {
+            let value = unescape(value);
             match (word, website.rules.last_mut()) {
                 ("rule", _) => website.rules.push(Rule::default()),
                 ("index", None) => website.index = value,
@@ -168,11 +168,6 @@ fn with_query(location: String, query: &str) -> String {
         query if location.contains('?') => location + "&" + query,
         query => location + "?" + query,
     }
-}
-
-fn unescaped(value: &str) -> String {
-    let decoded = percent_decode(value.as_bytes()).unwrap_or_default();
-    String::from_utf8(decoded).unwrap_or_default()
 }
 
 fn encoded(key: &str) -> String {

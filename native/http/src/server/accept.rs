@@ -1,4 +1,4 @@
-//! Accepts connections. At the core's limit, a new one takes the place of the one that has been idle longest. If all are busy, it is told so.
+//! Accepts connections. At the core's limit, a new connection evicts the one that has been idle longest. If all are busy, it gets a 503.
 
 use crate::objects::Objects;
 use crate::server::connection::serve;

@@ -1,4 +1,4 @@
-//! The node's access log: which requests it tells of, and where its lines go.
+//! The node's access log: which requests it records, and where it is written.
 
 use crate::logs::access_line::AccessLine;
 use crate::logs::bucket_log::LogPlace;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 pub(crate) fn is_logged(settings: &Settings, sample: &Sample, head: &Head<'_>) -> bool {
     match settings.tables.limits.access_log {
         AccessLog::Off => false,
-        // Their method says nothing: any of them can be sent as a GET, and as a POST.
+        // The method does not identify a change: any query API action can be sent as a GET or a POST.
         AccessLog::Changes if auth::credential::is_query(head) => changes_identities(&sample.operation),
         AccessLog::Changes => matches!(sample.kind, RequestKind::Control | RequestKind::Refused) && changes_bucket(settings, head),
         AccessLog::All => sample.kind != RequestKind::Live,
@@ -50,7 +50,7 @@ pub(crate) fn write<O>(state: &ServerState<O>, tables: &Tables, line: &AccessLin
     }
 }
 
-/// Tells of an operation of IAM that came by the admin port, if the log wants to know.
+/// Logs an IAM operation from the admin port, if the access log is enabled for it.
 pub(crate) fn write_of_admin<O>(state: &ServerState<O>, request: &SlowRequest, about: &str) {
     let tables = &state.settings().tables;
     let is_logged = match tables.limits.access_log {

@@ -20,7 +20,7 @@ use crate::state::ServerState;
 use crate::state::settings::{Settings, failure_reply};
 use crate::tls::ClientTls;
 use crate::transport::input::{HeadEnd, Input};
-use crate::transport::opening::{Patience, open};
+use crate::transport::opening::{HeadTimeouts, open};
 use crate::transport::output::{Output, SendError};
 use crate::transport::read_buffer::ReadBuffer;
 use crate::transport::stream::Stream;
@@ -34,11 +34,11 @@ const DRAIN_BYTES: u64 = 1024 * 1024;
 /// How long a client has to read the last reply and close the connection. Meanwhile it may still be sending a body, or a malformed head.
 const LINGER: Duration = Duration::from_secs(2);
 const LINGER_HEAD: Duration = Duration::from_millis(200);
-/// Connections without a place that are served all the same, with a 503 that says why, or with the answer to a probe. One more closes the
-/// oldest of them. Probes send their request at once, so they have their answer before that.
+/// The number of connections beyond the limit that still get a 503 or the answer to a probe. One more closes the oldest. Probes send their
+/// request immediately, so they are answered before that.
 const EXCESS_CONNECTIONS: usize = 64;
 /// How long such a connection may take to send a request.
-const EXCESS_PATIENCE: Duration = Duration::from_secs(1);
+const EXCESS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What happens to a connection after a reply.
 enum Next {
@@ -60,7 +60,7 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
     let tls = state.settings().tables.tls.clone();
     let opened = match &tls {
         None => Some((Stream::plain(socket.clone()), ReadBuffer::new())),
-        Some(tls) => open(&state.runtime, &socket, tls, &timer, patience(&state, excess)).await,
+        Some(tls) => open(&state.runtime, &socket, tls, &timer, head_timeouts(&state, excess)).await,
     };
     let Some((stream, held)) = opened else {
         return socket.shutdown();
@@ -72,7 +72,7 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
         timer
             .body_timeout
             .set(Duration::from_millis(state.settings().tables.limits.body_timeout_ms.into()));
-        let Patience { idle, arrival } = patience(&state, excess);
+        let HeadTimeouts { idle, arrival } = head_timeouts(&state, excess);
         let arrived = input.read_head(&mut head, idle, arrival).await;
         // Another connection may have become idle since, or this one may have just lost its place.
         excess = arrived.is_ok() && !state.give_place(&timer);
@@ -105,11 +105,11 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
 }
 
 /// How long a client may take for a request. `excess`: its connection has no place.
-fn patience<O>(state: &ServerState<O>, excess: bool) -> Patience {
+fn head_timeouts<O>(state: &ServerState<O>, excess: bool) -> HeadTimeouts {
     let settings = state.settings();
     let limits = &settings.tables.limits;
-    let most = if excess { EXCESS_PATIENCE } else { Duration::MAX };
-    Patience {
+    let most = if excess { EXCESS_TIMEOUT } else { Duration::MAX };
+    HeadTimeouts {
         idle: most.min(Duration::from_millis(limits.idle_timeout_ms.into())),
         arrival: most.min(Duration::from_millis(limits.head_timeout_ms.into())),
     }
@@ -143,7 +143,7 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
         Err(error) => return refuse_head(state, output, error.into()).await,
     };
     let id = state.new_request_id();
-    let mut log = RequestLog::begin(state, &settings, (&head, &id), input);
+    let mut log = RequestLog::begin(state, &settings, &head, &id, input);
     input.begin_body(head.framing, head.expects_continue);
     let (kind, outcome) = answer(state, &settings, &head, &id, input, excess).await;
     // A transfer over queue pairs is counted where it ends.
@@ -152,12 +152,12 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
     }
     let mut close = excess || !head.keep_alive || state.drain.leaving.get();
     let mut reply = outcome.unwrap_or_else(|failure| {
-        // Some clients announce the bytes in their window as a body, which never comes.
+        // Some RDMA clients declare the region's size as Content-Length, and send no body.
         close |= failure.close || head.header(RDMA_TOKEN).is_some() && !input.is_done();
         log.note_failure(&failure);
         let to_head = head.method == "HEAD";
         if settings.website(&head).is_some() {
-            return error_page(&settings, (&failure, None), &id, to_head);
+            return error_page(&settings, &failure, None, &id, to_head);
         }
         if is_query(&head) {
             return query_refusal(&settings, &failure, &head, &id, state.runtime.wall_ms() / 1000);
@@ -222,14 +222,14 @@ async fn answer<O: Objects>(
     if excess {
         return refuse(
             code::SlowDown,
-            "This server has as many connections as it may have, and all of them are busy",
+            "The server has reached its connection limit, and all connections are busy",
         );
     }
     if !input.is_secured() && settings.tables.tls.as_ref().is_some_and(ClientTls::is_required) {
         return (RequestKind::Refused, ask_for_tls(settings, head));
     }
     if !state.open.get() {
-        return refuse(code::ServiceUnavailable, "This server is starting and does not serve yet");
+        return refuse(code::ServiceUnavailable, "The server is starting and is not ready yet");
     }
     operate(state, settings, head, id, input).await
 }

@@ -9,7 +9,7 @@ use crate::message::reply::Reply;
 use crate::metrics::kind::RequestKind;
 use crate::objects::Objects;
 use crate::operations::copy_object::copy_object;
-use crate::operations::cross_origin::{preflight, tell_browser};
+use crate::operations::cross_origin::{add_cors_headers, preflight};
 use crate::operations::delete::delete_object;
 use crate::operations::forward_object::forward_object;
 use crate::operations::get::{get_object, head_object};
@@ -52,7 +52,7 @@ pub(crate) async fn operate<O: Objects>(
     if head.header("origin").is_none() {
         return (kind, outcome);
     }
-    (kind, tell_browser(state, settings, head, outcome).await)
+    (kind, add_cors_headers(state, settings, head, outcome).await)
 }
 
 /// Checks the signature and what the client may do, and runs the operation.
@@ -64,20 +64,17 @@ async fn operate_signed<O: Objects>(
     input: &mut Input,
 ) -> (RequestKind, Result<Reply<O::Reader>, Failure>) {
     if let Some(bucket) = form_target(settings, head) {
-        return (
-            RequestKind::PostObject,
-            post_object(state, settings, (head, id), bucket, input).await,
-        );
+        return (RequestKind::PostObject, post_object(state, settings, head, id, bucket, input).await);
     }
     if let Some(step) = Step::of(settings, head) {
-        return queue_pairs::serve(state, settings, (head, id), step, input).await;
+        return queue_pairs::serve(state, settings, head, id, step, input).await;
     }
     let now_seconds = state.runtime.wall_ms() / 1000;
     if is_query(head) {
-        return (RequestKind::Control, ask_by_query(state, settings, (head, id), input).await);
+        return (RequestKind::Control, ask_by_query(state, settings, head, id, input).await);
     }
     let request = match identify(state, settings, head).await {
-        Ok(signer) => Request::authenticate(head, id, &settings.tables.domains, (&settings.keys, signer), now_seconds),
+        Ok(signer) => Request::authenticate(head, id, &settings.tables.domains, &settings.keys, signer, now_seconds),
         Err(failure) => Err(failure),
     };
     let mut request = match request {

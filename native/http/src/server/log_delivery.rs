@@ -1,4 +1,4 @@
-//! Writes the lines that wait into their buckets.
+//! Delivers queued log records to their target buckets.
 
 use crate::ControlRequest;
 use crate::logs::bucket_log::LogPlace;
@@ -37,9 +37,9 @@ pub(crate) async fn deliver_rest<O: Objects>(state: &ServerState<O>) {
     deliver(state, Duration::ZERO).await;
 }
 
-/// Delivers what has waited for `patience`. What can't be written waits for another try, unless its bucket is gone or may not receive it.
-async fn deliver<O: Objects>(state: &ServerState<O>, patience: Duration) {
-    for (place, lines) in state.collector.take(state.runtime.now(), patience) {
+/// Delivers the records that are older than `max_wait`. A failed delivery is retried, unless the target bucket is gone or denies it.
+async fn deliver<O: Objects>(state: &ServerState<O>, max_wait: Duration) {
+    for (place, lines) in state.collector.take(state.runtime.now(), max_wait) {
         let mut lines = Bytes::from(lines);
         while !lines.is_empty() {
             let part = lines.slice(..end_of_object(&lines));
@@ -55,7 +55,7 @@ async fn deliver<O: Objects>(state: &ServerState<O>, patience: Duration) {
     }
     let dropped = state.collector.take_dropped();
     if dropped > 0 {
-        let text = format!("{dropped} lines of logs were dropped, as too many wait for their delivery into buckets");
+        let text = format!("dropped {dropped} access log records because the delivery queue is full");
         state.control.log(text);
     }
 }
@@ -69,8 +69,12 @@ fn end_of_object(lines: &[u8]) -> usize {
 
 fn describe(place: &LogPlace, lines: &[u8], Undelivered { reason, is_final }: &Undelivered) -> String {
     let (number, bucket) = (count(lines), &place.bucket);
-    let outcome = if *is_final { "they are lost" } else { "they wait for another try" };
-    format!("{number} lines of a log can't be delivered into the bucket {bucket}: {reason}; {outcome}")
+    let outcome = if *is_final {
+        "they were dropped"
+    } else {
+        "delivery will be retried"
+    };
+    format!("cannot deliver {number} access log records to the bucket {bucket}: {reason}; {outcome}")
 }
 
 /// Why lines were not delivered.
@@ -91,7 +95,7 @@ impl From<StoreError> for Undelivered {
 
 /// The id of the bucket that may receive the cluster's access log. The control plane decides (`node/s3/access/access-log-bucket.ts`).
 async fn target_of_access_log<O: Objects>(state: &ServerState<O>, place: &LogPlace) -> Result<u64, Undelivered> {
-    let question = ControlRequest {
+    let asked = ControlRequest {
         request_id: state.new_request_id(),
         method: "GET log target".to_owned(),
         bucket: Some(place.bucket.clone()),
@@ -104,8 +108,8 @@ async fn target_of_access_log<O: Objects>(state: &ServerState<O>, place: &LogPla
         session: None,
         terms: None,
     };
-    let reply = state.control.ask(question).await;
-    let reply = reply.map_err(|_| StoreError::Unavailable("the control plane does not answer".to_owned()))?;
+    let reply = state.control.ask(asked).await;
+    let reply = reply.map_err(|_| StoreError::Unavailable("the control plane is not responding".to_owned()))?;
     let text = String::from_utf8_lossy(&reply.body).into_owned();
     text.parse().map_err(|_| Undelivered {
         reason: text,

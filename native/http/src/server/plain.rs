@@ -1,4 +1,4 @@
-//! The answer to a request without TLS where that is required.
+//! The response to a plaintext request when TLS is required.
 
 use crate::errors::{Failure, code};
 use crate::message::head::Head;
@@ -6,12 +6,12 @@ use crate::message::reply::{Content, Reply};
 use crate::operations::website::host;
 use crate::state::settings::Settings;
 
-/// Visitors of websites are led to the same page over TLS. S3 clients follow no such redirect, and their request may hold more than should
-/// travel in clear a second time: they are told what to change.
+/// Website visitors are redirected to HTTPS. S3 clients get an error that names the remedy: they do not follow such redirects, and their
+/// request should not be sent in plaintext again.
 pub(crate) fn ask_for_tls<R>(settings: &Settings, head: &Head<'_>) -> Result<Reply<R>, Failure> {
     let is_visit = matches!(head.method, "GET" | "HEAD") && settings.website(head).is_some();
     if !is_visit || !head.target.starts_with('/') {
-        let message = "This server takes requests over TLS only. The URL of the endpoint has to begin with https://.";
+        let message = "This server requires TLS. Use an endpoint URL that begins with https://.";
         return Err(Failure::new(code::InvalidRequest, message));
     }
     let mut reply = Reply::new(301);

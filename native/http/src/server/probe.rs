@@ -1,14 +1,14 @@
 //! Probes: answered by the data plane alone, without a signature, also on connections beyond the limit.
 //!
-//! `GET /-/live` says that this core runs. `GET /-/ready` says what the control plane reported last. If that hangs, reads and writes go on,
-//! so the node stays ready and in its Service.
+//! `GET /-/live` reports that this core runs. `GET /-/ready` returns the control plane's last reported state. If the control plane hangs,
+//! reads and writes continue, so the node stays ready and in its Service.
 
 use crate::message::head::Head;
 use crate::message::reply::{Content, Reply};
 use crate::state::ServerState;
 use bytes::Bytes;
 
-/// With this header, `/-/live` answers as `/-/ready` does. Nodes of the first release know only the former path, so the operator uses this.
+/// With this header, `/-/live` responds like `/-/ready`. The operator uses it because nodes of 0.1.0 have only `/-/live`.
 const KIND_HEADER: &str = "x-openlake-probe";
 
 /// The answer, if this is a probe. A signed request for the same path means an object, in the bucket that `Host` names.

@@ -1,4 +1,4 @@
-//! What logs tell of a request: the node's own log if it was slow, the access log, and the log that its bucket asks for.
+//! Records a request in the slow request log, the access log, and its bucket's server access log.
 
 use crate::AccessLog;
 use crate::control::error_code_in;
@@ -18,7 +18,7 @@ use crate::state::ServerState;
 use crate::state::settings::Settings;
 use crate::transport::input::Input;
 use crate::transport::sender::NamedObject;
-use openlake_policy::unescaped;
+use openlake_io::line_format::unescape;
 use std::borrow::Cow;
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ pub(crate) struct RequestLog<'r> {
     objects: String,
     /// Of a request of IAM or STS.
     about: String,
-    /// S3's error code, if it failed, and the right that its client lacked.
+    /// S3's error code if it failed, and the permission that its client lacked.
     error: String,
     denied: &'static str,
 }
@@ -44,7 +44,8 @@ impl<'r> RequestLog<'r> {
     pub(crate) fn begin<O: Objects>(
         state: &ServerState<O>,
         settings: &Settings,
-        (head, id): (&'r Head<'r>, &'r str),
+        head: &'r Head<'r>,
+        id: &'r str,
         input: &mut Input,
     ) -> RequestLog<'r> {
         let bucket = settings.bucket(head);
@@ -67,7 +68,7 @@ impl<'r> RequestLog<'r> {
         failure.code.clone_into(&mut self.error);
         self.denied = failure.denied;
     }
-    /// Notes what only the reply tells, before it is sent. `passed`: since the request came.
+    /// Records the fields that come from the reply, before it is sent. `passed` is the time since the request arrived.
     pub(crate) fn describe<R>(&mut self, reply: &Reply<R>, input: &Input, passed: Duration) {
         if !input.wants_sender {
             return;
@@ -151,7 +152,7 @@ impl<'r> RequestLog<'r> {
     }
 }
 
-/// What a line says about one object of a request.
+/// The log fields for one object of a request.
 type Line = (Subject, SlowRequest, Described);
 
 fn name_of(object: &NamedObject) -> String {
@@ -163,7 +164,7 @@ fn deleted(outcome: &str, bucket: &str, request: &SlowRequest) -> Line {
     let mut words = outcome.splitn(4, ' ');
     let [status, error, version, key] = [(); 4].map(|()| words.next().unwrap_or_default());
     let of_object = SlowRequest {
-        object: format!("{bucket}/{}", unescaped(key)),
+        object: format!("{bucket}/{}", unescape(key)),
         status: status.parse().unwrap_or(request.status),
         error: error.to_owned(),
         ..request.clone()
@@ -240,6 +241,6 @@ impl<O: Objects> Writer<'_, O> {
             tables: settings.tables.clone(),
         };
         let lines = records.map(|record| (at_seconds, record.line())).collect();
-        state.logs.add((&state.runtime, &state.objects), bucket, lines, &to);
+        state.logs.add(&state.runtime, &state.objects, bucket, lines, &to);
     }
 }

@@ -1,8 +1,8 @@
-//! Closes a port without breaking a request.
+//! Drains a port without failing a request.
 //!
-//! If a server closes an idle connection, a request that is on its way at that moment is lost (RFC 9112 section 9.5). So connections end
-//! with a reply: once the node is not ready any more, every reply says `Connection: close`. An idle connection stays open while others are
-//! in use, and is closed after a quiet second. Listeners close last, because load balancers may notice late that this node is leaving.
+//! If a server closes an idle connection, a request in flight at that moment is lost (RFC 9112 section 9.5). So connections end with a
+//! reply: once the node is not ready, every reply has `Connection: close`. An idle connection stays open while others are in use, and is
+//! closed after one second without requests. Listeners close last, because load balancers may be slow to remove this node.
 
 use crate::transport::timer::Timers;
 use openlake_io::Instant;
@@ -28,15 +28,15 @@ pub(crate) struct Drain {
 }
 
 impl Drain {
-    /// Closes what is not in use; true when nothing is left. `began`: when the drain did. `patience`: how long clients may still need to
-    /// notice. `connections`: how many are open, and their timers.
-    pub(crate) fn advance(&self, now: Instant, began: Instant, patience: Duration, connections: (u64, &Timers)) -> bool {
+    /// Closes what is not in use, and returns true when nothing is left. `began` is the start of the drain, `grace_period` the time that
+    /// clients may need to notice it, and `connections` the number of open connections with their timers.
+    pub(crate) fn advance(&self, now: Instant, began: Instant, grace_period: Duration, connections: (u64, &Timers)) -> bool {
         let (open, timers) = connections;
         self.leaving.set(true);
-        let quiet = patience.min(QUIET);
+        let quiet = grace_period.min(QUIET);
         timers.end_idle(now.before(quiet));
         let is_unused = open == 0 && now.since(self.last_reply.get()) >= quiet;
-        if is_unused || now.since(began) >= patience {
+        if is_unused || now.since(began) >= grace_period {
             self.closing.set(true);
             self.accepting.end_idle(now);
         }

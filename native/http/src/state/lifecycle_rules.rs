@@ -16,7 +16,7 @@ const SETTING: &str = "lifecycle";
 /// More buckets are not cached at a time.
 const MOST_BUCKETS: usize = 4096;
 /// How long after its start requests wait for a lookup.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// How long after its start a lookup that failed is repeated.
 const PAUSE: Duration = Duration::from_secs(30);
 
@@ -28,7 +28,7 @@ struct Lookup {
     view: BucketView,
     started: Instant,
     /// Zero after a failure.
-    patience: Duration,
+    timeout: Duration,
     /// `None`: it failed.
     outcome: Shared<LocalBoxFuture<'static, Option<Rules>>>,
 }
@@ -39,7 +39,7 @@ pub(crate) struct KnownLifecycleRules(RefCell<HashMap<u64, Lookup>>);
 
 impl KnownLifecycleRules {
     /// The rules of a bucket, if it has any and they are available.
-    pub(crate) async fn of<O: Objects>(&self, (runtime, objects): (&Runtime, &O), bucket: &str) -> Rules {
+    pub(crate) async fn of<O: Objects>(&self, runtime: &Runtime, objects: &O, bucket: &str) -> Rules {
         let view = objects.bucket(bucket).await.ok()?;
         if let Some(lookup) = self.0.borrow().get(&view.id)
             && lookup.view == view
@@ -47,19 +47,19 @@ impl KnownLifecycleRules {
         {
             return rules.clone();
         }
-        let lookup = self.lookup((runtime, objects), bucket, view);
-        let left = lookup.patience.checked_sub(runtime.now().since(lookup.started))?;
+        let lookup = self.lookup(runtime, objects, bucket, view);
+        let left = lookup.timeout.checked_sub(runtime.now().since(lookup.started))?;
         Box::pin(runtime.timeout(left, lookup.outcome)).await.ok()??
     }
 
     /// The lookup for this revision, which starts now unless there is a recent one.
-    fn lookup<O: Objects>(&self, (runtime, objects): (&Runtime, &O), bucket: &str, view: BucketView) -> Lookup {
+    fn lookup<O: Objects>(&self, runtime: &Runtime, objects: &O, bucket: &str, view: BucketView) -> Lookup {
         let mut known = self.0.borrow_mut();
         let started = runtime.now();
-        let patience = match known.get(&view.id).filter(|lookup| lookup.view == view) {
+        let timeout = match known.get(&view.id).filter(|lookup| lookup.view == view) {
             Some(lookup) if lookup.outcome.peek().is_none() || started.since(lookup.started) < PAUSE => return lookup.clone(),
             Some(_) => Duration::ZERO,
-            None => PATIENCE,
+            None => TIMEOUT,
         };
         let (objects, bucket) = (objects.clone(), bucket.to_owned());
         let read = async move {
@@ -74,7 +74,7 @@ impl KnownLifecycleRules {
         let lookup = Lookup {
             view,
             started,
-            patience,
+            timeout,
             outcome,
         };
         known.insert(view.id, lookup.clone());

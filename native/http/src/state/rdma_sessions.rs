@@ -1,7 +1,7 @@
-//! Transfers over queue pairs of clients, from the request that prepares one to its end.
+//! The sessions of transfers over queue pairs, from `prepare` to completion.
 //!
-//! The requests of a transfer come over connections of their own, which other cores may serve. So all cores share this table, and the one that
-//! is asked to begin takes the session over.
+//! The requests of one transfer may arrive on different connections and cores. So all cores share this table, and the core that receives
+//! `ready` claims the session.
 
 use crate::metrics::kind::RequestKind;
 use futures_channel::oneshot;
@@ -17,7 +17,7 @@ pub(crate) struct Session {
     pub user: String,
     /// The client's number for it, which also comes with its bytes.
     pub cookie: u32,
-    /// The operation that it stands for.
+    /// The operation that it represents.
     pub kind: RequestKind,
     /// The object, as the path and query of a request.
     pub target: String,
@@ -55,7 +55,7 @@ pub(crate) enum Refusal {
 #[derive(Default)]
 pub struct Sessions(Mutex<HashMap<SessionId, Entry>>);
 
-/// The right to run a session's transfer, which is over when this is dropped.
+/// Exclusive ownership of a session's transfer, which ends when this is dropped.
 pub(crate) struct Claim {
     sessions: Arc<Sessions>,
     id: SessionId,
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn only_whoever_prepared_a_transfer_may_begin_or_cancel_it_and_only_once() {
+    fn only_the_preparing_user_may_begin_or_cancel_a_transfer_and_only_once() {
         let sessions = prepared();
         let begin = |id, user, cookie| sessions.claim(id, user, cookie).map(|(session, claim)| (session.target, claim));
         assert_eq!(begin(ID, "bert", 7).err(), Some(Refusal::Foreign));
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transfer_that_is_cancelled_says_when_it_is_over() {
+    fn a_canceled_transfer_signals_its_end() {
         let sessions = prepared();
         let (_, mut claim) = sessions.claim(ID, "anna", 7).expect("it was prepared");
         assert!(claim.cancelled().now_or_never().is_none());

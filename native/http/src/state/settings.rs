@@ -19,7 +19,7 @@ pub(crate) struct Settings {
     pub keys: Keys,
     /// Forgotten with these keys, by which they are signed.
     pub tokens: KnownTokens,
-    /// Where each code stands in `tables.errors`.
+    /// The index of each code in `tables.errors`.
     errors: HashMap<String, usize>,
 }
 
@@ -41,17 +41,17 @@ impl Settings {
     fn error(&self, code: &str) -> Option<&ErrorText> {
         self.errors.get(code).and_then(|place| self.tables.errors.get(*place))
     }
-    /// What a client is told of a failure.
-    pub(crate) fn tell<'t>(&'t self, failure: &'t Failure) -> Told<'t> {
+    /// The status, message and elements of the error response for a failure.
+    pub(crate) fn error_content<'t>(&'t self, failure: &'t Failure) -> ErrorContent<'t> {
         let text = self.error(failure.code);
         let sentence = text.map_or("", |text| &text.message);
         let (message, detail) = match failure.message.as_str() {
             "" => (sentence, None),
-            told if text.is_none_or(|text| text.varies) => (told, None),
-            told => (sentence, Some(("Detail", told))),
+            own if text.is_none_or(|text| text.varies) => (own, None),
+            error => (sentence, Some(("Detail", error))),
         };
         let elements = failure.elements.iter().map(|(name, value)| (*name, value.as_str()));
-        Told {
+        ErrorContent {
             status: text.map_or(500, |text| text.status),
             message,
             elements: elements.chain(detail).collect(),
@@ -75,7 +75,7 @@ impl Settings {
             None => path_style(head.header("host"), path, &self.tables.domains),
         })
     }
-    /// The bucket that a request is about, as far as its address tells; empty if that names none.
+    /// The bucket that a request addresses, or empty if there is none.
     pub(crate) fn bucket<'r>(&self, head: &'r Head<'_>) -> Cow<'r, str> {
         let name = match self.path(head) {
             Ok(Cow::Borrowed(path)) => Cow::Borrowed(bucket_of_path(path)),
@@ -91,15 +91,15 @@ impl Settings {
     }
 }
 
-/// What a client is told of a failure.
-pub(crate) struct Told<'t> {
+/// The content of an error response.
+pub(crate) struct ErrorContent<'t> {
     pub status: u16,
     pub message: &'t str,
-    /// What there is to say besides, by name.
+    /// Additional elements, by name.
     pub elements: Vec<(&'static str, &'t str)>,
 }
 
-impl Told<'_> {
+impl ErrorContent<'_> {
     /// The reply without a body.
     pub(crate) fn reply<R>(&self, failure: &Failure) -> Reply<R> {
         let mut reply = Reply::new(self.status);
@@ -115,19 +115,19 @@ impl Told<'_> {
 
 /// The reply to a failed request. `to_head`: the request was a HEAD, whose reply has no body.
 pub(crate) fn failure_reply<R>(settings: &Settings, failure: &Failure, resource: &str, request_id: &str, to_head: bool) -> Reply<R> {
-    let told = settings.tell(failure);
-    let mut reply = told.reply(failure);
+    let error = settings.error_content(failure);
+    let mut reply = error.reply(failure);
     if to_head {
         // The document that a GET gets has a length, which is not known here (RFC 9110 section 8.6).
         return reply.with(Content::None);
     }
     let mut elements = String::new();
-    for (name, value) in told.elements {
+    for (name, value) in error.elements {
         elements.push_str(&format!("<{name}>{}</{name}>", escaped(value)));
     }
     let values = [
         ("code", failure.code.to_owned()),
-        ("message", escaped(told.message)),
+        ("message", escaped(error.message)),
         ("elements", elements),
         ("resource", escaped(resource)),
         ("request_id", request_id.to_owned()),

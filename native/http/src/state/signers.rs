@@ -1,16 +1,16 @@
-//! Those who sign with keys of their own: users and roles. Each access key has a record, which is a hidden bucket with the setting `signer`
-//! (`node/identity`), and so has each role, for sessions. Each core reads a record when it is needed, and again when it has changed:
+//! The signer cache for users and roles. Each access key and each role has a record, which is a hidden bucket with the setting `signer`
+//! (`node/identity`). A core reads a record on first use, and again after it changes:
 //!
 //! ```text
 //! user alice          or `role NAME`
-//! id AIDA...          never changes; a role that is made anew has another one
+//! id AIDA...          never changes; a recreated role has a new one
 //! path /staff/
 //! legacy-name alice   the name in policies without bindings, if it is not the current one; may be empty
 //! tag team            a tag, and in the next line its value
 //! is vision
 //! secret wJalrXUtn    the secret key; a role has none
 //! until 1798027200    when the key expires, in seconds since 1970
-//! allow               statements of all policies that he has
+//! allow               the statements of all its policies
 //! action s3:*
 //! resource *
 //! ```
@@ -28,12 +28,12 @@ use std::rc::Rc;
 
 /// The hidden bucket of a record has this name, and behind it `key.` and an access key, or `role.` and its name.
 const PREFIX: &str = ".openlake.";
-/// More keys are not remembered at a time.
+/// The maximum number of cached keys.
 const MOST_KEYS: usize = 65_536;
-/// Longer access keys and names are nobody's.
+/// No valid access key or name is longer.
 const NAME_CHARACTERS: usize = 160;
 
-/// What a record says.
+/// A parsed record.
 pub(crate) struct KnownSigner {
     /// That of the record.
     key: String,
@@ -52,8 +52,8 @@ pub(crate) struct KnownSigner {
     pub encoded_policy: String,
     /// The key pair of the access key; of a role none.
     pub keys: Keys,
-    /// The hour since 1970 in which this core last told that it is in use.
-    told_hour: Cell<u64>,
+    /// The hour since 1970 in which this core last reported its use.
+    reported_hour: Cell<u64>,
     /// Sent with each request to a drive, so that none is served after the record has changed.
     pub record: Signer,
 }
@@ -80,15 +80,15 @@ impl KnownSigner {
                 access_key: access_key.to_owned(),
                 secret_key: secret_key.to_owned(),
             })),
-            told_hour: Cell::new(0),
+            reported_hour: Cell::new(0),
             record,
             encoded_policy: decoded.encoded_statements.to_owned(),
             policy: decoded.policy,
         })
     }
-    /// Whether the record still says the same. Asks a quorum.
+    /// Whether the record is unchanged, according to a quorum read.
     pub(crate) async fn is_unchanged<O: Objects>(&self, signers: &KnownSigners, objects: &O) -> Result<bool, StoreError> {
-        let now = signers.read(objects, &self.key, true).await.or_else(nobody_if_gone)?;
+        let now = signers.read(objects, &self.key, true).await.or_else(unknown_if_gone)?;
         Ok(now.is_some_and(|now| now.record == self.record))
     }
     pub(crate) fn principal(&self) -> Principal<'_> {
@@ -100,14 +100,14 @@ impl KnownSigner {
     /// An access key of a user, or the id of a role, the first time in each hour that this is asked.
     pub(crate) fn name_of_use(&self, now_seconds: u64) -> Option<String> {
         let hour = now_seconds / 3600;
-        if self.told_hour.replace(hour) == hour {
+        if self.reported_hour.replace(hour) == hour {
             return None;
         }
         self.key.strip_prefix("key.").or(self.id.as_deref()).map(str::to_owned)
     }
 }
 
-/// Who signed a request: by a key of his own, or by that of a session.
+/// The signer of a request, with a long-term access key or temporary credentials.
 #[derive(Clone)]
 pub(crate) struct Signing {
     pub who: Rc<KnownSigner>,
@@ -130,7 +130,7 @@ struct Known {
     /// The name of its hidden bucket.
     bucket: String,
     view: BucketView,
-    /// `None`: nobody can sign by it.
+    /// `None` if the key does not exist.
     signer: Option<Rc<KnownSigner>>,
 }
 
@@ -139,19 +139,20 @@ struct Known {
 pub(crate) struct KnownSigners(RefCell<HashMap<String, Rc<Known>>>);
 
 impl KnownSigners {
-    /// The signer of such a name, which may come in two parts, as this node knows it. What it missed, the first drive tells that it asks.
+    /// The cached signer with this name, which may be given in two parts. If this node missed a change, the first drive that the request
+    /// reaches reports it.
     pub(crate) async fn of<O: Objects>(&self, objects: &O, key: [&str; 2]) -> Result<Option<Rc<KnownSigner>>, StoreError> {
-        if let Some(known) = self.remembered(key) {
+        if let Some(known) = self.cached(key) {
             match objects.signer_record(&known.bucket).await {
                 Ok(view) if view == known.view => return Ok(known.signer.clone()),
                 Ok(_) => {}
-                Err(error) => return nobody_if_gone(error),
+                Err(error) => return unknown_if_gone(error),
             }
         }
         // Boxed, as it is large and rare, and every request would carry it.
-        Box::pin(self.read(objects, &key.concat(), false)).await.or_else(nobody_if_gone)
+        Box::pin(self.read(objects, &key.concat(), false)).await.or_else(unknown_if_gone)
     }
-    fn remembered(&self, key: [&str; 2]) -> Option<Rc<Known>> {
+    fn cached(&self, key: [&str; 2]) -> Option<Rc<Known>> {
         self.0.borrow().get(ShortText::joined(&key).as_str()).cloned()
     }
     /// `newest`: as the record is now, which asks a quorum.
@@ -165,7 +166,7 @@ impl KnownSigners {
         // Found before the record is read: what is written meanwhile comes with a later revision.
         let view = objects.signer_record(&bucket).await?;
         // Another request may have read it meanwhile.
-        if let Some(known) = self.remembered([key, ""]).filter(|known| known.view == view) {
+        if let Some(known) = self.cached([key, ""]).filter(|known| known.view == view) {
             return Ok(known.signer.clone());
         }
         let text = match text {
@@ -191,7 +192,7 @@ impl KnownSigners {
     }
 }
 
-fn nobody_if_gone(error: StoreError) -> Result<Option<Rc<KnownSigner>>, StoreError> {
+fn unknown_if_gone(error: StoreError) -> Result<Option<Rc<KnownSigner>>, StoreError> {
     match error {
         StoreError::NoSuchBucket => Ok(None),
         other => Err(other),

@@ -140,7 +140,7 @@ impl Input {
                 waiting = false;
                 (deadline, idle_since) = (self.after(arrival), self.after(SLOW_HEAD));
             }
-            let receive = self.stream.receive(self.buffer.lend());
+            let receive = self.stream.receive(self.buffer.take_for_receive());
             let received = match self.timer.limit_idle(idle_since, deadline, receive).await {
                 Err(_) if waiting => self.look_again().await,
                 received => received,
@@ -160,7 +160,7 @@ impl Input {
 
     /// Looks whether a request arrived after all. It counts looks instead of time, because a busy core takes long for each.
     async fn look_again(&mut self) -> Result<io::Result<(AlignedBuffer, usize)>, Elapsed> {
-        let mut receive = pin!(self.stream.receive(self.buffer.lend()));
+        let mut receive = pin!(self.stream.receive(self.buffer.take_for_receive()));
         for _ in 1..LAST_LOOKS {
             if let Ok(received) = self.runtime.timeout(LAST_LOOK, receive.as_mut()).await {
                 return Ok(received);
@@ -247,7 +247,7 @@ impl Input {
         matches!(self.body, BodyState::Done) && !self.reading
     }
 
-    /// Whether the rest of the body has at most `limit` bytes and is on its way. Reading it is then cheaper than a new connection.
+    /// Whether the rest of the body is at most `limit` bytes and already in flight. Reading it is then cheaper than a new connection.
     pub(crate) fn is_drainable(&self, limit: u64) -> bool {
         match self.body {
             _ if self.reading => false,

@@ -1,4 +1,4 @@
-//! The first bytes of a connection: whether its client speaks TLS.
+//! Detects from the first byte of a connection whether the client uses TLS.
 //!
 //! Where TLS is configured, one port takes both. A TLS handshake begins with a byte that no request begins with.
 
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// How long a client may take.
 #[derive(Clone, Copy)]
-pub(crate) struct Patience {
+pub(crate) struct HeadTimeouts {
     /// For the first byte of a request.
     pub idle: Duration,
     /// From there to the end of its head.
@@ -27,12 +27,12 @@ pub(crate) async fn open(
     socket: &Socket,
     tls: &ClientTls,
     timer: &Timer,
-    patience: Patience,
+    head_timeouts: HeadTimeouts,
 ) -> Option<(Stream, ReadBuffer)> {
     let mut held = ReadBuffer::new();
     let began = runtime.now();
     let first = timer
-        .limit_idle(began, began.after(patience.idle), socket.receive(held.lend()))
+        .limit_idle(began, began.after(head_timeouts.idle), socket.receive(held.take_for_receive()))
         .await;
     let (buffer, _) = first.ok()?.ok().filter(|(_, length)| *length > 0)?;
     held.restore(buffer);
@@ -43,6 +43,8 @@ pub(crate) async fn open(
     held.skip(early.len());
     let now = runtime.now();
     let handshake = tls.accept(runtime, socket, early);
-    let session = timer.limit_idle(now.after(SLOW_HEAD), now.after(patience.arrival), handshake).await;
+    let session = timer
+        .limit_idle(now.after(SLOW_HEAD), now.after(head_timeouts.arrival), handshake)
+        .await;
     Some((Stream::secured(socket.clone(), session.ok()?.ok()?), held))
 }

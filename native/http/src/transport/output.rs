@@ -1,5 +1,5 @@
-//! Sends replies over a connection: head and body in as few system calls as possible. While bytes are sent, the next ones are read. Of an
-//! object that a client pauses to read, only the position is kept.
+//! Sends replies in as few system calls as possible, and reads the next bytes of a body while it sends. If a client pauses a download, only
+//! its position is kept in memory.
 
 use crate::message::reply::{Content, Reply};
 use crate::objects::ObjectReader;
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// Bytes of one send. A client that takes fewer within `limits.body_timeout_ms` is disconnected.
 const SEND_BYTES: usize = 256 * 1024;
-/// Readers of objects may take nothing for so many times as long: a training job may pause for a validation.
+/// A download may pause for this multiple of the body timeout. A training job, for example, may pause for validation.
 const LONGEST_PAUSE: u32 = 10;
 /// After this time without progress, a reader of an object counts as paused, and its memory is given back.
 const STALL: Duration = Duration::from_secs(1);
@@ -121,8 +121,8 @@ impl Output {
         outcome.map_err(|_| SendError::Peer)
     }
 
-    /// Waits until a client goes on that takes nothing. What it did not take goes back to the reader, but for the next few bytes. Returns how
-    /// many are to be read again.
+    /// Waits until a paused client resumes. The unsent bytes, except the next few, are returned to the reader. Returns how many must be
+    /// read again.
     async fn wait_for_client<R: ObjectReader>(&self, unsent: &mut Unsent, reader: &mut R) -> Result<u64, SendError> {
         let mut again = unsent.behind_sample() as u64;
         if reader.rest(again) {

@@ -1,11 +1,11 @@
-//! The lowest speed of an upload.
+//! Enforces the minimum upload rate.
 //!
-//! A client has `limits.body_timeout_ms` to begin with. Each byte that arrives gives it more time, so that uploads may come in bursts and pause
-//! in between, but single bytes keep no connection open. Time that the server needs does not count.
+//! A client starts with `limits.body_timeout_ms`, and each received byte extends its deadline. So uploads may be bursty, but a trickle of
+//! bytes cannot keep a connection open. Time spent by the server does not count.
 
 use std::time::Duration;
 
-/// So many bytes give a client one more second.
+/// This many bytes extend the deadline by one second.
 pub(crate) const BYTES_PER_SECOND: u64 = 2048;
 /// The longest pause, in times of `limits.body_timeout_ms`. With a minute, a stripe of the widest sets arrives within the quarter of an hour
 /// for which drives keep bytes of unfinished writes.
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn steady_and_bursty_uploads_go_on_and_single_bytes_do_not() {
+    fn steady_and_bursty_uploads_continue_and_a_trickle_times_out() {
         assert_eq!(seconds_until_refused(0, 1), 60);
         assert_eq!(seconds_until_refused(1, 1), 60);
         assert_eq!(seconds_until_refused(1024, 1), 120);

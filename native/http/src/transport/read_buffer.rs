@@ -1,5 +1,4 @@
-//! The small buffer of a connection: received bytes that were not asked for yet, such as part of a head, the beginning of a body, or
-//! further requests.
+//! A connection's small buffer for unconsumed bytes: part of a head, the start of a body, or pipelined requests.
 
 use crate::message::head::HEAD_BYTES;
 use bytes::Bytes;
@@ -55,9 +54,8 @@ impl ReadBuffer {
         *self = ReadBuffer { buffer, start: 0 };
     }
 
-    /// Lends the buffer, with free space at its end, to receive into. [`ReadBuffer::restore`] returns it; if it is never returned, a new
-    /// one takes its place.
-    pub(crate) fn lend(&mut self) -> AlignedBuffer {
+    /// Takes the buffer, with free space at its end, for a receive. [`ReadBuffer::restore`] puts it back; otherwise a new one replaces it.
+    pub(crate) fn take_for_receive(&mut self) -> AlignedBuffer {
         let unread = self.unread().len();
         if unread == 0 && self.buffer.capacity() > HEAD_BYTES + SMALL_BYTES {
             // It grew for bytes that came after a body. Idle connections keep little memory.
@@ -79,7 +77,7 @@ impl ReadBuffer {
         std::mem::replace(&mut self.buffer, AlignedBuffer::with_capacity(0))
     }
 
-    /// Takes the lent buffer back.
+    /// Puts the buffer back after a receive.
     pub(crate) fn restore(&mut self, buffer: AlignedBuffer) {
         self.buffer = buffer;
     }
@@ -100,7 +98,7 @@ mod tests {
             for (step, size) in steps {
                 match step {
                     0 => {
-                        let mut buffer = held.lend();
+                        let mut buffer = held.take_for_receive();
                         prop_assert!(buffer.len() < buffer.capacity());
                         for _ in 0..size.min(buffer.capacity() - buffer.len()) {
                             next = next.wrapping_add(1);

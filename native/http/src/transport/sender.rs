@@ -1,4 +1,4 @@
-//! Who sent a request, and the objects that it names outside its path.
+//! The caller of a request, and the objects that it names outside its path, for logs.
 
 /// Known once the signature was checked, and only if a log wants to know.
 #[derive(Debug, Default)]
@@ -7,9 +7,9 @@ pub(crate) struct Sender {
     pub who: String,
     /// The key that the request is signed with; empty if it is not.
     pub access_key: String,
-    /// Of a user, or of a role that somebody has taken.
+    /// The ARN of the user or assumed role.
     pub arn: String,
-    /// What somebody who has taken a role calls himself.
+    /// The role session name.
     pub session: String,
     /// `SigV2` or `SigV4`, and where the signature is, as S3's logs name them; empty without a signature.
     pub signature_version: &'static str,

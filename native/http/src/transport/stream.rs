@@ -1,4 +1,4 @@
-//! A client's connection as everything above sees it: a stream of plain bytes, with or without TLS beneath.
+//! A client connection as a stream of plaintext bytes, with or without TLS.
 
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Socket};
@@ -13,7 +13,7 @@ use std::rc::Rc;
 pub(crate) struct Client {
     /// `None`: it had gone when the connection was accepted.
     pub address: Option<IpAddr>,
-    /// Whether nobody between the client and this server can read or change what they say.
+    /// Whether the connection is protected against eavesdropping and tampering.
     pub is_secured: bool,
     /// Otherwise a secured connection has TLS 1.3.
     pub is_tls_1_2: bool,
@@ -32,7 +32,7 @@ pub(crate) struct Cipher {
     pub version: &'static str,
 }
 
-/// A connected stream. A cheap handle; closed with the last one. One receive and one send may be under way at a time.
+/// A connected stream. Cheap to clone, and closed with the last clone. One receive and one send may be in flight at a time.
 #[derive(Clone)]
 pub(crate) struct Stream {
     socket: Socket,

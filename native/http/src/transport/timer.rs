@@ -11,8 +11,8 @@ use std::rc::{Rc, Weak};
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-/// How many idle connections are remembered when all of them were looked at. The next new connections need not look again.
-const IDLE_REMEMBERED: usize = 64;
+/// The number of eviction candidates that one scan caches, so that the next new connections need no scan.
+const IDLE_CANDIDATES: usize = 64;
 
 /// The timer of one connection.
 pub(crate) struct Timer {
@@ -91,7 +91,7 @@ pub(crate) struct Timers {
     all: RefCell<Vec<Weak<Timer>>>,
     /// How many connections have a place.
     places: Rc<Cell<u64>>,
-    /// Connections that were idle when last looked at, and since when; the longest stands last.
+    /// The connections that were idle at the last scan, and since when. The longest idle one is last.
     idle: RefCell<Vec<(Instant, Weak<Timer>)>>,
 }
 
@@ -149,7 +149,7 @@ impl Timers {
         };
         let mut idle: Vec<_> = all.iter().filter_map(|timer| Some((idle_since(timer)?, timer))).collect();
         idle.sort_by_key(|(since, _)| *since);
-        let longest = idle.into_iter().take(IDLE_REMEMBERED).rev();
+        let longest = idle.into_iter().take(IDLE_CANDIDATES).rev();
         *self.idle.borrow_mut() = longest.map(|(since, timer)| (since, timer.clone())).collect();
     }
     /// Adds a timer that is in another collection too, of connections without a place. If there are more than `limit`, the oldest one's wait

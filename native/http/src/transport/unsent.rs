@@ -1,9 +1,9 @@
-//! The part of a reply that a client has yet to take.
+//! The part of a reply that the client has not received yet.
 
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
 
-/// So much of a body stays at hand when its client takes nothing, to notice when it goes on.
+/// The bytes of a paused download that stay buffered, to detect when the client resumes.
 const SAMPLE_BYTES: usize = 4096;
 
 /// Bytes of a reply in their order: what is left of its head, then some of the body.

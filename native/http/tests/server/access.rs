@@ -37,7 +37,7 @@ fn allowed(terms: &AccessTerms, action: &str, resources: &[String]) -> Vec<bool>
 }
 
 #[test]
-fn strangers_may_what_a_policy_allows_to_everyone() {
+fn anonymous_callers_get_what_a_policy_allows_to_everyone() {
     with_server(async |world: World| {
         for key in ["open/a", "secret"] {
             world.ask(Ask::new("PUT", &format!("/bucket/{key}")).body(b"content")).await;
@@ -54,7 +54,7 @@ fn strangers_may_what_a_policy_allows_to_everyone() {
         assert_eq!(stranger(&world, "HEAD", "/bucket/open/a", "\r\n").await.status, 200);
         for (method, target, rest, status, code) in [
             ("GET", "/bucket/secret", "\r\n", 403, "AccessDenied"),
-            // Who may not list a bucket is not told what it lacks.
+            // A caller that may not list a bucket does not learn which keys are missing.
             ("GET", "/bucket/open/none", "\r\n", 403, "AccessDenied"),
             ("GET", "/bucket", "\r\n", 403, "AccessDenied"),
             ("GET", "/", "\r\n", 403, "AccessDenied"),
@@ -97,7 +97,7 @@ fn lists_of_grants_count_unless_they_are_to_be_ignored() {
 }
 
 #[test]
-fn a_policy_denies_to_the_owner_too_and_he_can_always_replace_it() {
+fn a_deny_applies_to_the_root_user_who_can_always_replace_the_policy() {
     const DENY: &str = "deny\nwho *\naction s3:deleteobject\naction s3:putbucketpolicy\naction s3:getobject\nresource *\n\
                         if StringNotEquals aws:Referer\nis https://ours.example\n";
     with_server(async |world: World| {
@@ -114,7 +114,7 @@ fn a_policy_denies_to_the_owner_too_and_he_can_always_replace_it() {
         assert_eq!(world.ask(with_referer).await.status, 200);
         assert_eq!(world.ask(Ask::new("PUT", "/bucket?policy").body(b"{}")).await.status, 200);
 
-        // The control plane learns by what to judge each key.
+        // The control plane receives the terms for authorizing each key.
         world.ask(Ask::new("POST", "/bucket?delete=").body(b"<Delete/>")).await;
         let asked = world.control.asked.borrow().last().cloned().expect("asked");
         let terms = asked.terms.expect("terms");
@@ -178,7 +178,7 @@ fn users_may_what_their_policies_and_those_of_the_bucket_allow() {
         let keys = ["alice/x", "bob/x"].map(|key| format!("arn:aws:s3:::bucket/{key}"));
         assert_eq!(allowed(&terms, "s3:deleteobject", &keys), [true, false]);
 
-        // A session has the rights of a role, and here no more than to read.
+        // A session of a role, with a session policy that allows only reads.
         const SESSION: &str = "record role.ci\nkey ASIAX\nuntil 9999999999\nlimited\nallow\naction s3:get*\nresource *\n";
         world.memory.0.borrow_mut().buckets.insert(".openlake.role.ci".to_owned(), 10);
         set(
@@ -207,7 +207,7 @@ fn users_may_what_their_policies_and_those_of_the_bucket_allow() {
 }
 
 #[test]
-fn no_policy_gives_anybody_the_namespace_of_a_bucket_or_takes_it_from_the_owner() {
+fn no_policy_grants_the_namespace_of_a_bucket_or_denies_it_to_the_root_user() {
     const ALICE: &str = "user alice\nsecret test-secret\nas-of 1\nallow\naction s3:*\nresource *\n";
     const METHODS: [&str; 3] = ["GET", "PUT", "DELETE"];
     with_server(async |world: World| {

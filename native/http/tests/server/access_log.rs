@@ -13,7 +13,7 @@ fn logging(access_log: AccessLog) -> Limits {
 }
 
 #[test]
-fn changes_of_buckets_are_told_from_the_rest() {
+fn bucket_changes_are_distinguished_from_other_requests() {
     with_limits(logging(AccessLog::Changes), async |world: World| {
         world.ask(Ask::new("PUT", "/bucket/k").body(b"content")).await;
         world.ask(Ask::new("GET", "/bucket?policy")).await;
@@ -36,7 +36,7 @@ fn changes_of_buckets_are_told_from_the_rest() {
 }
 
 #[test]
-fn a_change_that_was_denied_is_told_with_the_right_that_it_takes() {
+fn a_denied_change_is_logged_with_the_required_permission() {
     with_limits(logging(AccessLog::Changes), async |world: World| {
         let mut client = world.client().await;
         for request in ["GET /bucket?policy", "DELETE /bucket/k", "DELETE /bucket?website"] {
@@ -54,7 +54,7 @@ fn a_change_that_was_denied_is_told_with_the_right_that_it_takes() {
 }
 
 #[test]
-fn changes_of_users_are_told_by_their_operation_whatever_the_method() {
+fn user_changes_are_logged_by_operation_whatever_the_method() {
     with_limits(logging(AccessLog::Changes), async |world: World| {
         let mut client = world.client().await;
         let form = "POST / HTTP/1.1\r\nhost: a\r\ncontent-type: application/x-www-form-urlencoded\r\ncontent-length: 0\r\n\r\n";

@@ -8,7 +8,7 @@ use openlake_object::StoreError;
 use std::sync::Arc;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(50);
+const MAX_WAIT: Duration = Duration::from_secs(50);
 const OWN_LOG: &str = "bucket logs\nid 77\nprefix of/b%25/\n";
 
 fn want_log(world: &World, text: &'static str) {
@@ -39,7 +39,7 @@ fn a_bucket_has_its_requests_logged_as_s3_does_and_a_node_that_ends_delivers_the
         drop(client);
         world.ask(Ask::new("GET", "/-/live")).await;
         assert_eq!(delivered(&world), [], "nothing has waited long enough");
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         let objects = delivered(&world);
         let [(name, text)] = objects.as_slice() else {
             panic!("{objects:?}")
@@ -77,7 +77,7 @@ fn a_bucket_has_its_requests_logged_as_s3_does_and_a_node_that_ends_delivers_the
         }
         assert!(!text.contains("geheim") && !text.contains(ACCESS_KEY));
         for line in lines {
-            // What programs split a line into: words, and what stands between brackets or quotation marks.
+            // Log parsers split a line into words, bracketed fields and quoted fields.
             let fields = line.split(' ').fold((0, None), |(count, until), word| match until {
                 Some(end) => (count, Some(end).filter(|end| !word.ends_with(*end))),
                 None if word.starts_with('[') => (count + 1, Some(']')),
@@ -108,14 +108,14 @@ fn what_cannot_be_written_waits_and_what_has_no_bucket_is_reported() {
         assert!(delivered(&world)[0].1.contains(" REST.HEAD.BUCKET "));
         let notes = std::mem::take(&mut *world.control.notes.borrow_mut());
         assert!(
-            notes[0].contains("into the bucket logs") && notes[0].ends_with("wait for another try"),
+            notes[0].contains("to the bucket logs") && notes[0].ends_with("will be retried"),
             "{notes:?}"
         );
         world.memory.0.borrow_mut().buckets.remove("logs");
         world.ask(Ask::new("HEAD", "/bucket")).await;
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         let notes = world.control.notes.borrow();
-        assert!(notes[0].ends_with("they are lost"), "{notes:?}");
+        assert!(notes[0].ends_with("they were dropped"), "{notes:?}");
     });
 }
 
@@ -124,10 +124,10 @@ fn a_bucket_that_only_has_the_name_of_the_target_gets_nothing() {
     with_limits(Limits::default(), async |world: World| {
         want_log(&world, "bucket logs\nid 76\n");
         world.ask(Ask::new("HEAD", "/bucket")).await;
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         assert_eq!(delivered(&world), []);
         let notes = world.control.notes.borrow();
-        assert!(notes[0].ends_with("they are lost"), "{notes:?}");
+        assert!(notes[0].ends_with("they were dropped"), "{notes:?}");
     });
 }
 
@@ -141,7 +141,7 @@ fn no_request_waits_for_a_setting_that_cannot_be_read() {
             assert_eq!(client.ask(Ask::new("HEAD", "/bucket")).await.status, 200);
         }
         drop(client);
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         assert_eq!(delivered(&world), []);
     });
 }
@@ -162,7 +162,7 @@ fn each_object_that_a_request_deletes_has_a_line_of_its_own() {
         });
         let answer = world.ask(Ask::new("POST", "/bucket?delete").body(b"<Delete/>")).await;
         assert_eq!(answer.header("openlake-objects"), None);
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         let text = delivered(&world)[0].1.clone();
         let lines: Vec<_> = text.lines().collect();
         assert_eq!(lines.len(), 3, "{text}");
@@ -199,7 +199,7 @@ fn the_access_log_is_delivered_too() {
         });
         world.ask(Ask::new("GET", "/bucket?policy")).await;
         world.ask(Ask::new("DELETE", "/bucket?policy")).await;
-        world.server.drain(PATIENCE).await;
+        world.server.drain(MAX_WAIT).await;
         let objects = delivered(&world);
         assert_eq!(objects.len(), 1);
         assert!(objects[0].0.starts_with("audit/20"));

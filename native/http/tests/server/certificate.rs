@@ -1,4 +1,4 @@
-//! Certificates of test servers, and clients that believe them.
+//! Certificates for test servers, and clients that trust them.
 
 use openlake_http::{ClientTls, TlsOptions};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 pub const NAME: &str = "s3.example.org";
 
-/// An authority of a test.
+/// A CA for tests.
 pub struct Ca(CertifiedIssuer<'static, KeyPair>);
 
 impl Ca {
@@ -27,7 +27,7 @@ impl Ca {
             key: key.serialize_pem(),
         }
     }
-    /// A client that believes only this authority.
+    /// A client that trusts only this CA.
     pub fn client(&self, versions: &[&'static SupportedProtocolVersion]) -> Arc<ClientConfig> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from(self.0.der().to_vec())).expect("an authority");

@@ -207,7 +207,7 @@ thread_local! {
     pub static TLS: RefCell<Option<Arc<ClientConfig>>> = const { RefCell::new(None) };
 }
 
-/// How URLs begin that clients of this thread are told.
+/// The URL scheme in replies to the clients of this thread.
 pub fn scheme() -> &'static str {
     if TLS.with_borrow(Option::is_some) { "https" } else { "http" }
 }

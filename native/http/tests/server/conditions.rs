@@ -5,7 +5,7 @@ use crate::objects::{ETAG, put_digits};
 use crate::world::{World, with_server};
 
 #[test]
-fn conditions_of_reads_are_judged() {
+fn conditions_of_reads_are_evaluated() {
     with_server(async |world: World| {
         put_digits(&world).await;
         for (name, value, status) in [
@@ -38,7 +38,7 @@ fn conditions_of_reads_are_judged() {
 }
 
 #[test]
-fn conditions_of_writes_are_judged() {
+fn conditions_of_writes_are_evaluated() {
     with_server(async |world: World| {
         let absent = || Ask::new("PUT", "/bucket/digits").header("if-none-match", "*").body(b"0123456789");
         assert_eq!(world.ask(absent()).await.status, 200);

@@ -1,12 +1,12 @@
 //! Connections: keep-alive, pipelining, limits.
 
 use crate::client::{Ask, Client};
-use crate::world::{World, tables, with_limits, with_server};
+use crate::world::{World, tables, with_limits, with_server, without_timeouts};
 use openlake_http::Limits;
 use std::time::Duration;
 
 #[test]
-fn connections_are_kept_and_pipelined_requests_wait_their_turn() {
+fn connections_are_kept_alive_and_pipelined_requests_run_in_order() {
     with_server(async |world: World| {
         let mut client = world.client().await;
         let signer = client.signer();
@@ -29,7 +29,7 @@ fn connections_are_kept_and_pipelined_requests_wait_their_turn() {
 }
 
 #[test]
-fn connections_close_when_either_side_says_so() {
+fn either_side_can_request_a_close() {
     with_server(async |world: World| {
         let mut client = world.client().await;
         client.send("GET /-/live HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n").await;
@@ -45,19 +45,16 @@ fn connections_close_when_either_side_says_so() {
 #[test]
 fn a_body_that_stops_coming_ends_the_connection_after_the_time_for_it() {
     let limits = Limits {
-        head_timeout_ms: 100,
         body_timeout_ms: 100,
-        ..Limits::default()
+        ..without_timeouts()
     };
     with_limits(limits, async |world: World| {
         let mut client = world.client().await;
         let bytes = Ask::new("PUT", "/bucket/k").body(b"abcdef").bytes(&client.signer());
-        let began = world.runtime.now();
         client.send(&bytes[..bytes.len() - 3]).await;
         let answer = client.read(false).await;
         assert!(answer.status >= 400, "{}", answer.status);
         assert!(client.is_closed().await);
-        assert!(world.runtime.now().since(began) < Duration::from_secs(30), "not the usual minute");
     });
 }
 
@@ -85,7 +82,7 @@ fn nothing_is_served_before_open() {
 }
 
 #[test]
-fn continue_is_said_only_when_the_body_is_wanted() {
+fn continue_is_sent_only_when_the_body_is_wanted() {
     with_server(async |world: World| {
         let mut client = world.client().await;
         let signer = client.signer();
@@ -100,7 +97,7 @@ fn continue_is_said_only_when_the_body_is_wanted() {
         assert_eq!(client.read_head().await, "HTTP/1.1 100 Continue\r\n\r\n");
         client.send("hello").await;
         assert_eq!(client.read(false).await.status, 200);
-        // After an error, nothing is said any more: it would be taken for the reply to the next request.
+        // Nothing is sent after an error, because the client would take it for the reply to the next request.
         client
             .send(Ask::new("PUT", "/nothere/empty").header("expect", "100-continue").head(&signer).0)
             .await;

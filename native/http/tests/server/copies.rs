@@ -129,7 +129,7 @@ fn tags_are_copied_or_replaced_and_class_and_redirect_are_not_inherited() {
 }
 
 #[test]
-fn conditions_judge_source_and_target() {
+fn conditions_apply_to_source_and_target() {
     with_server(async |world: World| {
         put_digits(&world).await;
         for (name, value, status) in [

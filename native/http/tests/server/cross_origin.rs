@@ -52,7 +52,7 @@ fn a_preflight_is_answered_by_the_rules_of_the_bucket() {
 }
 
 #[test]
-fn every_reply_tells_the_browser_whom_it_may_be_shown() {
+fn every_reply_has_cors_headers() {
     with_server(async |world: World| {
         world.memory.0.borrow_mut().cross_origin_rules = Some(RULES.into());
         let ask = |method, target: &str| Ask::new(method, target).header(ORIGIN.0, ORIGIN.1);

@@ -6,7 +6,7 @@ use futures_util::future::{join, join_all};
 use std::time::Duration;
 
 /// Only a hanging server takes this long.
-const PATIENCE: Duration = Duration::from_secs(50);
+const GRACE_PERIOD: Duration = Duration::from_secs(50);
 
 /// A client that has sent half of a body, and the other half.
 async fn begin_put(world: &World) -> (Client, Vec<u8>) {
@@ -91,7 +91,9 @@ fn idle_connections_are_closed_and_busy_ones_finish() {
 #[test]
 fn the_port_is_open_for_as_long_as_it_is_used() {
     with_server(async |world: World| {
-        let address = world.server.local_address();
+        // No other test uses this IP address, so none can take the port after the drain.
+        let address = ([127, 0, 0, 3], world.server.local_address().port()).into();
+        world.server.listen_also(address).expect("binds");
         let (mut busy, rest) = begin_put(&world).await;
         let work = async {
             for _ in 0..5 {
@@ -102,7 +104,7 @@ fn the_port_is_open_for_as_long_as_it_is_used() {
             assert_eq!(busy.read(false).await.status, 200);
             drop(busy);
         };
-        join(world.server.drain(PATIENCE), work).await;
+        join(world.server.drain(GRACE_PERIOD), work).await;
         assert!(world.runtime.connect(address).await.is_err());
     });
 }

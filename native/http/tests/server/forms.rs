@@ -11,7 +11,7 @@ const POLICY: &str = "e30=";
 /// The MD5 of `file`.
 const ETAG: &str = "8c7dd922ad47494fc02c388e12c00eac";
 
-/// What the control plane says of a form that it allows.
+/// The control plane's reply for an allowed form.
 fn allowed(status: u16, sizes: &str, body: &'static str) -> ControlReply {
     let headers = [
         ("location", "http://localhost/bucket/k?etag=%22{etag}%22"),

@@ -1,4 +1,4 @@
-//! What is told of users, roles and temporary keys, and what policies may ask of them.
+//! Users, roles and temporary credentials: what is reported about them, and their condition keys.
 
 use crate::client::{Answer, Ask, SECRET_KEY, hex};
 use crate::world::{World, with_server};
@@ -7,7 +7,7 @@ use openlake_checksum::sha256::hmac;
 
 const GET_ALL: &str = "allow\naction s3:get*\nresource *\n";
 
-/// All hidden records say this, and buckets have this policy.
+/// Sets the text of all signer records, and the policy of all buckets.
 fn set(world: &World, signer: &str, policy: &str) {
     let mut state = world.memory.0.borrow_mut();
     let leaked = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
@@ -18,7 +18,7 @@ fn set(world: &World, signer: &str, policy: &str) {
     );
 }
 
-/// The answer to a request with temporary keys that say this of themselves.
+/// The response to a request with a session token of this content.
 async fn ask_in_session(world: &World, about: &str, ask: Ask) -> Answer {
     let text = format!("{about}key ASIAX\nuntil 9999999999\n");
     let session_key = hmac(SECRET_KEY.as_bytes(), b"openlake session");
@@ -48,7 +48,7 @@ fn sessions_end_with_their_role_also_if_another_one_gets_its_name() {
 }
 
 #[test]
-fn the_owner_can_have_temporary_keys() {
+fn the_root_user_can_have_temporary_credentials() {
     with_server(async |world: World| {
         world.ask(Ask::new("PUT", "/bucket/k").body(b"content")).await;
         let answer = ask_in_session(&world, "record root\n", Ask::new("GET", "/bucket/k")).await;
@@ -62,7 +62,7 @@ fn the_owner_can_have_temporary_keys() {
 }
 
 #[test]
-fn an_error_says_who_lacks_which_right_and_tells_nothing_of_what_is_there() {
+fn an_error_names_caller_and_permission_and_reveals_no_contents() {
     const ROLE: &str = "role ci\nid AROA1\npath /build/\nallow\naction s3:getobject\nresource arn:aws:s3:::bucket/*\n\
                         deny\naction s3:deleteobject\nresource *\n";
     const POLICY: &str = "deny\nwho *\naction s3:getobject\nresource arn:aws:s3:::bucket/secret\n";
@@ -134,7 +134,7 @@ fn conditions_can_ask_who_it_is() {
             let answer = ask_in_session(&world, "record role.ci\nid AROA1\nname today\n", Ask::new("GET", "/bucket/vision")).await;
             assert_eq!(answer.status, expected, "{condition}");
         }
-        // What the control plane judges by.
+        // The terms that the control plane authorizes by.
         let form = Ask::new("POST", "/")
             .header("content-type", "application/x-www-form-urlencoded")
             .body(b"Action=GetUser");
@@ -188,7 +188,7 @@ fn errors_of_iam_have_the_form_of_iam() {
 }
 
 #[test]
-fn it_is_told_once_an_hour_that_a_role_is_in_use() {
+fn the_use_of_a_role_is_reported_once_an_hour() {
     with_server(async |world: World| {
         world.memory.0.borrow_mut().buckets.insert(".openlake.role.ci".to_owned(), 10);
         set(&world, &format!("role ci\nid AROA1\npath /\n{GET_ALL}"), "");
@@ -196,7 +196,7 @@ fn it_is_told_once_an_hour_that_a_role_is_in_use() {
             ask_in_session(&world, "record role.ci\n", Ask::new("GET", "/bucket/k")).await;
         }
         let uses = world.control.uses.borrow();
-        // At the turn of an hour there are two.
+        // There are two if the hour changes during the test.
         assert!((1..=2).contains(&uses.len()), "{uses:?}");
         assert_eq!((uses[0].who.as_str(), uses[0].service.as_str()), ("AROA1", "s3"));
         assert!(uses[0].at_seconds > 0);

@@ -24,7 +24,7 @@ pub struct State {
     /// What all buckets allow, by the setting's name, and the mark that changes with it.
     pub access: (u64, BTreeMap<&'static str, &'static str>),
     pub objects: BTreeMap<(u64, Bytes), (ObjectInfo, Bytes)>,
-    /// Settings with this name can't be read: whoever asks waits.
+    /// Reads of the setting with this name hang.
     pub unreadable: Option<&'static str>,
     /// Returned instead of the next result.
     pub failure: Option<StoreError>,
@@ -88,9 +88,9 @@ impl Memory {
             .cloned()
             .ok_or(StoreError::NoSuchKey)
     }
-    fn judge(&self, target: &PutTarget) -> Result<(), StoreError> {
+    fn evaluate(&self, target: &PutTarget) -> Result<(), StoreError> {
         let found = self.find(target.bucket, &target.key).ok();
-        // Like the real store, it does not say what it found.
+        // Like the real store, it does not report what it found.
         match target.condition.holds(found.map(|(info, _)| (info.etag, info.etag_parts))) {
             true => Ok(()),
             false => Err(StoreError::PreconditionFailed),
@@ -213,7 +213,7 @@ impl Objects for Memory {
         if let Some((runtime, time)) = pause {
             runtime.sleep(time).await;
         }
-        self.judge(&target)?;
+        self.evaluate(&target)?;
         self.0
             .borrow_mut()
             .objects
@@ -222,7 +222,7 @@ impl Objects for Memory {
     }
     async fn delete(&self, target: PutTarget) -> Result<Option<VersionId>, StoreError> {
         self.check_write()?;
-        self.judge(&target)?;
+        self.evaluate(&target)?;
         self.0.borrow_mut().objects.remove(&(target.bucket.id, target.key));
         Ok(None)
     }

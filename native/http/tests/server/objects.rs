@@ -162,7 +162,7 @@ fn part_one_of_a_plain_object_is_the_object() {
 }
 
 #[test]
-fn errors_are_told_in_s3s_form() {
+fn errors_have_s3s_format() {
     with_server(async |world: World| {
         let answer = world.ask(Ask::new("GET", "/bucket/a%26%3Cb%3E")).await;
         let id = answer.header("x-amz-request-id").unwrap_or_default();
@@ -224,7 +224,7 @@ fn errors_name_what_was_asked_for() {
 }
 
 #[test]
-fn requests_that_s3_has_no_operation_for_are_told_so_without_a_signature() {
+fn invalid_operations_are_reported_without_a_signature() {
     with_server(async |world: World| {
         let mut client = world.client().await;
         client.send(b"POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 0\r\n\r\n").await;

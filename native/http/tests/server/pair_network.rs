@@ -19,7 +19,7 @@ pub enum Fault {
     None,
     /// The second write fails.
     Breaks,
-    /// Writes take for ever.
+    /// Writes never complete.
     Hangs,
 }
 

@@ -50,7 +50,7 @@ impl Node {
         answer.header("x-amz-rdma-session").expect("a session").to_owned()
     }
 
-    /// Says to the other core that the client is ready.
+    /// Sends `ready` to the other core.
     pub async fn ready(&self, session: &str, changed: &[(&str, &str)]) -> Answer {
         let changed = [changed, &[("x-amz-rdma-session", session)]].concat();
         let mut client = Client::connect(&self.world.runtime, self.other.local_address()).await;
@@ -61,7 +61,7 @@ impl Node {
         self.world.ask(step("cancel", &[("x-amz-rdma-session", session)])).await
     }
 
-    /// Waits until so many transfers have begun.
+    /// Waits until `count` transfers have begun.
     pub async fn has_connected(&self, count: usize) {
         while self.network.state().peers.len() < count {
             self.world.runtime.sleep(Duration::from_millis(1)).await;

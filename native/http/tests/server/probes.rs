@@ -27,7 +27,7 @@ fn liveness_needs_no_signature() {
 }
 
 #[test]
-fn readiness_is_what_was_said_last() {
+fn readiness_is_the_last_reported_state() {
     with_server(async |world: World| {
         let options = ServerOptions {
             listen: ([127, 0, 0, 1], 0).into(),
@@ -50,7 +50,7 @@ fn readiness_is_what_was_said_last() {
 }
 
 #[test]
-fn connections_beyond_the_limit_are_told_so_and_keep_out_no_probe() {
+fn connections_beyond_the_limit_get_an_error_and_block_no_probe() {
     let limits = Limits {
         connections: 1,
         ..Limits::default()

@@ -127,7 +127,7 @@ fn an_upload_that_is_not_what_was_announced_stores_nothing() {
 }
 
 #[test]
-fn whoever_cancels_while_bytes_are_stored_waits_for_that() {
+fn a_cancel_waits_for_a_write_in_flight() {
     with_server(async |world: World| {
         let node = Node::new(&world, Limits::default());
         world.memory.0.borrow_mut().pause = Some((world.runtime.clone(), Duration::from_millis(100)));
@@ -245,7 +245,7 @@ fn a_client_that_keeps_silent_gives_its_queue_pair_back() {
     with_limits(limits.clone(), async |world: World| {
         let node = Node::new(&world, limits.clone());
         store(&world, &pattern(50_000)).await;
-        // It never says that it is ready.
+        // The client never sends `ready`.
         node.prepared(&[]).await;
         node.is_idle().await;
         // It never writes.
@@ -308,7 +308,7 @@ fn a_write_that_fails_ends_the_transfer_before_the_reply() {
 }
 
 #[test]
-fn a_transfer_is_judged_by_its_headers_as_any_request() {
+fn a_transfer_is_checked_by_its_headers_like_any_request() {
     const POLICY: &str = "deny\nwho *\naction s3:*\nresource *\nif StringNotEquals aws:UserAgent\nis ours\n";
     const OURS: (&str, &str) = ("user-agent", "ours");
     with_server(async |world: World| {

@@ -1,4 +1,4 @@
-//! S3 over RDMA, with windows that are slow, break and answer out of order. After a reply, nobody may write into the client's memory.
+//! S3 over RDMA, with memory regions that are slow, fail and complete out of order. No write may reach the client's memory after a reply.
 
 use crate::access::{set, stranger};
 use crate::client::{Ask, TLS};
@@ -16,19 +16,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const ROOM: usize = 100_000;
-/// A window of `ROOM` bytes at 0. Its endpoint is an address on this machine.
+/// A region of `ROOM` bytes at address 0, with an endpoint on this host.
 const TOKEN: &str = "0:186a0:ofi1:rxm.1:0200a0f07f0000010000000000000000:2a";
 const NOTHING: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
-/// What a window does wrong.
+/// The fault of a region.
 #[derive(Clone, Copy, Default, PartialEq)]
 enum Fault {
     #[default]
     None,
     /// This write or read fails.
     Breaks(u64),
-    /// Writes count as done before they are: what a provider does that only says when bytes were sent.
-    TellsTooEarly,
+    /// Writes complete before they arrive, as with a provider that only reports that bytes were sent.
+    EndsTooEarly,
 }
 
 #[derive(Clone)]
@@ -45,7 +45,7 @@ struct State {
 }
 
 impl Client {
-    /// A client whose window the world's server can reach.
+    /// A client whose region the server can reach.
     fn of(world: &World) -> Client {
         let client = Client(Rc::new(State {
             runtime: world.runtime.clone(),
@@ -59,7 +59,7 @@ impl Client {
         client
     }
 
-    /// Waits for a time that no other transfer has, and says whether this one breaks.
+    /// Waits for a delay that is unique to this transfer, and returns whether the transfer fails.
     async fn delay(&self) -> bool {
         let number = self.0.transfers.get();
         self.0.transfers.set(number + 1);
@@ -89,7 +89,7 @@ impl Region for Client {
     fn write(&self, offset: u64, bytes: Bytes) -> LocalBoxFuture<'static, Result<(), FabricError>> {
         let client = self.clone();
         async move {
-            if client.0.fault.get() == Fault::TellsTooEarly {
+            if client.0.fault.get() == Fault::EndsTooEarly {
                 let runtime = client.0.runtime.clone();
                 runtime.spawn(async move {
                     client.0.runtime.sleep(Duration::from_millis(5)).await;
@@ -199,7 +199,7 @@ fn these_tests_see_writes_after_the_reply() {
     with_server(async |world: World| {
         store(&world, &pattern(ROOM)).await;
         let client = Client::of(&world);
-        client.0.fault.set(Fault::TellsTooEarly);
+        client.0.fault.set(Fault::EndsTooEarly);
         asked(&world, &client, get()).await;
         world.runtime.sleep(Duration::from_millis(50)).await;
         assert!(client.0.late.get() > 0);
@@ -207,7 +207,7 @@ fn these_tests_see_writes_after_the_reply() {
 }
 
 #[test]
-fn an_upload_comes_from_the_region_whatever_the_client_says_of_its_empty_body() {
+fn an_upload_comes_from_the_region_whatever_the_headers_of_its_empty_body() {
     with_server(async |world: World| {
         let bytes = pattern(ROOM);
         let put = || Ask::new("PUT", "/bucket/object").header("x-amz-rdma-token", TOKEN);
@@ -257,7 +257,7 @@ fn what_cannot_be_done_is_declined_in_a_way_that_clients_understand() {
         let descriptor = "00007f0000001000:00800000:0000abcd:0001:00012f:1:00000000000000000000ffff0a000001";
         let queue_pair = "0a".repeat(44);
         let tokens = [
-            // Nothing reaches windows here.
+            // This server has no RDMA.
             TOKEN,
             descriptor,
             &format!("{descriptor}:0000000000000000:0000000000800000"),

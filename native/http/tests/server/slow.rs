@@ -6,7 +6,7 @@ use openlake_http::Limits;
 use std::time::Duration;
 
 #[test]
-fn a_slow_request_is_told_with_where_its_time_went() {
+fn a_slow_request_is_logged_with_its_latency_breakdown() {
     let limits = Limits {
         slow_request_ms: 40,
         ..Limits::default()

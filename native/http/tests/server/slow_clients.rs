@@ -45,7 +45,7 @@ impl Node {
         client.send(LIVE).await;
         client.read(false).await.status
     }
-    /// Sends an upload at so many bytes a second, and returns the answer. The future is of another task: it goes on by itself.
+    /// Sends an upload at `bytes` per second from a separate task, and returns the response.
     fn upload_slowly(&self, form: Form, bytes: usize) -> Rc<RefCell<Option<Answer>>> {
         let answer = Rc::new(RefCell::new(None));
         let (node, told) = (self.clone(), answer.clone());
@@ -65,7 +65,7 @@ impl Node {
     }
 }
 
-/// How an upload tells its length.
+/// How an upload declares its length.
 #[derive(Clone, Copy, Debug)]
 enum Form {
     ContentLength,
@@ -132,7 +132,7 @@ fn with_node(connections: u32, body_bytes: usize, test: impl AsyncFnOnce(Node) +
 }
 
 #[test]
-fn idle_connections_keep_nobody_out() {
+fn idle_connections_block_no_new_ones() {
     with_node(100, 64 << 20, async |node| {
         let mut idle = join_all((0..100).map(|_| node.client())).await;
         node.runtime.sleep(SECOND).await;
@@ -160,7 +160,7 @@ fn idle_connections_keep_nobody_out() {
 }
 
 #[test]
-fn where_all_connections_are_busy_others_are_told_so_and_probes_are_answered() {
+fn if_all_connections_are_busy_new_ones_get_an_error_and_probes_are_answered() {
     with_node(20, 64 << 20, async |node| {
         let uploads: Vec<_> = (0..20).map(|_| node.upload_slowly(Form::ContentLength, 4096)).collect();
         node.runtime.sleep(SECOND).await;
@@ -232,7 +232,7 @@ fn an_upload_may_be_slow_but_not_endless() {
             node.runtime.sleep(SECOND * 3).await;
             let answer = drop_by_drop.take().expect("it ended");
             assert_eq!(answer.error(), (400, "RequestTimeout".to_owned()));
-            assert!(answer.text().contains("of the body came in 60 s"), "{}", answer.text());
+            assert!(answer.text().contains("of the body in 60 s"), "{}", answer.text());
             assert!(steady.borrow().is_none(), "{form:?}");
             node.runtime.sleep(SECOND * 60).await;
             let answer = steady.take().expect("it ended");
@@ -274,7 +274,7 @@ fn paused_downloads_hold_no_memory() {
         let mut readers = Vec::new();
         for _ in 0..4 {
             readers.extend(join_all((0..25).map(|_| node.start_download("/bucket/big"))).await);
-            // The simulated network takes the last bytes of its window one by one, not at once as a kernel does.
+            // Unlike the Linux kernel, the simulated network accepts the last bytes of its receive window one by one.
             node.runtime.sleep(SECOND * 30).await;
         }
         let small = pattern(2, 300 * KIB);
@@ -293,7 +293,7 @@ fn paused_downloads_hold_no_memory() {
 }
 
 #[test]
-fn a_download_in_parts_goes_on_where_it_paused() {
+fn a_download_of_a_multipart_object_resumes_where_it_paused() {
     with_node(4096, 10 << 20, async |node| {
         let bucket = node.store.bucket("bucket").await.expect("a bucket");
         let upload = node.store.create_upload(bucket, &KEY, metadata()).await.expect("an upload");
@@ -312,7 +312,7 @@ fn a_download_in_parts_goes_on_where_it_paused() {
 }
 
 #[test]
-fn a_download_whose_object_is_replaced_in_a_pause_ends_or_goes_on_but_mixes_nothing() {
+fn a_paused_download_of_a_replaced_object_ends_or_resumes_but_mixes_no_versions() {
     with_node(4096, 10 << 20, async |node| {
         let [old, new] = [1, 2].map(|seed| pattern(seed, 8 << 20));
         assert_eq!(node.ask(Ask::new("PUT", "/bucket/big").body(&old)).await.status, 200);

@@ -302,7 +302,7 @@ fn spoilt_streams_are_refused_and_store_nothing() {
 }
 
 #[test]
-fn a_chunk_of_another_size_than_it_says_is_told_from_a_body_that_is_too_long() {
+fn a_wrong_chunk_size_is_distinguished_from_a_body_that_is_too_long() {
     with_server(async |world: World| {
         let unsigned = Streaming::new(false, Some(Algorithm::Crc32c));
         for (streaming, message) in [

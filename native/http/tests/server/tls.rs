@@ -2,12 +2,11 @@
 
 use crate::certificate::{Ca, ready};
 use crate::client::{Ask, Client};
-use crate::world::{World, tables, with_limits, with_server};
+use crate::world::{World, tables, with_limits, with_server, without_timeouts};
 use openlake_http::{ClientTls, Limits, Server, ServerOptions, Tables, TlsOptions};
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, ProtocolVersion};
 use std::sync::Arc;
-use std::time::Duration;
 
 const LIVE: &str = "GET /-/live HTTP/1.1\r\nhost: a\r\n\r\n";
 
@@ -17,7 +16,7 @@ fn tables_with(limits: Limits, tls: Option<ClientTls>) -> Arc<Tables> {
     Arc::new(tables)
 }
 
-/// A server beside that of `world`, over the same objects.
+/// A second server over the objects of `world`.
 fn start(world: &World, tls: Option<ClientTls>) -> Server {
     let options = ServerOptions {
         listen: ([127, 0, 0, 1], 0).into(),
@@ -93,7 +92,7 @@ fn one_port_takes_both_until_tls_is_required() {
 }
 
 #[test]
-fn a_renewed_certificate_is_shown_to_new_connections_and_old_ones_go_on() {
+fn new_connections_get_a_renewed_certificate_and_old_ones_stay_open() {
     with_server(async |world: World| {
         let (old, new) = (Ca::new(), Ca::new());
         let server = start(&world, ready(&old.certify(true)));
@@ -138,30 +137,27 @@ fn policies_and_the_control_plane_know_whether_a_request_came_over_tls() {
 }
 
 #[test]
-fn a_handshake_that_does_not_go_on_is_ended_in_time() {
+fn a_stalled_handshake_times_out() {
     let limits = Limits {
         head_timeout_ms: 100,
-        ..Limits::default()
+        ..without_timeouts()
     };
     with_limits(limits.clone(), async |world: World| {
         let server = start(&world, None);
         server.set_tables(tables_with(limits.clone(), ready(&Ca::new().certify(true))));
-        let began = world.runtime.now();
         let mut client = connect(&world, &server, None).await.expect("it listens");
         client.send(vec![22, 3, 1]).await;
         assert!(client.is_closed().await);
-        assert!(world.runtime.now().since(began) < Duration::from_secs(30), "not the usual minute");
     });
 }
 
 #[test]
-fn whoever_speaks_tls_to_a_server_without_is_answered_at_once() {
+fn a_plaintext_server_rejects_tls_without_waiting_for_a_timeout() {
     with_server(async |world: World| {
         let server = start(&world, None);
-        let began = world.runtime.now();
+        server.set_tables(tables_with(without_timeouts(), None));
         let refused = connect(&world, &server, Some(Ca::new().client(&[&TLS13]))).await.err();
         assert!(refused.as_ref().is_some_and(|reason| reason.contains("NotSpoken")), "{refused:?}");
-        assert!(world.runtime.now().since(began) < Duration::from_secs(5));
     });
 }
 

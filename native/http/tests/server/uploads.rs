@@ -46,7 +46,7 @@ fn lengths_are_demanded_and_limited() {
             .payload("UNSIGNED-PAYLOAD")
             .header("content-length", "0")
             .head(&client.signer());
-        // The header was signed, so a missing one breaks the signature. A request signed without it is told what is missing.
+        // The header was signed, so removing it breaks the signature. A request signed without it gets an error that names it.
         client.send(head.replace("content-length: 0\r\n", "")).await;
         assert_eq!(client.read(false).await.error(), (403, "SignatureDoesNotMatch".to_owned()));
         let chunked = Ask::new("PUT", "/bucket/k")

@@ -1,4 +1,4 @@
-//! What replies say of versions that are no objects. The versions themselves are tested with the real store (`test/cluster/versions.test.ts`).
+//! Replies about delete markers and version IDs. `test/cluster/versions.test.ts` tests versioning with the real store.
 
 use crate::client::Ask;
 use crate::world::{World, with_server};
@@ -7,7 +7,7 @@ use openlake_object::{DeleteMarker, StoreError};
 const ID: &str = "0192f0c1000000010000000200000003";
 
 #[test]
-fn whoever_reads_a_delete_marker_is_told_of_it() {
+fn a_read_reports_a_delete_marker() {
     let marker = || DeleteMarker {
         version: ID.to_owned(),
         last_modified_ms: 1_700_000_000_000,
@@ -56,7 +56,7 @@ fn an_id_is_of_a_version_that_is_not_there_or_of_none() {
             let named = if status == 404 { "VersionId" } else { "ArgumentValue" };
             assert!(answer.text().contains(&format!("<{named}>{id}</{named}>")), "{}", answer.text());
         }
-        // In a bucket without versions, the object is the version `null`, and no reply says so.
+        // In an unversioned bucket, the object is the version `null`, and no reply reports that.
         let answer = world.ask(Ask::new("GET", "/bucket/k?versionId=null")).await;
         assert_eq!((answer.text().as_str(), answer.header("x-amz-version-id")), ("1", None));
         assert_eq!(world.ask(Ask::new("DELETE", "/bucket/k?versionId=null")).await.status, 204);

@@ -157,7 +157,7 @@ fn under_each_engine(limits: &Limits, test: &impl AsyncFn(World)) {
             Ok(runtime) => runtime,
             Err(error) => {
                 assert_eq!(kind, EngineKind::Uring, "poll works everywhere: {error}");
-                println!("skipped under uring, which this machine forbids: {error}");
+                openlake_io::skip_test(&format!("io_uring is unavailable: {error}"));
                 continue;
             }
         };
@@ -179,6 +179,16 @@ fn under_each_engine(limits: &Limits, test: &impl AsyncFn(World)) {
         };
         let outcome = runtime.run(runtime.timeout(Duration::from_secs(60), test(world)));
         assert!(outcome.is_ok(), "the test hangs under {kind:?}");
+    }
+}
+
+/// Timeouts far above the time after which a test counts as hanging. Only a timeout that the test shortens can end a connection.
+pub fn without_timeouts() -> Limits {
+    Limits {
+        head_timeout_ms: 3_600_000,
+        idle_timeout_ms: 3_600_000,
+        body_timeout_ms: 3_600_000,
+        ..Limits::default()
     }
 }
 

@@ -108,7 +108,7 @@ impl CoreOffers {
         let mut failure = None;
         for _ in &self.addresses {
             let address = self.addresses[self.next.get() % self.addresses.len()];
-            match Offers::new(&self.runtime, library, (Wire::Rxm, Some(address)), Access::Write) {
+            match Offers::new(&self.runtime, library, Wire::Rxm, Some(address), Access::Write) {
                 Ok(offers) if self.needs_nic && !offers.device().is_nic() => {
                     failure = Some(FabricError(format!("libfabric has no card at {address}")));
                 }

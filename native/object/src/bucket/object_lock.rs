@@ -14,7 +14,7 @@ use crate::metadata::object_lock::{Retention, RetentionMode};
 use crate::set::bucket_view::Versioning;
 use crate::write::condition::Condition;
 use bytes::Bytes;
-use openlake_io::utc_date;
+use openlake_io::{line_format, utc_date};
 use std::rc::Rc;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -37,7 +37,7 @@ pub(crate) async fn write(buckets: &Rc<Buckets>, bucket: &str, text: Bytes) -> R
 
 /// The retention of a version that is written at this time and brings none.
 pub(crate) fn default_retention(text: &str, now_ms: u64) -> Result<Option<Retention>, StoreError> {
-    let Some(line) = text.lines().find_map(|line| line.strip_prefix("default ")) else {
+    let Some(line) = line_format::get(text, "default") else {
         return Ok(None);
     };
     let retention = || {

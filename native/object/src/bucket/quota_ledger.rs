@@ -6,6 +6,7 @@
 
 use openlake_drive::BucketUsage;
 use openlake_io::Instant;
+use openlake_io::line_format;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -42,15 +43,11 @@ impl Amount {
     }
     /// Reads a quota's setting. What it does not name has no limit.
     pub(crate) fn of_setting(text: &str) -> Amount {
-        let mut quota = Amount::UNLIMITED;
-        for line in text.lines() {
-            match line.split_once(' ').map(|(name, value)| (name, value.parse())) {
-                Some(("bytes", Ok(bytes))) => quota.bytes = bytes,
-                Some(("objects", Ok(objects))) => quota.objects = objects,
-                _ => {}
-            }
+        let limit = |keyword| line_format::get(text, keyword)?.parse().ok();
+        Amount {
+            bytes: limit("bytes").unwrap_or(Amount::UNLIMITED.bytes),
+            objects: limit("objects").unwrap_or(Amount::UNLIMITED.objects),
         }
-        quota
     }
     /// What counts of a bucket's usage: versions too, and parts of open uploads.
     pub(crate) fn of_usage(usage: &BucketUsage) -> Amount {

@@ -23,6 +23,7 @@ use crate::metadata::Metadata;
 use crate::metadata::info::{ObjectInfo, last_modified_ms};
 use bytes::Bytes;
 use openlake_drive::{Head, Kind};
+use openlake_io::line_format::{lines, try_unescape};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -87,7 +88,7 @@ impl Rule {
 impl Rules {
     /// Parses the text. A rule with a word that this release does not know is ignored, because that word may restrict it.
     pub fn parse(text: &str) -> Rules {
-        let lines: Vec<(&str, &str)> = text.lines().map(|line| line.split_once(' ').unwrap_or((line, ""))).collect();
+        let lines: Vec<(&str, &str)> = lines(text).collect();
         let rules = lines.split(|(word, _)| *word == "rule").skip(1);
         Rules(rules.filter_map(rule_of).collect())
     }
@@ -171,13 +172,13 @@ fn rule_of(lines: &[(&str, &str)]) -> Option<Rule> {
     let mut is_enabled = false;
     for (word, value) in lines {
         match *word {
-            "id" => rule.id = unescaped(value).unwrap_or_default(),
+            "id" => rule.id = try_unescape(value).unwrap_or_default(),
             "and" => {}
             "status" => is_enabled = *value == "Enabled",
-            "prefix" | "old-prefix" => rule.prefix = unescaped(value)?.into(),
+            "prefix" | "old-prefix" => rule.prefix = try_unescape(value)?.into(),
             "tag" => {
                 let (key, value) = value.split_once(' ')?;
-                rule.tags.push((unescaped(key)?, unescaped(value)?));
+                rule.tags.push((try_unescape(key)?, try_unescape(value)?));
             }
             "above" => rule.above = Some(value.parse().ok()?),
             "below" => rule.below = Some(value.parse().ok()?),
@@ -192,16 +193,6 @@ fn rule_of(lines: &[(&str, &str)]) -> Option<Rule> {
         }
     }
     is_enabled.then_some(rule)
-}
-
-fn unescaped(value: &str) -> Option<String> {
-    let mut pieces = value.split('%');
-    let mut bytes = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        bytes.push(u8::from_str_radix(piece.get(..2)?, 16).ok()?);
-        bytes.extend_from_slice(piece.get(2..)?.as_bytes());
-    }
-    String::from_utf8(bytes).ok()
 }
 
 #[cfg(test)]

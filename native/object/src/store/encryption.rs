@@ -13,13 +13,14 @@ use crate::set::bucket_view::BucketView;
 use crate::store::{Pending, Store};
 use bytes::Bytes;
 use openlake_encryption::{Envelope, Wrapping};
+use openlake_io::line_format;
 use std::rc::Rc;
 
 /// The setting of a bucket that encrypts its new objects. Its first line is `AES256` or `aws:kms`. With that, another one may name the key.
 const SETTING: &str = "encryption";
 const AES256: &str = "AES256";
 const KMS: &str = "aws:kms";
-const KEY_LINE: &str = "key ";
+const KEY_LINE: &str = "key";
 
 impl Store {
     /// Sets the client of the key management service. Without it, objects with SSE-KMS can be neither stored nor read.
@@ -65,11 +66,10 @@ impl Store {
 
 /// What a bucket has for all objects.
 fn read_setting(text: &str) -> Result<AskedEncryption, StoreError> {
-    let mut lines = text.lines();
-    match lines.next() {
+    match text.lines().next() {
         Some(AES256) => Ok(AskedEncryption::Cluster),
         Some(KMS) => {
-            let name = lines.find_map(|line| line.strip_prefix(KEY_LINE));
+            let name = line_format::get(text, KEY_LINE);
             Ok(AskedEncryption::Service(name.unwrap_or_default().to_owned()))
         }
         // Otherwise the object would be stored in plaintext.

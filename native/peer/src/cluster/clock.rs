@@ -10,7 +10,7 @@ pub const MAX_SKEW_MS: u64 = 5000;
 #[derive(Debug, Default)]
 pub struct Clock {
     last: AtomicU64,
-    /// What most clocks of the cluster said, in milliseconds above this node's monotonic one; 0: not known yet.
+    /// The majority time of the cluster, in milliseconds above this node's monotonic clock. 0 if unknown.
     cluster_above_monotonic: AtomicU64,
 }
 
@@ -19,9 +19,9 @@ impl Clock {
     pub fn next(&self, wall_ms: u64) -> u64 {
         self.next_above(wall_ms, 0)
     }
-    /// As `next`, and above `floor` too.
-    pub fn next_above(&self, wall_ms: u64, floor: u64) -> u64 {
-        let least = (wall_ms << 16).max(floor.saturating_add(1));
+    /// Like `next`, and also greater than `lower_bound`.
+    pub fn next_above(&self, wall_ms: u64, lower_bound: u64) -> u64 {
+        let least = (wall_ms << 16).max(lower_bound.saturating_add(1));
         let mut seen = self.last.load(Ordering::Relaxed);
         loop {
             let next = least.max(seen + 1);
@@ -35,13 +35,13 @@ impl Clock {
     pub fn current(&self) -> u64 {
         self.last.load(Ordering::Relaxed)
     }
-    /// Most clocks of the cluster, this node's among them, say `cluster_ms` at `now`.
+    /// Records that the majority of the cluster's clocks, including this node's, read `cluster_ms` at `now`.
     pub fn learn_cluster_time(&self, cluster_ms: u64, now: Instant) {
         let above = cluster_ms.saturating_sub(milliseconds(now));
         self.cluster_above_monotonic.store(above, Ordering::Relaxed);
     }
-    /// The wall clock, or, where it has run far ahead of what most clocks said, the time that they say by now. So a wall clock that is far
-    /// ahead for a while leaves no trace: times cannot be taken back.
+    /// The wall clock, or the cluster's majority time if the wall clock is far ahead of it. Issued times cannot be revoked, so a clock that
+    /// is temporarily wrong must not affect them.
     pub fn sound_wall_ms(&self, wall_ms: u64, now: Instant) -> u64 {
         match self.cluster_above_monotonic.load(Ordering::Relaxed) {
             0 => wall_ms,

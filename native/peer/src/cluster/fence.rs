@@ -1,4 +1,4 @@
-//! What a node knows of bucket revisions, to refuse requests made under an older one (protocol.md, "Buckets").
+//! Revision fences: a node rejects requests that were made under an older bucket revision (protocol.md, "Buckets").
 
 use foldhash::HashMap;
 use openlake_drive::Ballot;
@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 pub struct Fence {
     pub bucket: u64,
     pub revision: Ballot,
-    /// Who signed it, if that was not the owner.
+    /// The signer, unless it is the root user.
     pub signer: Option<Signer>,
 }
 
@@ -26,7 +26,7 @@ pub struct Signer {
 pub struct Fences {
     loaded: AtomicBool,
     revisions: RwLock<HashMap<u64, Ballot>>,
-    /// Writes under way, by the fence they passed.
+    /// Writes in flight, by the fence that they passed.
     passing: Mutex<HashMap<(u64, Ballot), usize>>,
 }
 
@@ -57,7 +57,7 @@ impl Fences {
         let known = revisions.entry(bucket).or_insert(revision);
         *known = (*known).max(revision);
     }
-    /// All bucket records were read since the start: from now on requests can be judged.
+    /// Records that all bucket records were read after startup, so that requests can be checked.
     pub fn set_loaded(&self) {
         self.loaded.store(true, Ordering::Release);
     }
@@ -68,9 +68,9 @@ impl Fences {
     fn passing(&self) -> MutexGuard<'_, HashMap<(u64, Ballot), usize>> {
         self.passing.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
-    /// Lets a write pass, as [`Fences::admits`] says; it counts as under way until the passage is dropped.
+    /// Admits a write as [`Fences::admits`] does. The write is in flight until the passage is dropped.
     pub fn pass(self: &Arc<Self>, fence: Fence) -> Option<Passage> {
-        // Counted first: whoever learns a newer revision and then looks for older writes either sees this one or has it refused.
+        // Count first: a caller that learns a newer revision and then looks for older writes either sees this one or causes its rejection.
         *self.passing().entry((fence.bucket, fence.revision)).or_default() += 1;
         let passage = Passage {
             fences: self.clone(),
@@ -78,7 +78,7 @@ impl Fences {
         };
         self.admits(fence).then_some(passage)
     }
-    /// Whether a write that passed under an older revision is still under way: it may be durable, and seen, only later.
+    /// Whether a write that was admitted under an older revision is still in flight. It may become durable and visible later.
     pub fn is_passed_by_older(&self, bucket: u64, revision: Ballot) -> bool {
         self.passing().keys().any(|(other, under)| *other == bucket && *under < revision)
     }

@@ -1,4 +1,4 @@
-//! The layout as the data plane needs it: explicit slot assignments, computed elsewhere, never here.
+//! The cluster layout as the data plane needs it: explicit slot assignments, computed by the control plane.
 
 use std::net::SocketAddr;
 

@@ -1,5 +1,5 @@
-//! How far this node's wall clock is ahead of most others' (protocol.md, "Clocks"): its own drives must not take what a wrong clock
-//! of its own proposes, or they keep versions that no other drive will accept for as long as the clock was ahead.
+//! Detects that this node's wall clock is ahead of the majority (protocol.md, "Clocks"). Its own drives must reject ballots from such a
+//! clock, or they would store versions that no other drive accepts until real time catches up.
 
 use crate::MAX_SKEW_MS;
 use openlake_io::Instant;
@@ -12,7 +12,7 @@ pub struct Skew {
     heard: BTreeMap<u32, (u64, Instant)>,
     /// When the clocks were compared last.
     compared: Option<Instant>,
-    /// This node's was far ahead then. What others said lay unread while this process stood still, perhaps.
+    /// This node's clock was far ahead at that time. The peers' samples may have been stale because this process was stalled.
     was_ahead: bool,
 }
 
@@ -20,12 +20,12 @@ pub struct Skew {
 const COMPARED_EVERY_NANOSECONDS: u64 = 100_000_000;
 
 impl Skew {
-    /// A peer's clock said `time_ms`.
+    /// Records that a peer's clock read `time_ms`.
     pub fn note(&mut self, node: u32, time_ms: u64, now: Instant) {
         self.heard.insert(node, (time_ms, now));
     }
 
-    /// What most clocks say, or this node's own if that is slower; `None`: that was asked just now.
+    /// The majority time, or this node's time if that is earlier. Returns `None` if it was computed very recently.
     pub fn cluster_time(&mut self, wall_ms: u64, now: Instant) -> Option<u64> {
         let is_old = |at: Instant| now.0.saturating_sub(at.0) >= COMPARED_EVERY_NANOSECONDS;
         if !self.was_ahead && !self.compared.is_none_or(is_old) {
@@ -55,7 +55,7 @@ mod tests {
     const SECOND: u64 = 1_000_000_000;
 
     #[test]
-    fn the_median_of_all_clocks_says_whose_is_ahead() {
+    fn the_median_of_all_clocks_shows_which_is_ahead() {
         let mut skew = Skew::default();
         assert_eq!(skew.lead_ms(900_000, Instant(0)), 0);
         skew.note(1, 10_000, Instant(0));
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_clocks_go_on_while_they_are_silent() {
+    fn the_clocks_of_silent_peers_keep_advancing() {
         let mut skew = Skew::default();
         skew.note(1, 10_000, Instant(0));
         skew.note(2, 10_000, Instant(5 * SECOND));

@@ -1,12 +1,12 @@
-//! Answers of a slot.
+//! The wire format of a slot's responses.
 //!
 //! ```text
 //!  1 state         state, option shard
 //!  2 blocks        shard
-//!  3 staged        floor 16
+//!  3 staged        min ballot 16
 //!  4 promise       state
 //!  5 ack
-//!  6 refuse        floor 16, committed option ballot, backfilling option ballot
+//!  6 refuse        min ballot 16, committed option ballot, backfilling option ballot
 //!  7 page          rows list (name bytes, state), covers: u8 0 end | 1 up to: name bytes, backfilling u8
 //!  8 nothing
 //!  9 not staged
@@ -28,7 +28,7 @@ use super::record::{decode_spot, encode_spot};
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::{Answer, BucketUsage, Covers, ScanRows};
 
-/// How a blank drive is told, which nodes of the first release know by this text alone.
+/// The error text of a blank drive. Nodes of 0.1.0 recognize a blank drive only by this text.
 const BLANK: &str = "the drive is blank and waits for its adoption";
 
 impl Wire for ScanRows {
@@ -154,9 +154,9 @@ impl Wire for Answer {
                 writer.u64(*digest);
                 writer.u64(*keys);
             }
-            Answer::SetView(standing) => {
+            Answer::SetView(set_view) => {
                 writer.u8(20);
-                standing.encode(writer);
+                set_view.encode(writer);
             }
             Answer::Usage {
                 buckets,

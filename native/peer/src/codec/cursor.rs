@@ -1,5 +1,4 @@
-//! Reading a message's bytes without trusting them: every step checks what is left, nothing panics, nothing allocates by a count
-//! that the bytes at hand cannot hold.
+//! Decodes untrusted bytes. Every read is bounds-checked, nothing panics, and no allocation is larger than the remaining input justifies.
 
 use bytes::Bytes;
 use std::fmt;
@@ -23,10 +22,10 @@ pub enum DecodeError {
 impl fmt::Display for DecodeError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            DecodeError::Short { needed, left } => write!(formatter, "message ends early: a field of {needed} bytes, {left} bytes left"),
+            DecodeError::Short { needed, left } => write!(formatter, "message is truncated: a field of {needed} bytes, {left} bytes left"),
             DecodeError::Unknown { field, value } => write!(formatter, "unknown value {value} of {field}"),
-            DecodeError::Malformed { field } => write!(formatter, "the bytes of a {field} make no sense"),
-            DecodeError::Trailing { left } => write!(formatter, "{left} bytes behind the last field"),
+            DecodeError::Malformed { field } => write!(formatter, "malformed {field}"),
+            DecodeError::Trailing { left } => write!(formatter, "{left} trailing bytes after the last field"),
         }
     }
 }

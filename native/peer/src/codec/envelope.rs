@@ -1,4 +1,4 @@
-//! What stands before a request or an answer in the head of its frame.
+//! The envelope that precedes a request or a response in the head of a frame.
 //!
 //! ```text
 //! request       set u32, slot u8, epoch u32, generation u32 (0: any), fence (0; or 1, bucket u64, revision 16;
@@ -36,7 +36,7 @@ pub struct NodeEnvelope {
     pub clock: u64,
 }
 
-/// A fence with a signer is sent to nodes that speak version 2 only.
+/// A fence with a signer is only sent with protocol version 2 or later.
 fn write_fence(fence: Option<Fence>, writer: &mut Writer<'_>) {
     let Some(Fence { bucket, revision, signer }) = fence else {
         return writer.u8(0);

@@ -1,4 +1,4 @@
-//! Frames: what a link carries. One header, then the head of a message, then its bulk (see `codec`).
+//! The frame format: a header, the head of a message, and its bulk (see `codec`).
 //!
 //! ```text
 //!  0  magic    u16  0x4c4f
@@ -7,20 +7,20 @@
 //!                   6 credit, 7 queued, 8 grant, 9 region, 10 destination, 11 delivered, 16 hello, 17 welcome,
 //!                   18 confirm, 19 ready, 20 refused
 //!  4  flags    u32  1: the bulk is blocks, which carry checksums of their own; the frame's leaves them out
-//!                   2: the bulk is in the region that was lent for it
-//!                   4: the bulk follows, but the region that was lent for it may still be written to
+//!                   2: the bulk is in the region that was exposed for it
+//!                   4: the bulk follows, but the exposed region may still be written to
 //!  8  request  u64  chosen by the one who asks; an answer repeats it
 //! 16  head     u32  bytes of head
 //! 20  bulk     u32  bytes of bulk behind the head
 //! 24  crc      u64  CRC-64/NVME of bytes 0..24, the head, and the bulk unless flag 1
 //! 32
 //! ```
-//! Magic, version and kind keep their places in all versions, so that an unknown version can be refused by name.
+//! Magic, version and kind have the same offsets in all versions, so that an error can name an unknown version.
 
 use openlake_checksum::Crc64;
 use std::fmt;
 
-/// The version that the frames of a handshake carry, for ever: their form is how nodes of different versions come to terms.
+/// The version in handshake frames. It never changes, because nodes of different versions negotiate through these frames.
 pub const HANDSHAKE_VERSION: u8 = 1;
 /// Bytes of a header.
 pub const HEADER_BYTES: usize = 32;
@@ -28,14 +28,14 @@ pub const HEADER_BYTES: usize = 32;
 pub const MAX_HEAD_BYTES: usize = 2 << 20;
 /// Bytes of bulk at most: the blocks of a stripe or of a large range of one shard.
 pub const MAX_BULK_BYTES: usize = 8 << 20;
-/// Bytes of head, and of bulk, that a stranger may make us take in: handshake messages are short.
-pub const MAX_STRANGER_BYTES: usize = 1024;
+/// The maximum size of head and of bulk from an unauthenticated peer. Handshake messages are short.
+pub const MAX_HANDSHAKE_BYTES: usize = 1024;
 
 const MAGIC: u16 = 0x4c4f;
 const BLOCKS_CHECK_THEMSELVES: u32 = 1;
 const IN_REGION: u32 = 2;
 const REGION_LOST: u32 = 4;
-/// The first version in which bulk may go through windows.
+/// The first protocol version in which bulk may be transferred by RDMA.
 pub const REGIONS_SINCE: u8 = 2;
 
 /// Where the bulk of a frame is.
@@ -43,9 +43,9 @@ pub const REGIONS_SINCE: u8 = 2;
 pub enum BulkPlace {
     /// Behind the head.
     Here,
-    /// In the window that was lent for it.
+    /// In the memory region that was exposed for it.
     Region,
-    /// Behind the head. It should have gone into a window, which may still be written to.
+    /// After the head, because the RDMA transfer failed. The region may still be written to.
     HereAfterAll,
 }
 
@@ -127,7 +127,7 @@ impl fmt::Display for FrameError {
             FrameError::Version { seen, expected } => write!(formatter, "unknown protocol version {seen} where {expected} was expected"),
             FrameError::Kind(seen) => write!(formatter, "unknown frame kind {seen}"),
             FrameError::Size { head, bulk } => write!(formatter, "frame too large: head of {head}, bulk of {bulk} bytes"),
-            FrameError::Damaged => write!(formatter, "frame damaged: checksum differs"),
+            FrameError::Damaged => write!(formatter, "corrupted frame: checksum mismatch"),
         }
     }
 }
@@ -153,13 +153,14 @@ impl Header {
         head: &[u8],
         bulk: impl Iterator<Item = &'a [u8]> + Clone,
     ) -> [u8; HEADER_BYTES] {
-        Header::encode_placed(version, (kind, request), head, bulk, BulkPlace::Here)
+        Header::encode_placed(version, kind, request, head, bulk, BulkPlace::Here)
     }
 
     /// The same, with the bulk anywhere.
     pub fn encode_placed<'a>(
         version: u8,
-        (kind, request): (FrameKind, u64),
+        kind: FrameKind,
+        request: u64,
         head: &[u8],
         bulk: impl Iterator<Item = &'a [u8]> + Clone,
         place: BulkPlace,
@@ -190,7 +191,7 @@ impl Header {
         bytes
     }
 
-    /// Reads a header of `version`; nothing of it is believed before `check`, but sizes above the limits are refused here.
+    /// Decodes a header of `version` and rejects sizes above the limits. Its fields are unverified until `check`.
     pub fn decode(bytes: &[u8; HEADER_BYTES], version: u8, max_head_bytes: usize, max_bulk_bytes: usize) -> Result<Header, FrameError> {
         let number = u128::from_le_bytes(std::array::from_fn(|index| bytes[index]));
         let tail = u128::from_le_bytes(std::array::from_fn(|index| bytes[index + 16]));

@@ -1,4 +1,4 @@
-//! Requests to a node, and its answers.
+//! The wire format of node requests and responses.
 //!
 //! ```text
 //! request  1 touched  bucket u64, revision 16, name text
@@ -7,7 +7,7 @@
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
-//!          4 window   option region                                                 (version 2)
+//!          4 region   option region                                                 (version 2)
 //! ```
 
 use super::{Cursor, DecodeError, Wire, Writer};

@@ -1,4 +1,4 @@
-//! Keys and records as they travel.
+//! The wire format of keys and records.
 //!
 //! ```text
 //! key     bucket u64, space u8, name bytes

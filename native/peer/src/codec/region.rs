@@ -1,4 +1,4 @@
-//! Memory that one node lends to another.
+//! The wire format of a memory region that one node exposes to another.
 //!
 //! ```text
 //! region   wire u8: 0 rxm | 1 xnet | 2 shm, endpoint bytes (its name in libfabric), address u64, length u64, key u64
@@ -25,13 +25,13 @@ impl Wire for RemoteRegion {
     fn decode(cursor: &mut Cursor<'_>) -> Result<RemoteRegion, DecodeError> {
         let number = cursor.u8()?;
         let unknown = DecodeError::Unknown {
-            field: "wire of a window",
+            field: "wire protocol of a region",
             value: number.into(),
         };
         let wire = *PROTOCOLS.get(usize::from(number)).ok_or(unknown)?;
         let endpoint = cursor.bytes()?;
         if endpoint.len() > LONGEST_NAME {
-            return Err(DecodeError::Malformed { field: "window" });
+            return Err(DecodeError::Malformed { field: "region" });
         }
         Ok(RemoteRegion {
             wire,

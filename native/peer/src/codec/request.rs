@@ -1,4 +1,4 @@
-//! Requests to a slot.
+//! The wire format of requests to a slot.
 //!
 //! ```text
 //!  1 read        key, want u8: 0 heads | 1 blocks: first u32, count u32
@@ -10,7 +10,7 @@
 //!  7 mark committed  key, ballot 16
 //!  8 scan        bucket u64, space u8, prefix bytes, from bytes, limit u32
 //!  9 drop        key, ballot 16
-//! 10 barrier     floor 16
+//! 10 barrier     min ballot 16
 //! 11 next space  option (bucket u64, space u8)
 //! 12 heal scan   bucket u64, space u8, from bytes, limit u32, barrier 16
 //! 13 digest      bucket u64, space u8, from bytes, to option bytes
@@ -174,7 +174,7 @@ impl Wire for Request {
                 writer.bytes(from);
                 writer.u32(*limit);
             }
-            // A scan tells more than a list shows, which is allowed.
+            // A scan may return more rows than a list needs.
             Request::List {
                 bucket,
                 space,
@@ -245,7 +245,7 @@ impl Wire for Request {
                 keys.encode(writer);
                 writer.u8(u8::from(*lost));
             }
-            // Who does not know it is asked what lies behind all buckets. That costs nothing, and the answer says nothing of usage.
+            // A peer without this request gets a query past the last bucket instead. That is free, and its response reports no usage.
             Request::Usage { .. } if writer.version() < USAGE_SINCE => {
                 let after = Some((u64::MAX, Space::Part));
                 Request::NextSpace { after }.encode(writer);

@@ -1,14 +1,14 @@
-//! What drives know of keys, and the bytes they hold.
+//! The wire format of a key's state on a drive, and of shard bytes.
 //!
 //! ```text
 //! head    ballot 16, write id 16, origin 16, base option ballot, flags u8 (1 tombstone, 2 unconditional), size u64,
 //!         etag 16, etag parts u16, metadata bytes, coding 4, slot u8, payload size u64, inline u8
-//! state   records list head, committed option ballot, backfilling option ballot, floor 16
+//! state   records list head, committed option ballot, backfilling option ballot, min ballot 16
 //! block   checksum u64, bytes bulk
 //! shard   write id 16, first u32, blocks list option block
 //! owner   slot u8, generation u32, drive 16, filled u8
 //! ```
-//! A block's checksum is that of its bytes and is checked by whoever decodes the object, so the frame's checksum leaves bulk blocks out.
+//! Each block has its own checksum, which the reader of the object verifies. The frame's checksum therefore excludes bulk blocks.
 
 use super::{Cursor, DecodeError, Wire, Writer};
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! A step of slot ownership, as drawn in `request`.
+//! The wire format of a slot ownership step. `request` documents the layout.
 
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::Step;

@@ -240,7 +240,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         }),
         option::of((any::<u64>(), space())).prop_map(Answer::Space),
         any::<(u64, u64)>().prop_map(|(digest, keys)| Answer::Digest { digest, keys }),
-        slot_ownership::standing().prop_map(Answer::SetView),
+        slot_ownership::set_view().prop_map(Answer::SetView),
         usage::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {
             rows: rows.into_iter().collect(),

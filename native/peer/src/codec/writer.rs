@@ -1,4 +1,4 @@
-//! Writing a message: small fields are appended to the head, long byte strings are shared, not copied, and follow as bulk.
+//! Encodes a message. Small fields are appended to the head; long byte strings follow as bulk, without a copy.
 
 use super::cursor::BULK_MIN_BYTES;
 use bytes::Bytes;

@@ -1,21 +1,21 @@
-//! Who may send how much bulk: a receiver hands out credit in bytes from its own budget, so that it never has to take in more than it
-//! has room for, however many peers send at once.
+//! Credit-based flow control. The receiver issues credit in bytes from its own memory budget, so it never receives more bulk than it can
+//! hold, however many peers send at once.
 //!
 //! ```text
 //! credit   granted u64     bytes of bulk that the sender may have sent since the link began; it only rises
 //!
-//! receiver   granted = bytes of finished requests + window,   window = budget / max(peers, sessions)
+//! receiver   granted = bytes of finished requests + share,   share = budget / max(peers, sessions)
 //! sender     sends a frame with bulk while sent < granted, and then stops
 //! ```
-//! Totals instead of differences, so that requests without an answer and requests that nobody waits for any more count too. A frame
-//! may go beyond the credit that is left: one that is larger than a whole window must not wait for ever. Frames without bulk need none.
-//! A window that shrinks because another peer came takes effect as requests end; what was granted stays granted.
+//! Credit is sent as running totals, so notices and abandoned requests are counted too. A frame may exceed the remaining credit, or one
+//! that is larger than the share would never be sent. Frames without bulk need no credit. When the share shrinks because another peer
+//! connects, it takes effect as requests finish; credit is never revoked.
 
 use crate::codec::frame::MAX_BULK_BYTES;
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use std::cell::Cell;
 
-/// A window below this would make a sender stop after each frame.
+/// With less credit, a sender would stall after each frame.
 const MIN_CREDIT_BYTES: u64 = 1 << 20;
 /// More than a link carries in some tens of milliseconds does not make it faster.
 const MAX_CREDIT_BYTES: u64 = 64 << 20;
@@ -36,7 +36,7 @@ impl Wire for Credit {
     }
 }
 
-/// The window of each session where `sharers` share `budget_bytes`.
+/// The credit of each session when `sharers` sessions share `budget_bytes`.
 pub fn credit_bytes(budget_bytes: u64, sharers: usize) -> u64 {
     (budget_bytes / sharers.max(1) as u64).clamp(MIN_CREDIT_BYTES, MAX_CREDIT_BYTES)
 }
@@ -65,15 +65,15 @@ impl Grants {
         // One frame may go beyond what is left, but something must be left.
         if bytes > 0 && taken >= granted {
             return Err(format!(
-                "it sent {bytes} bytes of bulk without credit: {granted} bytes were granted, {taken} came before"
+                "the peer sent {bytes} bulk bytes without credit: {granted} bytes granted, {taken} already received"
             ));
         }
         self.taken.set(taken + bytes as u64);
         Ok(())
     }
 
-    /// A request with so much bulk ended. Returns the new credit when it is time to tell the sender: when a quarter of the window, or
-    /// all that the sender has left, would be news.
+    /// Records a finished request. Returns the new credit if an update is due: when it adds a quarter of the share, or the sender has none
+    /// left.
     pub fn finish(&self, bytes: usize, credit_bytes: u64) -> Option<Credit> {
         self.finished.set(self.finished.get() + bytes as u64);
         let due = self.finished.get() + credit_bytes;
@@ -103,7 +103,7 @@ impl Allowance {
         }
     }
 
-    /// For answers: whoever asked has room for them.
+    /// For responses: the requester has already reserved the memory.
     pub fn unbounded() -> Allowance {
         Allowance::bounded(u64::MAX)
     }
@@ -167,12 +167,12 @@ mod tests {
     }
 
     #[test]
-    fn bulk_without_credit_is_an_error_that_says_how_much_there_was() {
+    fn bulk_without_credit_is_an_error_that_reports_the_credit() {
         let grants = Grants::new(100);
         assert_eq!(grants.take(150), Ok(()), "the last frame may go beyond");
         assert_eq!(grants.take(0), Ok(()), "no bulk needs no credit");
         let refused = grants.take(1).expect_err("nothing is left");
-        assert!(refused.contains("100 bytes were granted, 150 came before"), "{refused}");
+        assert!(refused.contains("100 bytes granted, 150 already received"), "{refused}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
-//! How much of a link one slot may take: a drive that stands still must not hold up the other drives of its node.
+//! Limits the share of a link that one slot may use, so that a stalled drive does not block the other drives of its node.
 //!
-//! Requests with bulk to one slot wait here, in front of the link's own bound, until enough of those before them were answered or given up.
+//! Requests with bulk queue here, before the link's own limit, until enough earlier requests to the slot have finished or were canceled.
 
 use crate::SlotId;
 use crate::codec::frame::MAX_BULK_BYTES;

@@ -1,12 +1,12 @@
-//! Large frames of requests go by the turns of the port that they are sent to (see `port`): since version 2 of the protocol, a sender tells what
-//! it has queued, and the receiver grants it. That is beside `credit`, which is about the receiver's memory.
+//! Paces large request frames by grants from the receiver's port (see `port`). From protocol version 2, the sender reports what it has
+//! queued and the receiver grants it. This is independent of `credit`, which protects the receiver's memory.
 //!
 //! ```text
 //! queued   bytes u64     bulk of large frames (above 64 KiB) that were queued since the link began. Sent if that is more than was granted, and
 //!                        when nothing was queued for a while: then what is left of the grant is given back
-//! grant    bytes u64     so much of it may have been sent
+//! grant    bytes u64     the total that the sender may have sent
 //! ```
-//! Small frames need no grant and pass large ones that wait for one. A frame may go beyond the grant that is left.
+//! Small frames need no grant and overtake large ones that wait. A frame may exceed the remaining grant.
 
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use crate::port::UNSCHEDULED_BYTES;
@@ -52,7 +52,7 @@ impl Schedule {
         }
     }
 
-    /// For answers: whoever asked has waited for its turn.
+    /// For responses: the requester has already obtained a grant.
     pub fn of_answers() -> Schedule {
         Schedule {
             is_free: true,
@@ -60,12 +60,12 @@ impl Schedule {
         }
     }
 
-    /// Whether a frame with so much bulk needs a grant.
+    /// Whether a frame with this much bulk needs a grant.
     pub fn covers(&self, bulk_bytes: usize) -> bool {
         !self.is_free && bulk_bytes as u64 > UNSCHEDULED_BYTES
     }
 
-    /// A large frame was queued. Returns what the receiver has to be told.
+    /// Records a queued large frame. Returns the total to report to the receiver.
     pub fn queue(&self, bulk_bytes: usize) -> Option<Total> {
         let bytes = self.queued.get() + bulk_bytes as u64;
         self.queued.set(bytes);
@@ -87,7 +87,7 @@ impl Schedule {
         self.granted.set(self.granted.get().max(grant.bytes));
     }
 
-    /// Called now and then. If nothing was queued since the last time, the rest of the grant is not needed: returns what tells the receiver.
+    /// Called periodically. If nothing was queued since the last call, returns the message that releases the unused grant.
     pub fn give_back(&self) -> Option<Total> {
         let (queued, sent) = (self.queued.get(), self.sent.get());
         let rests = self.seen.replace(queued) == queued && sent == queued && self.allows();

@@ -3,7 +3,7 @@
 use super::Versions;
 use crate::{NodeAddress, PeerTls};
 
-/// What a side says of itself, and what it knows.
+/// This node's identity, secrets and layout.
 #[derive(Clone)]
 pub struct Credentials {
     pub cluster: [u8; 16],
@@ -25,6 +25,6 @@ pub struct Credentials {
 pub struct KnownBoots {
     /// The newest of those with a session here.
     pub newest_session: Option<u32>,
-    /// The one that answers right now at the address that the layout gives the node.
+    /// The boot number of the process that currently responds at the node's address in the layout.
     pub at_address: Option<u32>,
 }

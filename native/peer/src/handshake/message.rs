@@ -1,4 +1,4 @@
-//! Messages of the handshake.
+//! The wire format of the handshake.
 //!
 //! ```text
 //! hello    cluster 16, from u32, to u32, boot u32, epoch u32, layout hash 16, nonce 32, key id 8,
@@ -8,7 +8,7 @@
 //! ready    credit u64
 //! refused  reason text
 //! ```
-//! Hello and refused have this form in all versions; what later versions have to say in a hello goes into `later`, which others ignore.
+//! Hello and refused have this layout in all versions. Later versions add fields to hello in `later`, which older ones ignore.
 
 use super::Versions;
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
@@ -38,7 +38,7 @@ pub struct Welcome {
     pub epoch: u32,
     pub layout_hash: [u8; 16],
     pub nonce: [u8; 32],
-    /// What the link will speak.
+    /// The negotiated protocol version.
     pub version: u8,
     pub proof: [u8; 32],
 }

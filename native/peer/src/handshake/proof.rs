@@ -1,4 +1,4 @@
-//! Proofs of knowing a secret.
+//! HMAC proofs that a node holds the shared secret.
 
 use super::{Hello, Welcome};
 use crate::codec::frame::HANDSHAKE_VERSION;
@@ -12,7 +12,7 @@ pub enum Side {
     Responder,
 }
 
-/// Names a secret without telling it: the first 8 bytes of a keyed hash.
+/// Identifies a secret without revealing it: the first 8 bytes of a keyed hash.
 pub fn key_id(secret: &[u8]) -> [u8; 8] {
     let hash = hmac(secret, b"openlake peer key id");
     std::array::from_fn(|index| hash[index])

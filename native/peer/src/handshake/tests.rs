@@ -1,4 +1,4 @@
-//! What each side believes, and what nobody can forge.
+//! What each side accepts, and what cannot be forged.
 
 use super::*;
 use crate::NodeAddress;
@@ -68,16 +68,16 @@ fn equals_link_by_either_secret_of_the_responder() {
         let welcome = welcome_of(&two, &hello, secret);
         assert_eq!(validate::welcome(&one, &hello, &welcome, &one.secrets[0], None), Ok(()));
         let proof = prove(&one.secrets[0], Side::Initiator, &hello, &welcome, None);
-        let judged = |newest_session, at_address| {
+        let validated = |newest_session, at_address| {
             let known = KnownBoots {
                 newest_session,
                 at_address,
             };
             validate::confirm(&two, &hello, &welcome, &Confirm { proof }, secret, None, known)
         };
-        assert_eq!(judged(Some(5), Some(5)), Ok(()));
+        assert_eq!(validated(Some(5), Some(5)), Ok(()));
         for (newest_session, at_address) in [(Some(6), None), (None, Some(4)), (None, Some(6)), (Some(5), Some(4))] {
-            let refused = judged(newest_session, at_address);
+            let refused = validated(newest_session, at_address);
             assert!(refused.is_err_and(|reason| reason.contains("duplicate node id")));
         }
     }
@@ -111,7 +111,7 @@ fn a_proof_cannot_be_sent_back_or_used_again() {
         proof,
     );
     refused(&Hello { boot: 6, ..hello.clone() }, &welcome, proof);
-    // Nor can anyone make two nodes speak an older version than they would.
+    // A downgrade to an older version fails too.
     let older = Versions { oldest: 1, newest: 1 };
     refused(
         &Hello {
@@ -134,12 +134,12 @@ fn what_differs_is_named() {
                 cluster: [9; 16],
                 ..hello.clone()
             },
-            "the clusters differ",
+            "the cluster ids differ",
         ),
         (Hello { from: 2, ..hello.clone() }, "duplicate node id: both claim to be node 2"),
         (
             Hello { to: 3, ..hello.clone() },
-            "it looks for node 3 at this address, which is node 2",
+            "the peer expects node 3 at this address, but this is node 2",
         ),
         (Hello { from: 4, ..hello.clone() }, "the layout of epoch 3 has no node 4"),
         (
@@ -154,7 +154,7 @@ fn what_differs_is_named() {
                 versions: Versions { oldest: 3, newest: 4 },
                 ..hello.clone()
             },
-            "no protocol version in common: node 2 speaks 1 to 2, node 1 speaks 3 to 4; upgrade node 2",
+            "no protocol version in common: node 2 supports 1 to 2, node 1 supports 3 to 4; upgrade node 2",
         ),
     ];
     for (changed, text) in cases {
@@ -168,7 +168,7 @@ fn what_differs_is_named() {
                 cluster: [9; 16],
                 ..welcome.clone()
             },
-            "the clusters differ",
+            "the cluster ids differ",
         ),
         (
             Welcome {
@@ -189,7 +189,7 @@ fn what_differs_is_named() {
                 boot: 9,
                 ..welcome.clone()
             },
-            "wrong secret: its proof is wrong",
+            "wrong secret: the peer's proof is invalid",
         ),
         (
             {
@@ -200,7 +200,7 @@ fn what_differs_is_named() {
                 chosen.proof = prove(&two.secrets[0], Side::Responder, &hello, &chosen, None);
                 chosen
             },
-            "it chose protocol version 3, this side speaks 1 to 2",
+            "the peer chose protocol version 3, but this node supports 1 to 2",
         ),
         (
             welcome_of(
@@ -255,7 +255,7 @@ fn what_later_versions_add_to_a_hello_is_passed_over_and_proven() {
 }
 
 #[test]
-fn texts_of_strangers_are_made_harmless() {
+fn text_from_unauthenticated_peers_is_sanitized() {
     assert_eq!(printable("a\u{1b}[31mb\n"), "a\u{fffd}[31mb\u{fffd}");
     assert_eq!(printable(&"x".repeat(2 * MAX_REASON_CHARS)).len(), MAX_REASON_CHARS);
 }

@@ -1,11 +1,11 @@
-//! Whether to believe the other side: pure decisions, each with a reason that names both.
+//! Validates the peer's handshake messages. The functions are pure, and each rejection names both nodes.
 
 use super::proof::{Side, equal};
 use super::versions::advice;
 use super::{Confirm, Credentials, Hello, KnownBoots, Welcome, key_id, prove};
 use crate::tls::{Channel, PeerTls};
 
-const WRONG_PROOF: &str = "wrong secret: its proof is wrong";
+const WRONG_PROOF: &str = "wrong secret: the peer's proof is invalid";
 
 /// The other side as it presents itself.
 #[derive(Clone, Copy, Debug)]
@@ -23,13 +23,13 @@ pub fn describe(me: &Credentials, other: Claim, why: &str) -> String {
     )
 }
 
-/// As `describe`, of someone who has not said who it is.
-pub fn describe_stranger(me: &Credentials, why: &str) -> String {
+/// Like `describe`, for a peer that has not identified itself.
+pub fn describe_anonymous(me: &Credentials, why: &str) -> String {
     format!("node {} of cluster {} refuses a connection: {why}", me.node, hex(&me.cluster))
 }
 
-/// The responder's first look: the secret to prove things by and the version to speak, or why not. Nothing is proven yet but that the
-/// other side holds a certificate, where there is TLS.
+/// Validates `hello` on the responder, and returns the secret and the protocol version to use. At this point only the peer's certificate is
+/// verified, if there is TLS.
 pub fn hello<'a>(me: &'a Credentials, hello: &Hello, channel: Option<&Channel>) -> Result<(&'a [u8], u8), String> {
     let claim = Claim {
         cluster: hello.cluster,
@@ -37,13 +37,16 @@ pub fn hello<'a>(me: &'a Credentials, hello: &Hello, channel: Option<&Channel>) 
     };
     let refuse = |why: String| Err(describe(me, claim, &why));
     if hello.cluster != me.cluster {
-        return refuse("the clusters differ".to_owned());
+        return refuse("the cluster ids differ".to_owned());
     }
     if hello.from == me.node {
         return refuse(format!("duplicate node id: both claim to be node {}", me.node));
     }
     if hello.to != me.node {
-        return refuse(format!("it looks for node {} at this address, which is node {}", hello.to, me.node));
+        return refuse(format!(
+            "the peer expects node {} at this address, but this is node {}",
+            hello.to, me.node
+        ));
     }
     let Some(node) = me.nodes.iter().find(|node| node.id == hello.from) else {
         return refuse(format!("the layout of epoch {} has no node {}", me.epoch, hello.from));
@@ -56,7 +59,7 @@ pub fn hello<'a>(me: &'a Credentials, hello: &Hello, channel: Option<&Channel>) 
         }
         None if me.tls.as_ref().is_some_and(PeerTls::is_required) => {
             return refuse(format!(
-                "node {} comes without TLS, which node {} requires: give node {} a [peer_tls] table too",
+                "node {} connected without TLS, which node {} requires: add a [peer_tls] table on node {}",
                 hello.from, me.node, hello.from
             ));
         }
@@ -67,11 +70,11 @@ pub fn hello<'a>(me: &'a Credentials, hello: &Hello, channel: Option<&Channel>) 
     };
     match me.secrets.iter().find(|secret| key_id(secret) == hello.key_id) {
         Some(secret) => Ok((secret, version)),
-        None => refuse(format!("wrong secret: no secret with the id {} is known here", hex(&hello.key_id))),
+        None => refuse(format!("wrong secret: this node has no secret with the id {}", hex(&hello.key_id))),
     }
 }
 
-/// The initiator's judgement of the answer to its `hello`.
+/// Validates `welcome` on the initiator.
 pub fn welcome(me: &Credentials, hello: &Hello, welcome: &Welcome, secret: &[u8], binding: Option<&[u8; 32]>) -> Result<(), String> {
     let claim = Claim {
         cluster: welcome.cluster,
@@ -79,7 +82,7 @@ pub fn welcome(me: &Credentials, hello: &Hello, welcome: &Welcome, secret: &[u8]
     };
     let refuse = |why: String| Err(describe(me, claim, &why));
     if welcome.cluster != me.cluster {
-        return refuse("the clusters differ".to_owned());
+        return refuse("the cluster ids differ".to_owned());
     }
     if welcome.node == me.node {
         return refuse(format!("duplicate node id: both claim to be node {}", me.node));
@@ -92,15 +95,15 @@ pub fn welcome(me: &Credentials, hello: &Hello, welcome: &Welcome, secret: &[u8]
     }
     if !(me.versions.oldest..=me.versions.newest).contains(&welcome.version) {
         return refuse(format!(
-            "it chose protocol version {}, this side speaks {}",
+            "the peer chose protocol version {}, but this node supports {}",
             welcome.version, me.versions
         ));
     }
     same_layout(me, claim, welcome.epoch, &welcome.layout_hash)
 }
 
-/// The responder's judgement of the initiator's proof. `known`: of nodes by that id that are linked now. The one at the address that the
-/// layout names is believed: a copy of its drives started elsewhere would count as a slot that it is not.
+/// Validates the initiator's proof on the responder. `known` holds the connected processes with that node id. The process at the layout's
+/// address wins: a copy of its drives that was started elsewhere would be counted as a slot that it does not own.
 pub fn confirm(
     me: &Credentials,
     hello: &Hello,
@@ -126,7 +129,7 @@ pub fn confirm(
     }
     if let Some(newest) = known.newest_session.filter(|newest| *newest > hello.boot) {
         let why = format!(
-            "duplicate node id: boot {} of node {} is linked already, this is boot {}",
+            "duplicate node id: boot {} of node {} is already connected, this is boot {}",
             newest, hello.from, hello.boot
         );
         return Err(describe(me, claim, &why));
@@ -137,7 +140,11 @@ pub fn confirm(
 /// Epochs may differ for a while; one epoch with two layouts may not.
 fn same_layout(me: &Credentials, claim: Claim, epoch: u32, hash: &[u8; 16]) -> Result<(), String> {
     if epoch == me.epoch && *hash != me.layout_hash {
-        let why = format!("epoch {epoch} has layout {} here, {} there", hex(&me.layout_hash), hex(hash));
+        let why = format!(
+            "epoch {epoch} has layout {} on this node and {} on the peer",
+            hex(&me.layout_hash),
+            hex(hash)
+        );
         return Err(describe(me, claim, &why));
     }
     Ok(())

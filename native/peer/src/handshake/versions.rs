@@ -1,11 +1,11 @@
-//! Which version of frames and messages a link speaks: the newest that both sides know.
+//! Negotiates the protocol version of a link: the newest that both nodes support.
 //!
-//! Each release speaks a range of versions, its own and that of the release before at least, so that nodes can be upgraded one by one.
-//! Only the handshake has the same form in all versions; it finds out what the rest is to be.
+//! Each release supports a range that includes the version of the previous release, which allows rolling upgrades. Only the handshake has
+//! the same format in all versions.
 
 use std::fmt;
 
-/// The versions that a node speaks, both ends included.
+/// The inclusive range of versions that a node supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Versions {
     pub oldest: u8,
@@ -13,10 +13,10 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// What this code speaks.
+    /// The versions that this build supports.
     pub const SPOKEN: Versions = Versions { oldest: 1, newest: 3 };
 
-    /// The version of a link between two nodes, if there is one that both speak.
+    /// The newest version that both nodes support, if any.
     pub fn agree(self, other: Versions) -> Option<u8> {
         let newest = self.newest.min(other.newest);
         (newest >= self.oldest.max(other.oldest)).then_some(newest)
@@ -40,7 +40,7 @@ pub fn advice(one: (u32, Versions), other: (u32, Versions)) -> String {
         (other, one)
     };
     format!(
-        "no protocol version in common: node {} speaks {}, node {} speaks {}; upgrade node {} to a release that speaks version {}, \
+        "no protocol version in common: node {} supports {}, node {} supports {}; upgrade node {} to a release that supports version {}, \
          through the releases in between",
         one.0, one.1, other.0, other.1, behind.0, ahead.1.oldest
     )
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_version_that_both_speak_is_agreed() {
+    fn the_newest_common_version_is_negotiated() {
         for (one, other, agreed) in [
             (versions(1, 1), versions(1, 1), Some(1)),
             (versions(1, 2), versions(1, 1), Some(1)),
@@ -69,11 +69,14 @@ mod tests {
     }
 
     #[test]
-    fn the_older_side_is_told_to_upgrade_whoever_asks() {
+    fn both_sides_advise_upgrading_the_older_node() {
         let (old, new) = ((4, versions(1, 1)), (7, versions(2, 3)));
         for text in [advice(old, new), advice(new, old)] {
-            assert!(text.contains("node 4 speaks 1") && text.contains("node 7 speaks 2 to 3"), "{text}");
-            assert!(text.contains("upgrade node 4 to a release that speaks version 2"), "{text}");
+            assert!(
+                text.contains("node 4 supports 1") && text.contains("node 7 supports 2 to 3"),
+                "{text}"
+            );
+            assert!(text.contains("upgrade node 4 to a release that supports version 2"), "{text}");
         }
     }
 }

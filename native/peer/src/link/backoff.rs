@@ -1,4 +1,4 @@
-//! How long to wait before connecting again.
+//! Backoff between connection attempts.
 
 use std::time::Duration;
 

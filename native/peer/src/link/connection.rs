@@ -1,8 +1,8 @@
-//! The life of a link: connect, prove who we are, carry answers until the connection ends, wait a little, connect again.
+//! The connection loop of a link: connect, authenticate, receive responses until the connection closes, back off, and repeat.
 
 use super::{Line, Link};
 use crate::PeerEvent;
-use crate::codec::frame::{FrameKind, MAX_STRANGER_BYTES};
+use crate::codec::frame::{FrameKind, MAX_HANDSHAKE_BYTES};
 use crate::codec::{AnswerEnvelope, NodeEnvelope, decode_all};
 use crate::flow::credit::Allowance;
 use crate::flow::schedule::Schedule;
@@ -101,7 +101,7 @@ impl Link {
         };
         let attempt = async {
             let stream = self.open_stream(me.tls.as_ref()).await.map_err(failure)?;
-            let mut incoming = Incoming::new(runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
+            let mut incoming = Incoming::new(runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
             let linked = initiate(runtime, &stream, &mut incoming, me, secret, self.node).await;
             let peer = linked?;
             Ok(Connected { stream, incoming, peer })
@@ -132,7 +132,7 @@ impl Link {
                 Ok(Stream::plain(connect().await?, Bytes::new()))
             }
             Err(NoStream::NoTls(reason) | NoStream::Failed(reason)) => Err(format!(
-                "node {} has no TLS with node {} at {}: {reason}",
+                "node {} cannot establish TLS with node {} at {}: {reason}",
                 self.home.node, self.node, self.address
             )),
         }
@@ -150,7 +150,8 @@ impl Link {
             boot: peer.boot,
             outgoing: Outgoing::new(
                 peer.version,
-                (Allowance::bounded(peer.credit), Schedule::of_requests(peer.version)),
+                Allowance::bounded(peer.credit),
+                Schedule::of_requests(peer.version),
                 self.change.clone(),
             ),
             pending: Rc::new(Pending::new(self.change.clone())),
@@ -220,10 +221,10 @@ impl Link {
         self.line.borrow().as_ref().is_some_and(|current| Rc::ptr_eq(current, line))
     }
 
-    /// Takes one frame. An error means that the peer does not speak this protocol.
+    /// Handles one frame. An error is a protocol violation by the peer.
     fn received(&self, line: &Line, received: &Received, head: &[u8]) -> Result<(), String> {
         let (id, kind) = (received.header.request, received.header.kind);
-        let unreadable = |error| format!("{kind:?} of node {} cannot be read: {error}", self.node);
+        let unreadable = |error| format!("cannot decode {kind:?} from node {}: {error}", self.node);
         match kind {
             FrameKind::Credit => {
                 line.outgoing.raise(decode_all(head, received.bulk.clone()).map_err(unreadable)?);
@@ -243,7 +244,7 @@ impl Link {
     }
 
     fn answered(&self, line: &Line, id: u64, kind: FrameKind, head: &[u8], bulk: bytes::Bytes) -> Result<(), String> {
-        let unreadable = |error| format!("answer of node {} cannot be read: {error}", self.node);
+        let unreadable = |error| format!("cannot decode the response from node {}: {error}", self.node);
         let (clock, answer) = match kind {
             FrameKind::Answer => {
                 let (envelope, answer): (AnswerEnvelope, _) = decode_all(head, bulk).map_err(unreadable)?;
@@ -257,7 +258,7 @@ impl Link {
                 let (envelope, answer): (NodeEnvelope, _) = decode_all(head, bulk).map_err(unreadable)?;
                 (envelope.clock, AnyAnswer::Node(answer))
             }
-            other => return Err(format!("node {} sent {other:?} where an answer was due", self.node)),
+            other => return Err(format!("node {} sent {other:?} instead of a response", self.node)),
         };
         self.home.merge_clock(self.node, clock);
         if let Some(since) = line.pending.end(id, Some(Ok(answer))) {
@@ -281,7 +282,7 @@ impl Link {
     fn failed(&self, reason: String) {
         let reason = match self.line.borrow().is_some() {
             true => {
-                format!("the link stays as it was made before; a new one, by the secret and certificates of now, is refused: {reason}")
+                format!("keeping the existing connection, because a new one with the current secret and certificates failed: {reason}")
             }
             false => reason,
         };

@@ -1,4 +1,4 @@
-//! When an answer is late: a running mean of round trips and of their deviation, after RFC 6298.
+//! Estimates the hedge delay from the smoothed round-trip time and its deviation, as in RFC 6298.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Requests of a link that wait for their answers.
+//! The requests of a link that await a response.
 
 use crate::CallError;
 use crate::notify::Notify;
@@ -26,7 +26,7 @@ struct Waiting {
     sender: Option<oneshot::Sender<Outcome>>,
     since: Instant,
     bytes: usize,
-    /// Whether its round trip says how fast the peer reads.
+    /// Whether its round-trip time is a sample of the peer's read latency.
     timed: bool,
 }
 
@@ -110,7 +110,7 @@ impl Pending {
         self.bytes.set(self.bytes.get() - waiting.bytes);
         self.room.notify();
         if let (Some(sender), Some(outcome)) = (waiting.sender, outcome) {
-            // Whoever no longer listens has its own reason.
+            // The caller may have stopped waiting.
             let _ = sender.send(outcome);
         }
         waiting.timed.then_some(waiting.since)

@@ -1,4 +1,4 @@
-//! Bulk of a link by windows: memory of ours for answers, memory of the peer for requests.
+//! RDMA on a link: responses arrive in local memory regions, and the bulk of requests is written to the peer's.
 
 use super::{Asking, Line, Link};
 use crate::codec::frame::{BulkPlace, FrameKind, REGIONS_SINCE};
@@ -14,14 +14,14 @@ use openlake_io::Instant;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// When a peer that had no window is asked again. It may have no RDMA, or no room just then.
+/// The retry delay after the peer had no memory region. It may lack RDMA, or be temporarily out of memory.
 const NO_REGION: Duration = Duration::from_millis(50);
 
 /// A peer that takes longer to find that it can't deliver does not reach the client.
 const HOPELESS: Duration = Duration::from_secs(1);
 
 impl Link {
-    /// How bulk may go by windows beside a connection, if at all.
+    /// The RDMA settings, if RDMA is allowed for this connection.
     fn remote_memory(&self, line: &Line) -> Option<RemoteMemory> {
         let memory = self.home.remote_memory.as_ref();
         let memory = memory.filter(|memory| line.outgoing.version() >= REGIONS_SINCE && memory.is_allowed(line.tls_id.is_some()));
@@ -40,7 +40,7 @@ impl Link {
         }
     }
 
-    /// Lends the peer a window for its answer to request `id`, which has at most so many bytes of bulk.
+    /// Exposes a memory region for the response to request `id`, which has at most `bytes` of bulk.
     pub(super) fn expose(&self, line: &Line, id: u64, bytes: usize) -> Option<Exposure> {
         let now = self.home.runtime.now();
         let memory = self.remote_memory(line)?;
@@ -52,7 +52,8 @@ impl Link {
         Some(line.exposed.expose(id, region, now))
     }
 
-    /// Has the peer write the blocks that a request asks for into a client's window. `None`: it does not, and writes nothing there.
+    /// Asks the peer to write the requested blocks into a client's memory region. `None` means that it has not written and will not write
+    /// there.
     pub async fn deliver(
         &self,
         message: &(RequestEnvelope, Request),
@@ -91,7 +92,7 @@ impl Link {
         Ok((delivered, generation))
     }
 
-    /// Learns from an answer whether lending the window was worth it.
+    /// Updates the circuit breaker from how the response used the exposed region.
     pub(super) fn learn_from(&self, exposure: &Exposure, answer: &AnyAnswer) {
         let now = self.home.runtime.now();
         let least = self.home.remote_memory.as_ref().map_or(usize::MAX, |memory| memory.least_bytes);
@@ -104,11 +105,13 @@ impl Link {
         }
     }
 
-    /// Asks with bulk that goes into a window of the peer. `None`: it has to go over the connection; nothing was sent.
+    /// Sends a request with its bulk in a memory region of the peer. `None` means that nothing was sent, and the caller uses the
+    /// connection.
     pub(super) async fn ask_by_region(
         &self,
         line: &Rc<Line>,
-        (kind, message): (FrameKind, &impl Wire),
+        kind: FrameKind,
+        message: &impl Wire,
         asking: Asking,
         end: Instant,
     ) -> Option<Result<AnyAnswer, CallError>> {
@@ -138,7 +141,7 @@ impl Link {
         Some(self.outcome(line, id, bytes, asking.timed, end).await)
     }
 
-    /// Asks the peer for a window. The request whose bulk goes there has the same number as this question.
+    /// Requests a memory region from the peer. The request that uses the region must have the returned id.
     async fn request_region(&self, line: &Rc<Line>, bytes: usize, end: Instant) -> Option<(u64, RemoteRegion)> {
         let runtime = &self.home.runtime;
         let id = line.pending.next_id();

@@ -1,6 +1,7 @@
-//! Noticing that a peer no longer answers: stopped, partitioned away, or gone without a word.
+//! Failure detection for a peer that has stopped, crashed or is partitioned.
 //!
-//! Silence leads to a ping, an unanswered ping to "not connected" (requests fail at once, pings go on), long silence to a new connection.
+//! An idle link is pinged. After a ping timeout the peer counts as disconnected: requests fail immediately while pings continue. After a
+//! longer timeout the connection is replaced.
 
 use super::{Line, Link};
 use crate::codec::NodeEnvelope;
@@ -30,7 +31,7 @@ impl Link {
         let silence = Duration::from_nanos(now.0.saturating_sub(line.heard.get()));
         if silence >= CLOSE_AFTER {
             line.close_reason
-                .replace(Some(format!("silent for {} ms, closed", silence.as_millis())));
+                .replace(Some(format!("closed after {} ms without a response", silence.as_millis())));
             line.stream.shutdown();
             return;
         }

@@ -1,4 +1,4 @@
-//! Asking: a slot of this node is called directly, any other over the link to its node. The rules are the same for both.
+//! Calls slots and nodes. A local slot is called directly and a remote one over its link, with the same admission rules.
 
 use super::{Mesh, Newest};
 use crate::codec::frame::FrameKind;
@@ -31,11 +31,13 @@ impl Mesh {
         );
         let link = self.link(node)?;
         if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {
-            return Err(CallError::Unreachable(format!("node {node} runs a release that knows no users")));
+            return Err(CallError::Unreachable(format!(
+                "node {node} runs a release that does not support IAM users"
+            )));
         }
         match link.ask_slot(slot, &(envelope, request), timed, deadline).await? {
             AnyAnswer::Slot(answer, generation) => self.of_newest(slot, generation, answer),
-            _ => Err(CallError::Unreachable(format!("node {node} answered another question"))),
+            _ => Err(CallError::Unreachable(format!("node {node} sent a response of the wrong type"))),
         }
     }
 
@@ -74,7 +76,8 @@ impl Mesh {
         self.newest.borrow().get(&slot)?.forgotten
     }
 
-    /// No drive that was adopted before now has a higher floor from that: it lies ahead of a clock that may itself be ahead of this one.
+    /// An upper bound for the minimum ballot of any drive adopted so far. That ballot is ahead of a clock which may itself be ahead of this
+    /// one.
     fn above_all_clocks(&self) -> Ballot {
         let home = &self.home;
         let now_ms = home.clock.sound_wall_ms(home.runtime.wall_ms(), home.runtime.now());
@@ -116,7 +119,7 @@ impl Mesh {
             .await?
         {
             AnyAnswer::Node(answer) => Ok(answer),
-            _ => Err(CallError::Unreachable(format!("node {node} answered another question"))),
+            _ => Err(CallError::Unreachable(format!("node {node} sent a response of the wrong type"))),
         }
     }
 
@@ -129,7 +132,7 @@ impl Mesh {
         self.links.borrow().get(&node).is_some_and(|link| link.is_up())
     }
 
-    /// Whether every other node speaks this version of the protocol, or a newer one. Nodes that were never linked count as older.
+    /// Whether all other nodes support at least this protocol version. A node that has never connected counts as older.
     pub fn all_speak(&self, version: u8) -> bool {
         let (layout, links) = (self.layout(), self.links.borrow());
         let mut others = layout.nodes.iter().filter(|node| node.id != self.home.node);
@@ -155,7 +158,7 @@ impl Mesh {
         let (sender, mut receiver) = oneshot::channel();
         let done = move |reply: Reply| {
             drop(passage);
-            // Whoever no longer waits has given up on its own.
+            // The caller may have stopped waiting.
             let _ = sender.send(reply);
         };
         local::start(

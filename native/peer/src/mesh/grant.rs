@@ -1,12 +1,12 @@
-//! Answers come through this node's port. So whoever asks for many bytes waits for a turn there, before the request is sent: that needs no
-//! message, and nothing of the other node.
+//! Paces responses. They arrive through this node's port, so the requester obtains a grant before it sends a request with a large response.
+//! This needs no message and no support from the peer.
 
 use super::Mesh;
 use crate::port::UNSCHEDULED_BYTES;
 use crate::{Grant, Port, SlotId, Urgency};
 
 impl Mesh {
-    /// Waits until the slot's node may send so many bytes to this one. `None`: it may at once, as they are few, or the slot is here.
+    /// Waits until the slot's node may send `bytes` to this node. Returns `None` if no grant is needed, for a small size or a local slot.
     pub fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<impl Future<Output = Grant> + use<>> {
         if bytes <= UNSCHEDULED_BYTES {
             return None;

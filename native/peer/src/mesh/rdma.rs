@@ -1,4 +1,4 @@
-//! Has other nodes put blocks into the memory of a client.
+//! Asks other nodes to write blocks directly into a client's memory.
 
 use super::Mesh;
 use crate::rdma::delivery::{Delivered, Destination};
@@ -28,7 +28,7 @@ impl Mesh {
         }
         let host = destination.region.host();
         let is_here = destination.region.wire == Wire::Shm || host.is_some_and(|host| host.is_loopback() || host.is_unspecified());
-        // Memory of this machine is somebody else's on another one.
+        // On another host, a local address would refer to the memory of an unrelated process.
         if is_here && !link.address.ip().is_loopback() {
             return Ok(None);
         }

@@ -1,16 +1,16 @@
-//! Who waits for a port, and who is next (pacing.md, "Priorities").
+//! Weighted fair queuing of the requests for grants (pacing.md, "Priorities").
 //!
-//! Each urgency has a share of the port, and uses more while others want nothing. Within an urgency, all sending nodes get the same. Whoever has
-//! been given least for its share is next, so that nobody waits for ever, and who asks for little hardly waits.
+//! Each urgency has a share of the port and may use the shares of idle ones. Within an urgency, all sending nodes get equal shares. The one
+//! that has received least relative to its share is served next, so none starves and small requests hardly wait.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What the bytes are for. In the order of how soon somebody misses them.
+/// The priority class of a transfer, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Urgency {
-    /// Someone reads an object.
+    /// Object reads.
     Read,
-    /// Someone stores one: checkpoints, mostly.
+    /// Object writes, such as checkpoints.
     Upload,
     Healing,
 }
@@ -29,17 +29,17 @@ impl Urgency {
     }
 }
 
-/// Someone who waits to be sent so many bytes.
+/// A request for a grant.
 pub struct Waiting<T> {
     pub bytes: u64,
-    /// By which it is told.
+    /// Notifies the requester.
     pub waiter: T,
 }
 
 /// All that wait for a port.
 pub struct FairQueue<T> {
     queues: [Queue<T>; Urgency::ALL.len()],
-    /// Where the queue stood that was served last: one that was empty does not make up for that time.
+    /// The virtual time of the queue that was served last. An idle queue does not accumulate a claim.
     level: u64,
 }
 
@@ -48,13 +48,13 @@ struct Queue<T> {
     /// The cost of what it was given.
     given: u64,
     senders: BTreeMap<u32, Sender<T>>,
-    /// Nodes for whose bytes someone waits, by what they were given.
+    /// The senders with waiting requests, ordered by bytes granted.
     order: BTreeSet<(u64, u32)>,
     /// As [`FairQueue::level`], of senders.
     level: u64,
 }
 
-/// Those who wait for bytes of one node.
+/// The waiting requests for one sending node.
 struct Sender<T> {
     given: u64,
     waiting: VecDeque<Waiting<T>>,
@@ -76,12 +76,11 @@ impl<T> Default for FairQueue<T> {
 }
 
 impl<T> FairQueue<T> {
-    /// Whether nobody waits.
     pub fn is_empty(&self) -> bool {
         self.queues.iter().all(|queue| queue.order.is_empty())
     }
 
-    /// Someone waits for bytes of `node`.
+    /// Queues a request for bytes from `node`.
     pub fn enter(&mut self, node: u32, urgency: Urgency, waiting: Waiting<T>) {
         let queue = &mut self.queues[urgency as usize];
         if queue.order.is_empty() {
@@ -185,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn who_went_away_costs_its_node_nothing() {
+    fn a_canceled_request_is_not_charged_to_its_node() {
         let mut queue = FairQueue::default();
         queue.enter(1, Urgency::Read, waiting(1 << 30));
         queue.enter(1, Urgency::Read, waiting(1));

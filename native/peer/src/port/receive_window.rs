@@ -1,30 +1,30 @@
-//! How many bytes may be under way to a port: as few as keep it busy (pacing.md, "Receive window").
+//! The receive window: the fewest bytes in flight that saturate the port (pacing.md, "Receive window").
 //!
-//! Bandwidth times delay would be right, but the delay is that of drives too, which differ and are slower under load. So the window is found
-//! by trying. While others wait, it is measured what arrives per second with the present window, with a wider and with a narrower one:
+//! The bandwidth-delay product does not work here, because the delay includes drives, whose latency varies with model and load. So the
+//! window is found by probing. While requests wait, throughput is measured with the current window, a larger one and a smaller one:
 //!
 //! ```text
 //! measure -> wider by a quarter: more arrives?  -> keep it, and try wider again
 //!               | no
 //!            narrower by a fifth: as much arrives? -> keep it
 //! ```
-//! Where the port is what limits, this ends at the narrowest window that fills it, so that hardly anything queues in the switch before it. If bytes
-//! were lost, the window was too wide. It gets narrower at once and is not tried that wide again for a while, unless less arrives then.
+//! If the port is the bottleneck, this converges on the smallest window that saturates it, so the switch queues almost nothing. Packet loss
+//! means that the window was too large: it shrinks immediately and stays below that size for a while, unless throughput drops.
 
 use openlake_io::Instant;
 use std::time::Duration;
 
-/// Bounds of a window: two blocks at least, and what 400 Gb/s bring in a millisecond.
+/// The bounds of the receive window: two blocks, and one millisecond at 400 Gb/s.
 const BOUNDS_BYTES: (u64, u64) = (256 << 10, 64 << 20);
 /// Before anything is known: 100 Gb/s for 160 microseconds.
 const FIRST_BYTES: u64 = 2 << 20;
-/// So many windows have to arrive before a change shows, and for a measurement.
+/// The multiples of the receive window that must arrive for a change to settle, and for one measurement.
 const SETTLING_WINDOWS: u64 = 2;
 const MEASURED_WINDOWS: u64 = 16;
 
-/// After a loss, TCP takes so long to come to itself.
+/// The time that TCP needs to recover from a loss.
 const RECOVERY: Duration = Duration::from_millis(400);
-/// A window that was too wide is not tried again for so long. Each loss costs somebody a fifth of a second.
+/// How long a size that caused loss is avoided. Each loss delays a request by 200 ms.
 const CAUTION: Duration = Duration::from_secs(30);
 
 /// What is being measured.
@@ -36,30 +36,30 @@ enum Trial {
     AfterLoss,
 }
 
-/// A port's window.
+/// The receive window of a port.
 pub struct ReceiveWindow {
     bytes: u64,
     /// It was configured, and stays.
     fixed: bool,
     trial: Trial,
-    /// The window that the trial is compared with, and what arrived per second with it.
+    /// The baseline of the current trial: a size and its throughput.
     kept_bytes: u64,
     kept_rate: f64,
-    /// Whether the window has settled, and what arrived since then, or before.
+    /// Whether the current size has settled, and the bytes received in the current phase.
     is_settled: bool,
     arrived: u64,
     /// How long that took. Times without demand do not count.
     took: Duration,
     /// The last arrival, if there was demand then.
     last: Option<Instant>,
-    /// The last loss, the window and the rate before it, and the widest window until some time after it.
+    /// The last loss, the size and throughput before it, and the maximum size for a while after it.
     lost: Option<Instant>,
     before_loss: (u64, f64),
     widest_bytes: u64,
 }
 
 impl ReceiveWindow {
-    /// A window of `fixed` bytes, or one that finds its size.
+    /// Creates a receive window of `fixed` bytes, or an adaptive one.
     pub fn new(fixed: Option<u64>) -> ReceiveWindow {
         let bytes = fixed.unwrap_or(FIRST_BYTES);
         ReceiveWindow {
@@ -78,12 +78,13 @@ impl ReceiveWindow {
         }
     }
 
-    /// Bytes that may be under way.
+    /// The bytes that may be in flight.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// Bytes arrived. `in_demand`: others wait for a turn. Otherwise it is not the window that limits, and nothing can be learned.
+    /// Records an arrival. `in_demand` means that requests wait for grants; otherwise the receive window is not the limit, and the sample
+    /// is ignored.
     pub fn arrived(&mut self, bytes: u64, now: Instant, in_demand: bool) {
         if self.fixed {
             return;
@@ -107,7 +108,7 @@ impl ReceiveWindow {
         self.measured(rate);
     }
 
-    /// Bytes of several nodes were lost on their way.
+    /// Records packet loss that affected several nodes.
     pub fn lost(&mut self, now: Instant) {
         if self.fixed || self.recovers(now) {
             return;
@@ -169,19 +170,19 @@ mod tests {
     /// What a port of `speed` bytes per second takes in while everyone always wants more, and drives take `delay_ns` or up to twice that: bytes
     /// per second, and the mean queue at the port, over the second half of the time.
     fn saturate(mut window: ReceiveWindow, speed: u64, delay_ns: u64, pieces: u64) -> (f64, u64, ReceiveWindow) {
-        let (mut now, mut under_way, mut free_at, mut chance) = (0, 0, 0, 1_u64);
+        let (mut now, mut in_flight, mut free_at, mut random) = (0, 0, 0, 1_u64);
         let mut arrivals = BinaryHeap::new();
         let (mut half, mut queued_ns) = (0, 0);
         for piece in 0..pieces {
-            while under_way + PIECE_BYTES <= window.bytes() || under_way == 0 {
-                chance = chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                arrivals.push(Reverse(now + delay_ns + (chance >> 33) % delay_ns));
-                under_way += PIECE_BYTES;
+            while in_flight + PIECE_BYTES <= window.bytes() || in_flight == 0 {
+                random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+                arrivals.push(Reverse(now + delay_ns + (random >> 33) % delay_ns));
+                in_flight += PIECE_BYTES;
             }
             let Reverse(at) = arrivals.pop().expect("one at least is under way");
             free_at = free_at.max(at) + PIECE_BYTES * 1_000_000_000 / speed;
             now = free_at;
-            under_way -= PIECE_BYTES;
+            in_flight -= PIECE_BYTES;
             window.arrived(PIECE_BYTES, Instant(now), true);
             if piece == pieces / 2 {
                 half = now;
@@ -214,7 +215,7 @@ mod tests {
         }
     }
 
-    /// Bytes arrive for a second, as many as `rate` says for the window of the moment.
+    /// Simulates one second of arrivals at the throughput that `rate` returns for the current size.
     fn arrive(window: &mut ReceiveWindow, from: Instant, rate: impl Fn(u64) -> u64) -> Instant {
         let mut now = from;
         while now.since(from) < Duration::from_secs(1) {
@@ -243,7 +244,7 @@ mod tests {
     #[test]
     fn slow_drives_are_not_taken_for_losses_for_long() {
         let mut window = ReceiveWindow::new(None);
-        // What arrives is what the window lets come in a millisecond.
+        // One receive window arrives per millisecond.
         let by_window = |bytes| bytes * 1000;
         let mut now = arrive(&mut window, Instant(0), by_window);
         let wide = window.bytes();

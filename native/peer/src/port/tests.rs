@@ -1,4 +1,4 @@
-//! Turns of one port, in simulated time.
+//! Grants of one port, in simulated time.
 
 use super::*;
 use futures_util::FutureExt;
@@ -16,7 +16,7 @@ fn world(seed: u64) -> (SimWorld, Runtime) {
 }
 
 #[test]
-fn a_turn_waits_until_there_is_room_and_a_large_one_until_it_is_alone() {
+fn a_grant_waits_until_there_is_room_and_a_large_one_until_it_is_alone() {
     let (world, runtime) = world(1);
     let port = Port::new(&runtime, SharedPort::new(Some(300 * KIB)));
     let shared = port.shared.clone();
@@ -58,7 +58,7 @@ fn what_hangs_elsewhere_blocks_the_port_only_for_a_moment() {
 }
 
 #[test]
-fn no_turn_is_lost_with_those_who_give_up() {
+fn canceled_requests_leak_no_grant() {
     for seed in 1..=20 {
         let (world, runtime) = world(seed);
         let port = Port::new(&runtime, SharedPort::new(Some(256 * KIB)));
@@ -79,7 +79,7 @@ fn no_turn_is_lost_with_those_who_give_up() {
                 ended.set(ended.get() + 1);
             });
         }
-        // Less than it takes until a lost turn is forgotten.
+        // Shorter than the time after which a leaked grant expires.
         world.run_for(COUNTED_FOR / 2);
         assert_eq!(ended.get(), 200, "seed {seed}");
         assert_eq!(port.shared.status().in_flight_bytes, 0, "seed {seed}");

@@ -1,4 +1,4 @@
-//! Blocks that the asked node writes where they belong: into the memory of a client, who is neither of the two nodes.
+//! Direct delivery: the node that stores blocks writes them into a client's memory, on behalf of the coordinator.
 //!
 //! ```text
 //! destination  region, first u64 (where the first block begins), stride u64 (from one block to the next)
@@ -18,7 +18,7 @@ pub struct Destination {
     pub stride: u64,
 }
 
-/// A block that lies in its place.
+/// A block that was written to its destination.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeliveredBlock {
     pub length: u32,

@@ -1,4 +1,4 @@
-//! Windows that a peer may write into, each for the bulk of one frame.
+//! The memory regions that a peer may write into. Each receives the bulk of one frame.
 
 use crate::Grant;
 use bytes::Bytes;
@@ -9,7 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// What became of a window.
+/// How a region was used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Ending {
     /// Nothing yet: the peer did not use it so far.
@@ -20,7 +20,7 @@ pub enum Ending {
     Lost,
 }
 
-/// The windows that were lent over one connection, by the number of the request.
+/// The regions that are exposed on one connection, by request id.
 #[derive(Default)]
 pub struct ExposedRegions(RefCell<BTreeMap<u64, Exposed>>);
 
@@ -33,7 +33,7 @@ struct Exposed {
 }
 
 impl ExposedRegions {
-    /// Notes a window that the peer is told of. `grant`: it has one at this node's port to write there.
+    /// Records a region that is announced to the peer. `grant` is the peer's grant for the write.
     pub fn insert(&self, request: u64, region: PooledRegion, grant: Option<Grant>, now: Instant) -> Rc<Cell<Ending>> {
         let ending = Rc::new(Cell::default());
         let exposed = Exposed {
@@ -46,7 +46,7 @@ impl ExposedRegions {
         ending
     }
 
-    /// The same, for as long as somebody waits for the request's answer.
+    /// Like `insert`, for as long as the caller awaits the response.
     pub fn expose(self: &Rc<Self>, request: u64, region: PooledRegion, now: Instant) -> Exposure {
         Exposure {
             ending: self.insert(request, region, None, now),
@@ -55,7 +55,7 @@ impl ExposedRegions {
         }
     }
 
-    /// The bulk, which the peer says is there.
+    /// Returns the bulk after the peer has reported its write.
     pub fn finish(&self, request: u64, length: usize) -> Option<Bytes> {
         let exposed = self.take(request)?;
         exposed.ending.set(Ending::Filled(length));
@@ -76,14 +76,14 @@ impl ExposedRegions {
         }
     }
 
-    /// The frame came without using its window.
+    /// Returns an unused region to the pool.
     pub fn give_back(&self, request: u64) {
         if let Some(exposed) = self.take(request) {
             exposed.region.give_back();
         }
     }
 
-    /// Withdraws windows that were lent before a time.
+    /// Withdraws the regions that were exposed before `time`.
     pub fn withdraw_before(&self, time: Instant) {
         let mut exposed = self.0.borrow_mut();
         let old: Vec<Exposed> = exposed
@@ -105,7 +105,7 @@ impl ExposedRegions {
     }
 }
 
-/// A window for an answer. It is withdrawn when this is dropped, unless the answer came.
+/// A region for a response. It is withdrawn on drop, unless the response has arrived.
 pub struct Exposure {
     exposed: Rc<ExposedRegions>,
     request: u64,

@@ -1,6 +1,6 @@
-//! Bulk by RDMA: who receives it lends a window, who sends it writes there, and the frame comes over the connection as ever.
+//! Transfers bulk by RDMA: the receiver exposes a memory region, the sender writes into it, and the frame follows on the connection.
 //!
-//! Whatever goes wrong with a window, its bulk comes over the connection, a moment later.
+//! If the RDMA transfer fails, the bulk falls back to the connection.
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
@@ -10,16 +10,16 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How long a node may take to lend a window for a request. It may have to wait for a turn at its port.
+/// How long a node may take to expose a region for a request. It may have to wait for a grant.
 pub const EXPOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time to find the way to a window. Until libfabric is loaded, there is none.
+/// The timeout for opening a remote region. Opening does not complete until libfabric is loaded.
 const OPENING: Duration = Duration::from_millis(50);
 
-/// Time for the bulk of a frame to arrive: much longer than it takes, and short enough for whoever waits.
+/// The timeout for writing the bulk of a frame: far above the normal latency, and well below request timeouts.
 const TRANSFER: Duration = Duration::from_millis(500);
 
-/// How long no window is used after a failure, at first and at most. It doubles with each one.
+/// The initial and maximum backoff after a failure. It doubles with each failure.
 const REST: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
 /// A core's way to the memory of other nodes, and theirs to its own.
@@ -27,29 +27,29 @@ const REST: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(
 pub struct RemoteMemory {
     pub others: Rc<dyn Regions>,
     pub own: Rc<RegionPool>,
-    /// Less bulk than this goes with its frame, as a window costs another message.
+    /// Smaller bulk is sent with its frame, because a region costs an extra message.
     pub least_bytes: usize,
-    /// Also beside links with TLS, although nothing encrypts what goes through windows.
+    /// Allows RDMA for links with TLS, although RDMA transfers are not encrypted.
     pub allow_with_tls: bool,
 }
 
-/// What became of bulk that was to go into a window.
+/// The result of writing bulk to a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delivery {
     Done,
     /// Nothing was written, or will be.
     Unused,
-    /// The window may still be written to.
+    /// The region may still be written to.
     Lost,
 }
 
 impl RemoteMemory {
-    /// Whether windows may be used beside such a link.
+    /// Whether RDMA may be used for a link.
     pub fn is_allowed(&self, is_encrypted: bool) -> bool {
         self.allow_with_tls || !is_encrypted
     }
 
-    /// Writes the parts of a bulk one behind the other into a window.
+    /// Writes the parts of a bulk consecutively into a region.
     pub async fn deliver(&self, runtime: &Runtime, region: &RemoteRegion, bulk: &[Bytes]) -> Delivery {
         if bulk.iter().map(|part| part.len() as u64).sum::<u64>() > region.length {
             return Delivery::Unused;
@@ -71,12 +71,12 @@ impl RemoteMemory {
     }
 }
 
-/// Whether windows are worth trying with a peer.
+/// Suspends RDMA to a peer after failures.
 #[derive(Debug, Default)]
 pub struct CircuitBreaker {
     failures: Cell<u32>,
     rests_until: Cell<Instant>,
-    /// Bytes that went by windows so far, and how often some could not.
+    /// The total bytes transferred, and the total failures.
     bytes: Cell<u64>,
     all_failures: Cell<u64>,
 }
@@ -86,7 +86,7 @@ impl CircuitBreaker {
         now >= self.rests_until.get()
     }
 
-    /// Bytes that went by windows so far, and how often some could not.
+    /// The total bytes transferred, and the total failures.
     pub fn counts(&self) -> (u64, u64) {
         (self.bytes.get(), self.all_failures.get())
     }
@@ -96,14 +96,14 @@ impl CircuitBreaker {
         self.bytes.set(self.bytes.get() + bytes as u64);
     }
 
-    /// No window until then.
+    /// Suspends RDMA until this time.
     pub fn rest(&self, until: Instant) {
         self.rests_until.set(self.rests_until.get().max(until));
     }
 
     pub fn failed(&self, now: Instant) {
         self.all_failures.set(self.all_failures.get() + 1);
-        // What began before the first of several failures says nothing new.
+        // A transfer that began before the first failure does not extend the backoff.
         if !self.allows(now) {
             return;
         }

@@ -1,4 +1,4 @@
-//! Answers of a session, over its connection or by a window of the peer.
+//! Sends a session's responses, on the connection or by RDMA.
 
 use super::session::{Asker, Session};
 use crate::codec::AnswerEnvelope;
@@ -13,7 +13,7 @@ use openlake_fabric::RemoteRegion;
 use std::rc::Rc;
 
 impl Session {
-    /// Answers a request, if somebody waits for that.
+    /// Sends the response, unless the request was a notice.
     pub(super) fn answer(self: &Rc<Self>, home: &Rc<Home>, asker: Option<Asker>, reply: Reply) {
         let Some(Asker { id, region, awaited }) = asker else { return };
         if let Some(awaited) = awaited {
@@ -32,12 +32,13 @@ impl Session {
         while let Err(error) = self.outgoing.push(FrameKind::Answer, id, &message) {
             message.1 = match (message.1, error) {
                 (Answer::Page { rows, backfilling, .. }, FrameError::Size { .. }) if rows.len() > 1 => page::first_half(&rows, backfilling),
-                (_, error) => Answer::Failed(format!("the answer does not fit in a frame: {error}")),
+                (_, error) => Answer::Failed(format!("the response does not fit in a frame: {error}")),
             };
         }
     }
 
-    /// Answers with blocks in the peer's window. False: nothing was sent, as there are too few of them, or no way.
+    /// Sends a response with its blocks in the peer's region. Returns false, having sent nothing, if they are too small or RDMA is
+    /// unavailable.
     fn answer_by_region(self: &Rc<Self>, home: &Rc<Home>, id: u64, message: &(AnswerEnvelope, Answer), region: RemoteRegion) -> bool {
         if !matches!(message.1, Answer::Blocks(_) | Answer::State { shard: Some(_), .. }) {
             return false;
@@ -45,7 +46,7 @@ impl Session {
         let Some(memory) = self.remote_memory(home) else { return false };
         match self.outgoing.prepare(FrameKind::Answer, message) {
             Ok(frame) if frame.bulk_bytes >= memory.least_bytes => {
-                let delivery = self.clone().deliver(home.clone(), memory, region, (id, frame));
+                let delivery = self.clone().deliver(home.clone(), memory, region, id, frame);
                 home.runtime.spawn(delivery);
                 true
             }
@@ -53,7 +54,7 @@ impl Session {
         }
     }
 
-    async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, region: RemoteRegion, (id, frame): (u64, Prepared)) {
+    async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, region: RemoteRegion, id: u64, frame: Prepared) {
         let _held = self.outgoing.hold(frame.bytes());
         let place = match memory.deliver(&home.runtime, &region, &frame.bulk).await {
             Delivery::Done => BulkPlace::Region,

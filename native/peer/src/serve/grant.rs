@@ -1,6 +1,6 @@
-//! Lets a peer send large frames when it is their turn at this node's port (see `schedule`).
+//! Grants a peer its large frames through this node's port (see `flow::schedule`).
 //!
-//! While nobody waits there, a peer that sends gets its grants ahead of need, so that it never has to stop and ask.
+//! While the port has no queue, an active sender gets speculative grants, so that it never stalls to request one.
 
 use super::granting::{MOST_BYTES, PIECE_BYTES};
 use super::session::Session;
@@ -15,7 +15,7 @@ use std::rc::Rc;
 const LOW_BYTES: u64 = 512 << 10;
 
 impl Session {
-    /// A frame with so much bulk came.
+    /// Records the arrival of a frame's bulk.
     pub(super) fn take_bulk(&self, bulk_bytes: usize) {
         if self.peer.version < GRANTS_SINCE || bulk_bytes as u64 <= UNSCHEDULED_BYTES {
             return;
@@ -31,7 +31,7 @@ impl Session {
         }
     }
 
-    /// Grants what the peer has queued, turn by turn, until the session ends.
+    /// Issues grants for the bytes that the peer has queued, until the session ends.
     pub(super) async fn send_grants(self: Rc<Self>) {
         while !self.outgoing.is_closed() {
             let news = self.granting.news.wait();

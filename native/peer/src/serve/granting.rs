@@ -6,7 +6,7 @@ use crate::notify::Notify;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
-/// A turn while others wait: two blocks of a stripe.
+/// The size of a grant under contention: two blocks of a stripe.
 pub const PIECE_BYTES: u64 = 256 << 10;
 /// Granted and not here yet, at most.
 pub const MOST_BYTES: u64 = 1 << 20;
@@ -23,7 +23,7 @@ pub struct Granting {
 }
 
 impl Granting {
-    /// The peer has queued so much in all. No more than what is here: it gives the rest of its grant back.
+    /// Records the peer's total of queued bytes. If all of them have arrived, the peer is releasing its unused grant.
     pub fn hear(&self, queued: Total) {
         self.queued.set(queued.bytes);
         if queued.bytes <= self.arrived.get() {

@@ -1,4 +1,4 @@
-//! Pages of a scan that are too large for a frame are cut: a shorter page is as true as a long one.
+//! Truncates a scan page that does not fit in a frame. The caller continues after the shorter page.
 
 use openlake_drive::{Answer, Covers, ScanRows};
 
@@ -16,7 +16,7 @@ mod tests {
     use openlake_drive::{KeyState, ScanRow};
 
     #[test]
-    fn a_cut_page_says_how_far_it_goes() {
+    fn a_truncated_page_reports_its_end() {
         let rows = ["a", "b", "c"].map(|name| ScanRow {
             name: Bytes::from(name),
             state: KeyState::default(),

@@ -1,4 +1,4 @@
-//! Windows of a session: those that the peer lends for answers, and those of ours that it writes requests' bulk into.
+//! RDMA in a session: the peer exposes memory regions for responses, and this node exposes regions for the bulk of requests.
 
 use super::session::{Asker, Offered, Session};
 use crate::codec::frame::{FrameKind, REGIONS_SINCE};
@@ -11,14 +11,14 @@ use openlake_io::Instant;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Windows that wait for their requests at most. Each comes right before its request, so there is hardly ever a second one.
+/// The maximum number of regions that await their requests. Each immediately precedes its request, so there is rarely more than one.
 const MAX_OFFERED: usize = 1024;
 
-/// After this time whoever asked for a window will not use it any more.
+/// After this time, the peer no longer uses a region that it requested.
 const ABANDONED: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// How bulk may go by windows beside this session, if at all.
+    /// The RDMA settings, if RDMA is allowed for this session.
     pub(super) fn remote_memory(&self, home: &Home) -> Option<RemoteMemory> {
         let memory = home.remote_memory.as_ref();
         memory
@@ -28,10 +28,13 @@ impl Session {
 
     /// Notes where the answer to request `id` goes, which comes next.
     pub(super) fn take_offer(&self, id: u64, offer: Result<Offered, DecodeError>) -> Result<(), String> {
-        let offer = offer.map_err(|error| format!("window of node {} cannot be read: {error}", self.peer.node))?;
+        let offer = offer.map_err(|error| format!("cannot decode the memory region from node {}: {error}", self.peer.node))?;
         let mut offered = self.offered.borrow_mut();
         if offered.len() >= MAX_OFFERED {
-            return Err(format!("node {} lends windows for requests that never come", self.peer.node));
+            return Err(format!(
+                "node {} exposed too many memory regions without sending their requests",
+                self.peer.node
+            ));
         }
         offered.insert(id, offer);
         Ok(())
@@ -48,7 +51,7 @@ impl Session {
         Asker { id, region, awaited }
     }
 
-    /// Lends the peer a window for the bulk of its request `id`, when it is its turn at this node's port.
+    /// Obtains a grant, then exposes a region for the bulk of request `id`.
     pub(super) fn expose(self: &Rc<Self>, home: &Rc<Home>, id: u64, bytes: u32) {
         let (session, home) = (self.clone(), home.clone());
         home.runtime.clone().spawn(async move {
@@ -56,7 +59,7 @@ impl Session {
             let envelope = NodeEnvelope {
                 clock: home.clock_for_peers(),
             };
-            // The description of a window always fits in a frame.
+            // A region descriptor always fits in a frame.
             let _ = session.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
         });
     }
@@ -76,7 +79,7 @@ impl Session {
         Some(remote)
     }
 
-    /// Withdraws windows that nobody will use.
+    /// Withdraws the regions that the peer has abandoned.
     pub(super) fn withdraw_abandoned(&self, now: Instant) {
         self.exposed.withdraw_before(now.before(ABANDONED));
     }

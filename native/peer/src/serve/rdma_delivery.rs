@@ -1,7 +1,7 @@
-//! Puts the blocks of an answer into a client's memory.
+//! Writes the blocks of a response into a client's memory.
 //!
-//! The asker may not answer the client while something could still be written there. So it always hears how a delivery ended, and only when
-//! that is final.
+//! The coordinator must not reply to the client while a write can still arrive. So every delivery is reported, and only once its result is
+//! final.
 
 use super::session::{Awaited, Session};
 use crate::codec::AnswerEnvelope;
@@ -19,7 +19,7 @@ use std::time::Duration;
 const START_WITHIN: Duration = Duration::from_millis(50);
 
 impl Session {
-    /// Expects the blocks of a drive. If they take too long, the asker is told that none will come.
+    /// Awaits the blocks from a drive. If they take too long, reports to the coordinator that none will be written.
     pub(super) fn await_blocks(self: &Rc<Self>, home: &Rc<Home>, id: u64, destination: Destination) -> Rc<Awaited> {
         let awaited = Rc::new(Awaited {
             destination,
@@ -50,7 +50,7 @@ impl Session {
         });
     }
 
-    /// Ends the connection once nothing is on its way to clients: whoever sees it end takes this process for ended.
+    /// Closes the connection after all deliveries have finished, because the coordinator assumes that no write follows the close.
     pub(super) async fn shut_down(self: Rc<Self>) {
         loop {
             let room = self.room.wait();

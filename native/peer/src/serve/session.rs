@@ -1,4 +1,4 @@
-//! What a session has under way: bounds the memory that a peer can take.
+//! The state of a session, and the accounting of its requests in flight, which bounds the memory that a peer can use.
 
 use super::granting::Granting;
 use crate::Destination;
@@ -24,12 +24,12 @@ pub struct Session {
     pub granting: Granting,
     /// Where the answers to requests go that come next.
     pub offered: RefCell<BTreeMap<u64, Offered>>,
-    /// Bytes on their way into the memory of clients.
+    /// Bytes in flight to the memory of clients.
     pub delivering: Cell<u64>,
-    /// Windows of ours, for the bulk of requests.
+    /// The local regions that are exposed for the bulk of requests.
     pub exposed: Rc<ExposedRegions>,
     pub home: Rc<Home>,
-    /// Requests under way: how many, and their bytes.
+    /// The number and the bytes of the requests in flight.
     pub running: Cell<(usize, usize)>,
     /// The same in the order in which they came, each with the time until which it is counted.
     pub places: RefCell<VecDeque<(Instant, Weak<Place>)>>,
@@ -64,15 +64,15 @@ pub struct Awaited {
     pub is_decided: Cell<bool>,
 }
 
-/// A request under way, counted while it lives.
+/// Counts a request as in flight until it is dropped.
 pub struct Running {
     session: Rc<Session>,
     bytes: usize,
     bulk_bytes: usize,
 }
 
-/// Where a request is counted until it is answered, but not for long: a drive that hangs must not use up what its peer may have under way to
-/// all drives of the node. It refuses what comes later itself, which bounds the memory of what is stuck in it.
+/// Counts a request until its response, for a limited time: a hung drive must not exhaust the peer's limit for all drives of the node. That
+/// drive rejects further requests itself, which bounds the memory held by stuck ones.
 pub type Place = Cell<Option<Running>>;
 
 impl Session {
@@ -102,7 +102,7 @@ impl Session {
         }
     }
 
-    /// A request with so much bulk ended: its room is the peer's again.
+    /// Returns the credit of a finished request to the peer.
     fn give_credit(&self, bulk_bytes: usize) {
         if bulk_bytes == 0 {
             return;

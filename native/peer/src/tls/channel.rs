@@ -1,4 +1,4 @@
-//! What is known of the other end of a TLS session, and what ties a proof to this very session.
+//! The peer's identity in a TLS session, and the channel binding that ties a proof to that session.
 
 use super::{PeerTls, reason};
 use openlake_checksum::sha256::digest;
@@ -37,7 +37,7 @@ impl Channel {
         })
     }
 
-    /// Known to the two ends of this session, and to nobody else.
+    /// Known only to the two endpoints of this session.
     pub fn binding(&self) -> &[u8; 32] {
         &self.binding
     }
@@ -50,7 +50,7 @@ impl Channel {
     /// Whether the other side's certificate is one for `node`, which is at `address` by the layout.
     pub fn is_for(&self, node: u32, address: IpAddr) -> Result<(), String> {
         let name = self.tls.name_of(node, address)?;
-        let peer = self.peer_chain.first().ok_or("it shows no certificate")?;
+        let peer = self.peer_chain.first().ok_or("the peer presented no certificate")?;
         ParsedCertificate::try_from(peer)
             .and_then(|parsed| verify_server_name(&parsed, &name))
             .map_err(|error| reason::of(&error))

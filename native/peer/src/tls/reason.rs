@@ -1,4 +1,4 @@
-//! Why TLS came to nothing, for those who run the cluster: whose certificate is at fault, and what to do.
+//! Error messages for TLS failures. They name whose certificate is at fault, and the remedy.
 
 use rustls::{AlertDescription, CertificateError, Error};
 
@@ -9,10 +9,10 @@ const DAY: u64 = 24 * HOUR;
 /// The reason in words. "Its" is the other side's.
 pub fn of(error: &Error) -> String {
     match error {
-        Error::InvalidCertificate(error) => format!("its certificate is refused: {}", of_certificate(error)),
-        Error::NoCertificatesPresented => "it shows no certificate".to_owned(),
+        Error::InvalidCertificate(error) => format!("the peer's certificate was rejected: {}", of_certificate(error)),
+        Error::NoCertificatesPresented => "the peer presented no certificate".to_owned(),
         Error::AlertReceived(alert) => of_alert(*alert),
-        Error::PeerIncompatible(error) => format!("it speaks TLS in a way that is not spoken here, which is TLS 1.3 only ({error:?})"),
+        Error::PeerIncompatible(error) => format!("the peer's TLS parameters are incompatible; TLS 1.3 is required ({error:?})"),
         other => format!("TLS failed: {other}"),
     }
 }
@@ -21,15 +21,16 @@ fn of_certificate(error: &CertificateError) -> String {
     match error {
         CertificateError::ExpiredContext { time, not_after } => {
             let since = time.as_secs().saturating_sub(not_after.as_secs());
-            format!("it expired {} ago by the clock of this node; renew it", span(since))
+            format!("it expired {} ago according to this node's clock; renew it", span(since))
         }
         CertificateError::NotValidYetContext { time, not_before } => {
             let until = not_before.as_secs().saturating_sub(time.as_secs());
-            format!("it is valid only in {} by the clock of this node; compare the clocks", span(until))
+            format!(
+                "it becomes valid in {} according to this node's clock; check for clock skew",
+                span(until)
+            )
         }
-        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "it was not issued by an authority of this node's ca_file".to_owned()
-        }
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => "it is not signed by a CA in this node's ca_file".to_owned(),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
             "its extended key usage must allow both clientAuth and serverAuth, or not restrict the usage".to_owned()
         }
@@ -40,16 +41,16 @@ fn of_certificate(error: &CertificateError) -> String {
 /// What the other side makes known is one byte.
 fn of_alert(alert: AlertDescription) -> String {
     let why = match alert {
-        AlertDescription::CertificateExpired => "has expired, or is not valid yet, by the clock of the other side",
-        AlertDescription::UnknownCA | AlertDescription::DecryptError => "was not issued by an authority of the other side's ca_file",
-        AlertDescription::BadCertificate => "is not for the name or address that the other side expects of this node, or cannot be read",
+        AlertDescription::CertificateExpired => "has expired or is not yet valid according to the peer's clock",
+        AlertDescription::UnknownCA | AlertDescription::DecryptError => "is not signed by a CA in the peer's ca_file",
+        AlertDescription::BadCertificate => "does not match the name or address that the peer expects, or is malformed",
         AlertDescription::UnsupportedCertificate => "does not allow this use: extended key usage must allow clientAuth and serverAuth",
-        AlertDescription::CertificateRequired => "was not shown",
-        AlertDescription::NoApplicationProtocol => return "the other side speaks TLS, but is no OpenLake peer".to_owned(),
-        AlertDescription::ProtocolVersion => return "the other side does not speak TLS 1.3".to_owned(),
-        other => return format!("the other side ended TLS: {other:?}"),
+        AlertDescription::CertificateRequired => "was not presented",
+        AlertDescription::NoApplicationProtocol => return "the peer uses TLS but is not an OpenLake node".to_owned(),
+        AlertDescription::ProtocolVersion => return "the peer does not support TLS 1.3".to_owned(),
+        other => return format!("the peer sent a TLS alert: {other:?}"),
     };
-    format!("the other side refuses the certificate of this node: it {why}")
+    format!("the peer rejected this node's certificate: it {why}")
 }
 
 /// A span of time in its largest unit.

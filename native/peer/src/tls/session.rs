@@ -32,7 +32,7 @@ impl PeerTls {
     async fn shake_hands(&self, socket: &Socket, connection: Connection, early: Bytes) -> Result<Secured, NoTls> {
         let session = Session::shake_hands(socket, connection, early, ROOM).await;
         let session = session.map_err(|reason| match reason {
-            NoSession::NotSpoken(said) => NoTls::NotSpoken(said),
+            NoSession::NotSpoken(plaintext) => NoTls::NotSpoken(plaintext),
             NoSession::Failed(error) => NoTls::Failed(explain(error).to_string()),
         })?;
         let channel = session.inspect(|connection| Channel::of(self, connection));
@@ -61,7 +61,7 @@ pub struct Secured {
 /// Why there is no session with a peer.
 #[derive(Debug)]
 pub enum NoTls {
-    /// The other side does not speak TLS; what it said instead.
+    /// The peer does not use TLS. Holds the bytes that it sent instead.
     NotSpoken(Bytes),
     Failed(String),
 }

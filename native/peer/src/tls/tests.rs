@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::NodeAddress;
-use crate::codec::frame::MAX_STRANGER_BYTES;
+use crate::codec::frame::MAX_HANDSHAKE_BYTES;
 use crate::handshake::opening;
 use crate::handshake::{Credentials, KnownBoots, Peer, Refusal, Versions, initiate, respond};
 use crate::transport::incoming::Incoming;
@@ -46,26 +46,26 @@ fn what_cannot_be_used_is_named() {
     let key = two.key.clone();
     assert!(text(TlsOptions { key, ..one.clone() }).contains("the certificate cannot be used with this key"));
     let ca = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n".to_owned();
-    assert!(text(TlsOptions { ca, ..one.clone() }).contains("the authority's certificate cannot be used"));
+    assert!(text(TlsOptions { ca, ..one.clone() }).contains("the CA certificate cannot be used"));
     let name = Some("not a name".to_owned());
-    assert!(text(TlsOptions { name, ..one.clone() }).contains("no name for a certificate"));
+    assert!(text(TlsOptions { name, ..one.clone() }).contains("invalid certificate name"));
     let ids = [&one, &one, &two].map(|options| PeerTls::new(options).expect("it can be used").id());
     assert_eq!(ids[0], ids[1]);
     assert_ne!(ids[0], ids[2]);
 }
 
 #[test]
-fn a_trial_tells_what_other_nodes_would_refuse() {
+fn a_trial_reports_what_other_nodes_would_reject() {
     let here = IpAddr::from([127, 0, 0, 1]);
     let (one, two) = issue();
     let tried = |options: &TlsOptions, address| PeerTls::new(options).and_then(|tls| tls.try_out(1, address));
     assert_eq!(tried(&one, here), Ok(()));
     let elsewhere = tried(&one, IpAddr::from([127, 0, 0, 2])).expect_err("it is for another address");
     assert!(elsewhere.contains("certificate not valid for name"), "{elsewhere}");
-    // The authority of another cluster.
+    // The CA of another cluster.
     let ca = issue().0.ca;
     let stranger = tried(&TlsOptions { ca, ..two }, here).expect_err("nobody knows its authority");
-    assert!(stranger.contains("not issued by an authority"), "{stranger}");
+    assert!(stranger.contains("not signed by a CA"), "{stranger}");
 }
 
 fn credentials(node: u32, tls: &PeerTls) -> Credentials {
@@ -108,14 +108,14 @@ async fn link(runtime: &Runtime, options: (TlsOptions, TlsOptions), man_in_the_m
     let initiator = async {
         let socket = runtime.connect(target).await.expect("someone listens");
         let stream = opening::connect(runtime, socket, &one, 2, here).await.expect("TLS");
-        let mut incoming = Incoming::new(runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
+        let mut incoming = Incoming::new(runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
         initiate(runtime, &stream, &mut incoming, &credentials(1, &one), b"secret", 2).await
     };
     let responder = async {
         let (socket, _) = listener.accept().await.expect("someone comes");
         let me = credentials(2, &two);
         let stream = opening::accept(runtime, socket, &me).await.expect("TLS").expect("a stream");
-        let mut incoming = Incoming::new(runtime, &stream, MAX_STRANGER_BYTES, MAX_STRANGER_BYTES);
+        let mut incoming = Incoming::new(runtime, &stream, MAX_HANDSHAKE_BYTES, MAX_HANDSHAKE_BYTES);
         respond(runtime, &stream, &mut incoming, &me, 1, |_| KnownBoots::default()).await
     };
     let (initiated, responded) = futures_util::future::join(initiator, responder).await;
@@ -138,7 +138,7 @@ fn a_man_in_the_middle_cannot_pass_proofs_on() {
         let linked = link(&runtime, issue(), false).await;
         assert!(linked.iter().all(Result::is_ok), "{linked:?}");
         let [initiated, responded] = link(&runtime, issue(), true).await;
-        assert!(initiated.is_err_and(|refusal| refusal.reason.contains("its proof is wrong")));
+        assert!(initiated.is_err_and(|refusal| refusal.reason.contains("proof is invalid")));
         assert!(responded.is_err());
     });
 }

@@ -1,7 +1,7 @@
-//! Whether a node could link by its certificates: it tries that with itself, in memory.
+//! Validates a node's certificates through an in-memory TLS handshake with itself.
 //!
-//! Certificate, key and authorities may each be in order and still be of no use together, and whoever checks them one by one has to know
-//! every rule of TLS. So a whole handshake is made, in which the node stands on both sides.
+//! Certificate, key and CAs can each be valid and still not work together. A full handshake checks that without duplicating the rules of
+//! TLS.
 
 use super::{PeerTls, reason};
 use rustls::pki_types::ServerName;
@@ -25,12 +25,12 @@ impl PeerTls {
                     at_ms = not_before.as_secs() * 1000;
                 }
                 Err(Error::InvalidCertificate(CertificateError::ExpiredContext { .. })) => {
-                    return Err("its certificate and those between it and the authority are never valid at the same time".to_owned());
+                    return Err("the certificate and its intermediate certificates are never valid at the same time".to_owned());
                 }
                 Err(error) => return Err(reason::of(&error)),
             }
         }
-        Err("the chain of its certificate is too long".to_owned())
+        Err("the certificate chain is too long".to_owned())
     }
 
     fn meet_itself(&self, name: &ServerName<'static>) -> Result<(), Error> {
@@ -47,7 +47,7 @@ impl PeerTls {
     }
 }
 
-/// Lets one side have what the other one has to say.
+/// Transfers the pending bytes of one side to the other.
 fn pass_on(from: &mut Connection, to: &mut Connection) -> Result<(), Error> {
     let mut bytes = Vec::new();
     let broken = |error: std::io::Error| Error::General(error.to_string());

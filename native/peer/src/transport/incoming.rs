@@ -1,7 +1,7 @@
-//! The incoming half of a connection: frames out of a stream of bytes.
+//! The receiving half of a connection: splits the byte stream into frames.
 //!
-//! Heads are read in place from one buffer that is used again and again. Bulk gets an aligned buffer of its own, so that it can be
-//! kept, or written to a drive, without a copy and without keeping anything else alive.
+//! Heads are parsed in place from one reused buffer. Bulk gets a separate aligned buffer, so that it can be retained or written to a drive
+//! without a copy and without pinning other memory.
 
 use crate::codec::frame::{BulkPlace, FrameError, HANDSHAKE_VERSION, HEADER_BYTES, Header, MAX_BULK_BYTES, MAX_HEAD_BYTES};
 use crate::rdma::exposed_regions::ExposedRegions;
@@ -27,7 +27,7 @@ pub enum ReceiveError {
 }
 
 impl ReceiveError {
-    /// Whether the other side's system says that there is nobody any more.
+    /// Whether the peer's operating system reports that the process has closed the connection.
     pub fn is_end(&self) -> bool {
         let ReceiveError::Broken(error) = self else { return false };
         matches!(
@@ -41,9 +41,9 @@ impl fmt::Display for ReceiveError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ReceiveError::Frame(error) => error.fmt(formatter),
-            // TLS says itself who ended it, and why.
+            // A TLS error already names the side that failed, and the cause.
             ReceiveError::Broken(error) if error.kind() == ErrorKind::InvalidData => error.fmt(formatter),
-            ReceiveError::Broken(error) => write!(formatter, "connection broke: {error}"),
+            ReceiveError::Broken(error) => write!(formatter, "connection lost: {error}"),
         }
     }
 }
@@ -108,7 +108,7 @@ impl Incoming {
         self.max_bulk_bytes = MAX_BULK_BYTES;
     }
 
-    /// Windows that are lent to the peer.
+    /// The memory regions that are exposed to the peer.
     pub fn exposed(&self) -> Rc<ExposedRegions> {
         self.exposed.clone()
     }
@@ -138,7 +138,7 @@ impl Incoming {
                 self.exposed.lose(header.request);
                 self.bulk(header.bulk_bytes).await?
             }
-            // If it was withdrawn meanwhile, nobody waits for the bulk any more.
+            // If the region was withdrawn, the request was canceled and its bulk is not needed.
             BulkPlace::Region => self.exposed.finish(header.request, header.bulk_bytes).unwrap_or_default(),
         };
         let received = Received { header, bulk, head };
@@ -212,7 +212,7 @@ impl Incoming {
         Ok(bulk.freeze())
     }
 
-    /// Puts bytes received beyond a bulk's end behind the (used up) buffer, keeping the head that lies in it.
+    /// Moves bytes received past the end of a bulk back into the consumed buffer, preserving the head that it holds.
     fn give_back(&mut self, bytes: &[u8]) {
         let end = self.buffer.len();
         if self.buffer.capacity() - end < bytes.len() {
@@ -227,7 +227,7 @@ impl Incoming {
 fn cut_off(bytes: usize) -> ReceiveError {
     ReceiveError::Broken(std::io::Error::new(
         ErrorKind::UnexpectedEof,
-        format!("closed {bytes} bytes into a frame"),
+        format!("connection closed {bytes} bytes into a frame"),
     ))
 }
 

@@ -1,8 +1,8 @@
-//! What is to leave on one connection: frames of a tick are gathered and leave in one send.
+//! The sending half of a connection. The frames of one event loop iteration are batched into one send.
 //!
-//! Frames without bulk are appended to one growing byte string and go first; frames with bulk follow, a bounded number of bytes per
-//! send and only while there is credit (see `credit`), so that a small question never waits behind megabytes. Large ones also wait for their
-//! turn (see `schedule`), and others pass them then. The order of frames means nothing to the protocol.
+//! Frames without bulk are appended to one buffer and sent first. Frames with bulk follow, limited per send and by credit (see `credit`),
+//! so that a small request never waits behind megabytes. Large frames also wait for a grant (see `schedule`) while others overtake them.
+//! The protocol does not depend on the order of frames.
 
 mod prepared;
 
@@ -64,7 +64,7 @@ pub struct Outgoing {
 
 impl Outgoing {
     /// An empty queue of frames of `version`, whose bulk is bounded by `allowance` and `schedule`; `room` is woken whenever bytes have left.
-    pub fn new(version: u8, (allowance, schedule): (Allowance, Schedule), room: Rc<Notify>) -> Outgoing {
+    pub fn new(version: u8, allowance: Allowance, schedule: Schedule, room: Rc<Notify>) -> Outgoing {
         Outgoing {
             version,
             allowance,
@@ -142,7 +142,7 @@ impl Outgoing {
         Ok(size)
     }
 
-    /// Queues a frame with bulk. Returns what the receiver has to be told of it.
+    /// Queues a frame with bulk. Returns the total to report to the receiver.
     fn put(&self, queue: &mut Queue, frame: Large) -> Option<Total> {
         let bulk_bytes = frame.bulk_bytes;
         if self.schedule.covers(bulk_bytes) {
@@ -194,7 +194,7 @@ impl Outgoing {
             let next = Vec::with_capacity(bytes.min(SEND_BYTES));
             parts.push(Bytes::from(std::mem::replace(&mut queue.small, next)));
         }
-        // At least one of each, or many small frames would hold bulk up for ever.
+        // Take at least one of each kind, so that small frames cannot starve bulk.
         loop {
             let before = bytes;
             for which in [Bulk::Scheduled, Bulk::Other] {
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn small_frames_overtake_bulk_and_share_a_part() {
-        let outgoing = Outgoing::new(1, (Allowance::unbounded(), Schedule::of_answers()), Rc::default());
+        let outgoing = Outgoing::new(1, Allowance::unbounded(), Schedule::of_answers(), Rc::default());
         for _ in 0..3 {
             outgoing.push(FrameKind::Answer, 1, &blocks(1, 1 << 20)).expect("it fits");
         }
@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn bulk_waits_for_credit_and_small_frames_do_not() {
-        let outgoing = Outgoing::new(1, (Allowance::bounded(1), Schedule::of_requests(1)), Rc::default());
+        let outgoing = Outgoing::new(1, Allowance::bounded(1), Schedule::of_requests(1), Rc::default());
         for _ in 0..2 {
             outgoing.push(FrameKind::Answer, 1, &blocks(1, 1 << 20)).expect("it fits");
         }
@@ -300,8 +300,8 @@ mod tests {
     }
 
     #[test]
-    fn large_frames_wait_for_their_turn_and_others_pass_them() {
-        let outgoing = Outgoing::new(2, (Allowance::unbounded(), Schedule::of_requests(2)), Rc::default());
+    fn large_frames_wait_for_a_grant_and_others_overtake_them() {
+        let outgoing = Outgoing::new(2, Allowance::unbounded(), Schedule::of_requests(2), Rc::default());
         for bytes in [100 << 10, 100 << 10, 10 << 10] {
             outgoing.push(FrameKind::Request, 1, &blocks(1, bytes)).expect("it fits");
         }
@@ -315,7 +315,7 @@ mod tests {
 
     #[test]
     fn a_frame_that_is_too_large_leaves_no_trace() {
-        let outgoing = Outgoing::new(1, (Allowance::unbounded(), Schedule::of_answers()), Rc::default());
+        let outgoing = Outgoing::new(1, Allowance::unbounded(), Schedule::of_answers(), Rc::default());
         outgoing.push(FrameKind::Answer, 1, &Answer::Ack).expect("it fits");
         let refused = outgoing.push(FrameKind::Answer, 2, &blocks(9, 1 << 20));
         assert!(

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::io;
 use std::rc::Rc;
 
-/// A connected stream. A cheap handle; closed with the last one. One receive and one send may be under way at a time.
+/// A connected stream. Cheap to clone, and closed with the last clone. One receive and one send may be in flight at a time.
 #[derive(Clone)]
 pub struct Stream {
     socket: Socket,

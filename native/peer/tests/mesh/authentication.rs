@@ -1,18 +1,18 @@
-//! Who may link: everyone else is refused, and both sides say why.
+//! Peer authentication: invalid peers are rejected, and both sides report the reason.
 
 use crate::cluster::{Identity, Node, SECOND, cluster, join, layout, loopback, on_every_engine, read, stop, until};
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Runtime};
 use openlake_peer::{CallError, Versions};
 
-/// Node 1 is ordinary, the other is not: neither links, both have a reason that contains `text` and tell the log.
+/// Node 1 is valid and the other is not. Neither connects, and both log a reason that contains `text`.
 async fn refused(runtime: &Runtime, other: Identity, text: &str) {
     let nodes = [
         Node::start(runtime, Identity::node(1), loopback()),
         Node::start(runtime, other.clone(), loopback()),
     ];
     join(&nodes);
-    // Both connect to the other; each side's status must say why, whoever refused whom.
+    // Both connect to each other. Each side's status must have the reason, whichever side rejected.
     until(runtime, || {
         nodes[0].peer(2).reason.contains(text) && nodes[1].peer(1).reason.contains(text)
     })
@@ -53,7 +53,7 @@ fn another_cluster_is_refused() {
             cluster: [0xc2; 16],
             ..Identity::node(2)
         };
-        refused(&runtime, other, "the clusters differ").await;
+        refused(&runtime, other, "the cluster ids differ").await;
     });
 }
 
@@ -81,7 +81,7 @@ fn a_second_node_of_the_same_id_is_refused() {
         twin.join(&layout(&[twin.address(), nodes[0].address()]));
         until(&runtime, || twin.peer(2).reason.contains("duplicate node id")).await;
         until(&runtime, || nodes[0].peer(1).reason.contains("duplicate node id")).await;
-        // One beside the one at its address, older or newer, is refused by third parties.
+        // Other nodes reject a duplicate of the node at the layout's address, whether it is older or newer.
         let older = Node::start(
             &runtime,
             Identity {
@@ -115,7 +115,7 @@ fn another_node_than_expected_is_refused() {
             nodes[0]
                 .peer(2)
                 .reason
-                .contains("it looks for node 2 at this address, which is node 3")
+                .contains("the peer expects node 2 at this address, but this is node 3")
         })
         .await;
         until(&runtime, || !nodes[0].is_linked(3)).await;
@@ -172,7 +172,7 @@ async fn versions_meet(runtime: &Runtime, one: Versions, two: Versions) -> Resul
 }
 
 #[test]
-fn nodes_of_neighbouring_versions_speak_the_newest_that_both_know() {
+fn nodes_of_adjacent_releases_use_the_newest_common_version() {
     on_every_engine(|runtime| async move {
         for (one, two) in [((1, 1), (1, 2)), ((1, 2), (2, 3)), ((3, 3), (1, 3))] {
             let [one, two] = [one, two].map(|(oldest, newest)| Versions { oldest, newest });
@@ -182,16 +182,16 @@ fn nodes_of_neighbouring_versions_speak_the_newest_that_both_know() {
 }
 
 #[test]
-fn nodes_without_a_common_version_are_refused_and_told_which_to_upgrade() {
+fn nodes_without_a_common_version_are_rejected_with_upgrade_advice() {
     on_every_engine(|runtime| async move {
         let (old, new) = (Versions { oldest: 1, newest: 1 }, Versions { oldest: 2, newest: 3 });
         let reasons = versions_meet(&runtime, old, new).await.expect_err("nothing in common");
         for reason in reasons {
             assert!(
-                reason.contains("node 1 speaks 1") && reason.contains("node 2 speaks 2 to 3"),
+                reason.contains("node 1 supports 1") && reason.contains("node 2 supports 2 to 3"),
                 "{reason}"
             );
-            assert!(reason.contains("upgrade node 1 to a release that speaks version 2"), "{reason}");
+            assert!(reason.contains("upgrade node 1 to a release that supports version 2"), "{reason}");
         }
     });
 }
@@ -242,12 +242,12 @@ fn secrets_rotate_without_a_gap() {
 }
 
 #[test]
-fn garbage_on_the_port_is_closed_and_harms_nobody() {
+fn garbage_on_the_port_is_closed_and_affects_no_link() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
         let mut random = vec![0; 4096];
         runtime.fill_random(&mut random);
-        // A header of version 7 that is otherwise right, a web browser, chance, and a frame that promises gigabytes.
+        // An otherwise valid header of version 7, a web browser, random bytes, and a frame that declares gigabytes.
         let mut version = vec![0x4f, 0x4c, 7, 16];
         version.resize(64, 0);
         let mut huge = vec![0x4f, 0x4c, 1, 16, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];

@@ -1,4 +1,4 @@
-//! A certificate authority of a test. Ed25519, whose signatures are all of one length, so that simulated nodes replay.
+//! A CA for tests. Ed25519 signatures have a fixed length, which keeps simulations deterministic.
 
 use openlake_peer::{PeerTls, TlsOptions};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, PKCS_ED25519, date_time_ymd};

@@ -1,4 +1,4 @@
-//! Nodes of a test: meshes with a stand-in for drives that shows what reached it.
+//! Test nodes: meshes with fake drives that record their requests.
 
 use bytes::Bytes;
 use openlake_drive::{
@@ -20,14 +20,14 @@ pub const CLUSTER: [u8; 16] = [0xc1; 16];
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const BLOCK_BYTES: usize = 65536;
 
-/// A shard of this length is taken by a drive that stands still.
+/// A shard of this length stalls the drive.
 pub const NEVER: u64 = u64::MAX;
 
-/// Answers by what is asked: reads and scans at once, stages at once and remembered, prepares never, publishes a moment later.
+/// A fake drive. It answers reads, scans and stages immediately and records the stages; prepares never, and publishes after a delay.
 pub struct Slot {
     pub runtime: Runtime,
     pub seen: Rc<RefCell<Vec<Request>>>,
-    /// Bytes of publishes under way now, and at most so far.
+    /// The current and the maximum bytes of publishes in flight.
     pub held: Rc<Cell<(usize, usize)>>,
 }
 
@@ -332,7 +332,8 @@ pub fn on_every_engine<F: Future<Output = ()>>(test: impl Fn(Runtime) -> F) {
     for kind in [EngineKind::Poll, EngineKind::Uring] {
         match Runtime::new(kind) {
             Ok(runtime) => runtime.run(test(runtime.clone())),
-            Err(error) => println!("without {kind:?}: {error}"),
+            Err(error) if kind == EngineKind::Uring => openlake_io::skip_test(&format!("io_uring is unavailable: {error}")),
+            Err(error) => panic!("the poll engine runs everywhere: {error}"),
         }
     }
 }

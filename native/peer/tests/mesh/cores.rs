@@ -8,9 +8,9 @@ use std::rc::Rc;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-/// Owns slot 0 of node 1 on a thread of its own until told to end.
+/// Runs slot 0 of node 1 on its own thread until it is stopped.
 fn owner_core() -> (RemoteHandle, mpsc::Sender<()>, std::thread::JoinHandle<()>) {
-    let (tell_handle, handle) = mpsc::channel();
+    let (send_handle, handle) = mpsc::channel();
     let (end, ended) = mpsc::channel::<()>();
     let thread = std::thread::spawn(move || {
         let runtime = Runtime::new(EngineKind::Poll).expect("the poll engine runs everywhere");
@@ -43,7 +43,7 @@ fn owner_core() -> (RemoteHandle, mpsc::Sender<()>, std::thread::JoinHandle<()>)
                 listen: None,
             };
             let mesh = Mesh::start(&runtime, options).expect("it does not listen");
-            tell_handle.send(runtime.remote()).expect("the test waits for it");
+            send_handle.send(runtime.remote()).expect("the test waits for it");
             while ended.try_recv() == Err(mpsc::TryRecvError::Empty) {
                 runtime.sleep(Duration::from_millis(5)).await;
             }

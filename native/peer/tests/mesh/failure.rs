@@ -1,4 +1,4 @@
-//! Peers that go away, come back, or stand still.
+//! Peers that fail, restart or stall.
 
 use crate::cluster::{
     Identity, NEVER, Node, SECOND, cluster, join, key, layout, loopback, on_every_engine, read, slot, stage, stop, until,
@@ -10,13 +10,17 @@ use openlake_io::{EngineKind, Runtime};
 use openlake_peer::{CallError, NodeRequest};
 use std::cell::Cell;
 use std::net::SocketAddr;
-use std::sync::mpsc;
+use std::sync::{Arc, Barrier, mpsc};
 use std::time::Duration;
 
 #[test]
 fn a_peer_that_dies_loses_requests_and_nothing_is_sent_again() {
     on_every_engine(|runtime| async move {
-        let nodes = cluster(&runtime, 2).await;
+        // No other test uses this IP address, so none can take the port while the node is down.
+        let own_address = SocketAddr::from(([127, 0, 0, 77], 0));
+        let nodes = [(1, loopback()), (2, own_address)].map(|(id, address)| Node::start(&runtime, Identity::node(id), address));
+        join(&nodes);
+        until(&runtime, || nodes[0].is_linked(2) && nodes[1].is_linked(1)).await;
         let never = Request::Prepare {
             key: key(),
             ballot: Ballot::MAX,
@@ -82,7 +86,7 @@ fn a_changed_address_is_followed() {
 }
 
 #[test]
-fn more_than_fits_in_flight_waits_its_turn() {
+fn requests_beyond_the_in_flight_limit_are_queued() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
         let body = Bytes::from(vec![1; 4 << 20]);
@@ -94,7 +98,7 @@ fn more_than_fits_in_flight_waits_its_turn() {
 }
 
 #[test]
-fn a_drive_that_stands_still_holds_up_bulk_alone() {
+fn a_stalled_drive_blocks_only_bulk() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
         let (bytes, ended) = (Bytes::from(vec![1; 1 << 20]), Cell::new(0));
@@ -134,19 +138,22 @@ fn a_drive_that_stands_still_holds_up_bulk_alone() {
     });
 }
 
-/// A node on a thread of its own, which stands still for as long as it is told to.
-fn standing_node(address_of_first: SocketAddr) -> (SocketAddr, mpsc::Sender<Duration>, std::thread::JoinHandle<()>) {
-    let (tell_address, address) = mpsc::channel();
-    let (stand_still, orders) = mpsc::channel::<Duration>();
+/// A node on a thread of its own. Each barrier that it receives stalls it from the first wait until the second.
+fn stalling_node(address_of_first: SocketAddr) -> (SocketAddr, mpsc::Sender<Arc<Barrier>>, std::thread::JoinHandle<()>) {
+    let (send_address, address) = mpsc::channel();
+    let (stalls, orders) = mpsc::channel::<Arc<Barrier>>();
     let thread = std::thread::spawn(move || {
         let runtime = Runtime::new(EngineKind::Poll).expect("the poll engine runs everywhere");
         runtime.run(async {
             let node = Node::start(&runtime, Identity::node(2), loopback());
             node.join(&layout(&[address_of_first, node.address()]));
-            tell_address.send(node.address()).expect("the test waits for it");
+            send_address.send(node.address()).expect("the test waits for it");
             loop {
                 match orders.try_recv() {
-                    Ok(time) => std::thread::sleep(time),
+                    Ok(stall) => {
+                        stall.wait();
+                        stall.wait();
+                    }
                     Err(mpsc::TryRecvError::Empty) => runtime.sleep(Duration::from_millis(10)).await,
                     Err(mpsc::TryRecvError::Disconnected) => break,
                 }
@@ -154,29 +161,31 @@ fn standing_node(address_of_first: SocketAddr) -> (SocketAddr, mpsc::Sender<Dura
             node.mesh.shutdown();
         });
     });
-    (address.recv().expect("the node starts"), stand_still, thread)
+    (address.recv().expect("the node starts"), stalls, thread)
 }
 
 #[test]
-fn a_peer_that_stands_still_costs_nothing_after_a_while_and_comes_back() {
+fn calls_to_a_stalled_peer_fail_fast_until_it_recovers() {
     on_every_engine(|runtime| async move {
         let first = Node::start(&runtime, Identity::node(1), loopback());
-        let (address, stand_still, thread) = standing_node(first.address());
+        let (address, stalls, thread) = stalling_node(first.address());
         first.join(&layout(&[first.address(), address]));
         until(&runtime, || first.is_linked(2)).await;
         assert!(first.ask(1, read()).await.is_ok());
-        stand_still.send(Duration::from_secs(3)).expect("the node runs");
-        runtime.sleep(Duration::from_millis(100)).await;
+        let stall = Arc::new(Barrier::new(2));
+        stalls.send(stall.clone()).expect("the node runs");
+        stall.wait();
         let answer = first.mesh.call(slot(1), None, read(), Duration::from_millis(50)).await;
         assert_eq!(answer, Err(CallError::Timeout));
         until(&runtime, || !first.is_linked(2)).await;
         assert!(first.peer(2).reason.contains("no answer to a ping"), "{:?}", first.peer(2));
-        // From now on nobody waits for it.
+        // From now on, calls to it fail immediately.
         let answer = first.mesh.call_node(2, NodeRequest::Ping, 60 * SECOND).await;
         assert!(matches!(answer, Err(CallError::Unreachable(_))), "{answer:?}");
+        stall.wait();
         until(&runtime, || first.is_linked(2)).await;
         assert!(first.ask(1, read()).await.is_ok());
-        drop(stand_still);
+        drop(stalls);
         first.mesh.shutdown();
         thread.join().expect("the node ends");
     });

@@ -1,4 +1,4 @@
-//! Large messages between nodes go by turns, and between nodes of different versions as the older one knows them.
+//! Large messages are paced by grants, and nodes of different versions use the older protocol.
 
 use crate::cluster::{Identity, Node, join, key, loopback, on_every_engine, slot, stage, stop, until};
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! Bulk by RDMA: into windows of the other side, and over the link whenever that fails.
+//! Bulk by RDMA into the peer's memory regions, with fallback to the link.
 
 use crate::ca::Ca;
 use crate::cluster::{BLOCK_BYTES, SECOND, block, key, slot, stage};
@@ -32,7 +32,7 @@ fn blocks() -> Request {
     }
 }
 
-/// Reads blocks and stages bytes. Both have to be right, whichever way they took.
+/// Reads blocks and stages bytes, and verifies both whichever path they took.
 fn exchange(world: &World, round: u8) {
     let expected = ShardBytes {
         write_id: WriteId([1; 16]),
@@ -70,7 +70,7 @@ fn bulk_comes_over_the_link_within_a_second_when_nics_fail_and_by_them_when_they
             for round in 0..10 {
                 let began: Instant = world.world.now();
                 exchange(&world, round);
-                // Two requests, each of which may have to give a window up.
+                // Two requests, each of which may have to abandon a region.
                 assert!(world.world.now().since(began) < 2 * SECOND, "with {faults:?}");
                 world.world.run_for(Duration::from_millis(500));
             }
@@ -113,7 +113,7 @@ fn blocks_go_into_the_memory_of_a_client_or_nothing_does() {
                 };
                 let mesh = world.nodes[0].mesh.clone();
                 let outcome = world.run(async move { mesh.deliver(slot(1), None, blocks(), destination, 20 * SECOND).await });
-                // Also without success: nobody may write there any more.
+                // Even after a failure, no write may still arrive.
                 let bytes = region.bytes(length as usize);
                 let Some(blocks) = outcome.expect("the link works") else { continue };
                 delivered += 1;

@@ -20,7 +20,7 @@ pub struct World {
     pub layout: Arc<ClusterLayout>,
     budget_bytes: u64,
     tls: Option<TlsOptions>,
-    /// How bulk goes by RDMA, if it does.
+    /// The simulated RDMA memory, if RDMA is used.
     memory: Option<SimMemory>,
     pub runtimes: Vec<Runtime>,
     pub nodes: Vec<Node>,
@@ -36,12 +36,12 @@ impl World {
         World::with(seed, count, DEFAULT_BUDGET_BYTES, None)
     }
 
-    /// Each node has room for so much bulk from its peers; links run over TLS by `tls`, if there is any.
+    /// Each node has `budget_bytes` for bulk from its peers. Links use TLS if `tls` is set.
     pub fn with(seed: u64, count: u32, budget_bytes: u64, tls: Option<TlsOptions>) -> World {
         World::begin(seed, count, budget_bytes, (tls, None))
     }
 
-    /// Bulk goes by RDMA.
+    /// Uses RDMA for bulk.
     pub fn with_memory(seed: u64, count: u32, tls: Option<TlsOptions>, memory: &SimMemory) -> World {
         World::begin(seed, count, DEFAULT_BUDGET_BYTES, (tls, Some(memory.clone())))
     }
@@ -112,7 +112,7 @@ impl World {
     }
 }
 
-/// Seeds of a test: a few by chance, or the one in SEED.
+/// Runs a test with ten fixed seeds, or with the one in SEED.
 pub fn on_seeds(test: impl Fn(u64)) {
     match std::env::var("SEED").ok().and_then(|seed| seed.parse().ok()) {
         Some(seed) => test(seed),
@@ -193,7 +193,7 @@ fn a_partition_in_either_direction_is_noticed_and_heals() {
 }
 
 #[test]
-fn a_node_that_stands_still_is_avoided_until_it_goes_on() {
+fn a_stalled_node_is_avoided_until_it_resumes() {
     on_seeds(|seed| {
         let world = World::new(seed, 3);
         world.world.pause_node(2);
@@ -333,7 +333,7 @@ fn many_senders_share_a_receivers_budget_and_small_requests_pass_them() {
         world.until(|_| done.get() == 24 * SENDERS);
         let (held, most) = world.nodes[0].held.get();
         assert_eq!(held, 0);
-        // Each sender has a window of 2 MiB, and may go beyond it by one body.
+        // Each sender has 2 MiB of credit, and may exceed it by one body.
         assert!(most as u64 <= BUDGET + u64::from(SENDERS) * BODY as u64, "{most} bytes at once");
         assert!(most > BODY, "nothing was sent at the same time");
         assert!(small.get() > 0, "no small request passed");

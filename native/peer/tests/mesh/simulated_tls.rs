@@ -66,14 +66,14 @@ fn sessions_break_and_come_back() {
 }
 
 #[test]
-fn certificates_and_authorities_change_under_load_without_losing_a_request() {
+fn certificates_and_cas_rotate_under_load_without_losing_a_request() {
     let (old, new) = (Ca::new(), Ca::new());
     let both = old.pem() + &new.pem();
     let certify = |ca: &Ca, trusted: &String| TlsOptions {
         ca: trusted.clone(),
         ..ca.certify(&NODES)
     };
-    // Renewed, then a new authority in three steps: trust it, use it, trust the old one no longer.
+    // A renewal, then a CA rotation in three steps: trust the new CA, use it, and remove the old one.
     let steps = [
         old.certify(&NODES),
         certify(&old, &both),
@@ -114,7 +114,7 @@ fn certificates_and_authorities_change_under_load_without_losing_a_request() {
                 world.world.run_for(Duration::from_millis(100 * (1 + seed % 40)));
                 world.nodes[index].mesh.set_tls(ready(step));
             }
-            // All links are made anew some seconds after the last node has it.
+            // All links are replaced a few seconds after the last node has the change.
             world.world.run_for(5 * SECOND);
         }
         stopped.set(true);
@@ -130,11 +130,11 @@ fn certificates_and_authorities_change_under_load_without_losing_a_request() {
 }
 
 #[test]
-fn certificates_are_judged_by_the_simulated_clock() {
+fn certificates_are_validated_by_the_simulated_clock() {
     let tls = Ca::new().certify_for(&NODES, (1975, 2100));
     on_seeds(|seed| {
         let mut world = world(seed, &tls);
-        // Node 1's clock stands at 2200: to it the others' certificates have expired; a link that it has goes on.
+        // Node 1's clock is centuries ahead, so it sees the other certificates as expired. Its existing links stay up.
         const CENTURIES_MS: i64 = 250 * 365 * 86_400_000;
         world.world.set_clock_offset(1, CENTURIES_MS);
         world.world.run_for(2 * SECOND);
@@ -143,7 +143,7 @@ fn certificates_are_judged_by_the_simulated_clock() {
         let (runtime, node) = world.start(2, 2);
         world.runtimes[1] = runtime;
         world.nodes[1] = node;
-        world.until(|world| world.nodes[0].peer(2).reason.contains("days ago by the clock of this node"));
+        world.until(|world| world.nodes[0].peer(2).reason.contains("days ago according to this node's clock"));
         world.until(|world| world.nodes[1].peer(1).reason.contains("it has expired"));
         assert!(
             world.nodes[1].is_linked(3) || {

@@ -39,15 +39,15 @@ async fn refused(runtime: &Runtime, nodes: [Node; 2], texts: [&str; 2]) {
     for (node, peer) in [(&nodes[0], 2), (&nodes[1], 1)] {
         let status = node.peer(peer);
         assert!(!status.connected && !status.encrypted, "{status:?}");
-        // What TLS ended after its handshake says only "the other side".
+        // A TLS alert after the handshake names only "the peer".
         let is_named = status.reason.contains("node 1") && status.reason.contains("node 2");
-        assert!(is_named || status.reason.contains("the other side refuses"), "{status:?}");
+        assert!(is_named || status.reason.contains("the peer rejected"), "{status:?}");
     }
     stop(&nodes);
 }
 
 #[test]
-fn nodes_of_one_authority_link_and_bodies_of_every_size_come_whole() {
+fn nodes_of_one_ca_connect_and_bodies_of_every_size_arrive_intact() {
     on_every_engine(|runtime| async move {
         let ca = Ca::new();
         let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), ready(&ca.certify(&[HERE])));
@@ -91,7 +91,7 @@ fn many_requests_at_once_share_a_session() {
 }
 
 #[test]
-fn a_certificate_of_another_authority_is_refused() {
+fn a_certificate_of_another_ca_is_rejected() {
     on_every_engine(|runtime| async move {
         let (ours, other) = (Ca::new(), Ca::new());
         let nodes = pair(&runtime, ready(&ours.certify(&[HERE])), ready(&other.certify(&[HERE])));
@@ -104,8 +104,8 @@ fn a_certificate_of_another_authority_is_refused() {
         };
         let nodes = pair(&runtime, ready(&ours.certify(&[HERE])), ready(&options));
         let texts = [
-            "it was not issued by an authority of this node's ca_file",
-            "the other side refuses the certificate of this node: it was not issued by an authority of the other side's ca_file",
+            "it is not signed by a CA in this node's ca_file",
+            "the peer rejected this node's certificate: it is not signed by a CA in the peer's ca_file",
         ];
         refused(&runtime, nodes, texts).await;
     });
@@ -117,8 +117,8 @@ fn an_expired_certificate_is_refused() {
         let ca = Ca::new();
         let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), ready(&ca.certify_for(&[HERE], EXPIRED)));
         let texts = [
-            "days ago by the clock of this node; renew it",
-            "the other side refuses the certificate of this node: it has expired",
+            "days ago according to this node's clock; renew it",
+            "the peer rejected this node's certificate: it has expired",
         ];
         refused(&runtime, nodes, texts).await;
     });
@@ -158,7 +158,7 @@ fn a_name_binds_a_certificate_to_its_node() {
 }
 
 #[test]
-fn tls_on_one_side_only_is_refused_and_both_sides_say_what_to_do() {
+fn tls_on_one_side_only_is_rejected_and_both_sides_report_the_remedy() {
     on_every_engine(|runtime| async move {
         let ca = Ca::new();
         let nodes = pair(&runtime, ready(&ca.certify(&[HERE])), None);
@@ -166,8 +166,8 @@ fn tls_on_one_side_only_is_refused_and_both_sides_say_what_to_do() {
             &runtime,
             nodes,
             [
-                "give this node a [peer_tls] table too",
-                "comes without TLS, which node 1 requires: give node 2 a [peer_tls] table too",
+                "add a [peer_tls] table here",
+                "connected without TLS, which node 1 requires: add a [peer_tls] table on node 2",
             ],
         )
         .await;
@@ -235,10 +235,7 @@ fn a_certificate_that_others_refuse_leaves_working_links_alone() {
             ..other.certify(&[HERE])
         };
         nodes[1].mesh.set_tls(ready(&wrong));
-        until(&runtime, || {
-            nodes[1].peer(1).reason.contains("the link stays as it was made before")
-        })
-        .await;
+        until(&runtime, || nodes[1].peer(1).reason.contains("keeping the existing connection")).await;
         assert!(nodes[1].is_linked(1) && nodes[0].is_linked(2));
         assert!(nodes[1].ask(0, read()).await.is_ok() && nodes[0].ask(1, read()).await.is_ok());
         stop(&nodes);
@@ -246,7 +243,7 @@ fn a_certificate_that_others_refuse_leaves_working_links_alone() {
 }
 
 #[test]
-fn an_authority_that_is_taken_away_ends_the_sessions_of_its_certificates() {
+fn removing_a_ca_ends_the_sessions_of_its_certificates() {
     on_every_engine(|runtime| async move {
         let (old, new) = (Ca::new(), Ca::new());
         let nodes = pair(&runtime, ready(&old.certify(&[HERE])), ready(&old.certify(&[HERE])));
@@ -257,7 +254,7 @@ fn an_authority_that_is_taken_away_ends_the_sessions_of_its_certificates() {
     });
 }
 
-/// Passes connections on to `target` and keeps everything that goes by.
+/// Proxies connections to `target` and records all traffic.
 fn tap(runtime: &Runtime, target: SocketAddr) -> (SocketAddr, Rc<RefCell<Vec<u8>>>) {
     let listener = runtime.listen(loopback(), false).expect("a free port");
     let address = listener.local_address().expect("it listens");

@@ -210,7 +210,7 @@ fn each_fault_has_its_code() {
 }
 
 #[test]
-fn who_signed_something_else_is_told_what_was_expected() {
+fn a_signature_mismatch_reports_the_expected_string_to_sign() {
     let failure = Vector::with("aws-get-object", "bytes=0-9", "bytes=0-8").check().err().unwrap();
     let element = |wanted: &str| failure.elements.iter().find(|(name, _)| *name == wanted).unwrap().1.clone();
     assert!(element("CanonicalRequest").contains("\nrange:bytes=0-8\n"));

@@ -1,4 +1,4 @@
-//! The headers of forms: of a part, which name its field, and of the request, which names the boundary.
+//! Parses the header of a form part, which names its field, and the request's Content-Type, which names the boundary.
 
 use crate::message::encoding::percent_decode;
 
@@ -65,7 +65,7 @@ fn split_parameters(text: &str) -> Result<(String, Vec<(String, String)>), Malfo
         rest = rest.trim_start_matches([' ', '\t', ';']);
         let Some((name, value)) = rest.split_once('=') else { break };
         let (value, behind) = match value.strip_prefix('"') {
-            Some(quoted) => unquote(quoted).ok_or(Malformed("A quoted text in a header has no end."))?,
+            Some(quoted) => unquote(quoted).ok_or(Malformed("A quoted string in a header is not terminated."))?,
             None => {
                 let (value, behind) = value.split_once(';').unwrap_or((value, ""));
                 (value.trim().to_owned(), behind)
@@ -77,8 +77,8 @@ fn split_parameters(text: &str) -> Result<(String, Vec<(String, String)>), Malfo
     Ok((kind.trim().to_ascii_lowercase(), parameters))
 }
 
-/// Reads up to the closing quote, and returns what follows it. Other backslashes than those before a quote or another one are meant: some
-/// browsers send whole paths of Windows.
+/// Reads up to the closing quote, and returns the rest. A backslash is literal unless a quote or backslash follows, because some browsers
+/// send full Windows paths.
 fn unquote(text: &str) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut characters = text.char_indices().peekable();

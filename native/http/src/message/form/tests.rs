@@ -103,7 +103,7 @@ fn forms_of_browsers_and_curl_are_read() {
 }
 
 #[test]
-fn what_is_no_form_is_told() {
+fn a_malformed_form_is_reported() {
     assert_eq!(
         decode("x", b"--x\r\nContent-Disposition: form-data; name=a\r\n\r\nb\r\n--x", &[5]),
         Ok(None)

@@ -106,7 +106,7 @@ fn sizes_are_bounded() {
 
 proptest! {
     #[test]
-    fn any_bytes_are_judged_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+    fn arbitrary_bytes_cause_no_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
         bytes.extend_from_slice(b"\r\n\r\n");
         if let Ok(Some(end)) = Scan::default().find_end(&bytes) {
             let _ = Head::parse(&mut bytes[..end]);

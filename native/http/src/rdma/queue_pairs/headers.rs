@@ -1,6 +1,6 @@
 //! The headers in which a client and the server describe their queue pairs. Numbers have no prefix; most are hexadecimal.
 //!
-//! `x-amz-rdma-token` is a structure of 44 bytes, in hex digits. Its numbers begin with the lowest byte:
+//! `x-amz-rdma-token` is a hex-encoded structure of 44 bytes, with little-endian numbers:
 //!
 //! ```text
 //! transport (1: reliable connections), 1 byte | queue pair, 4 | GID, 16 | key, 4 | address, 8 | length, 8 | port, 1 | LID, 2
@@ -14,10 +14,10 @@ use openlake_fabric::{PairAddress, PairMemory};
 
 const RELIABLE: u8 = 1;
 
-/// Tells a client that it has to go on over HTTP.
+/// Instructs a client to fall back to HTTP.
 pub(crate) const UNSUPPORTED: (&str, &str) = ("x-amz-rdma-protocol-status", "unsupported");
 
-/// The client has to go on over HTTP.
+/// The error that makes a client fall back to HTTP.
 pub(crate) fn unsupported(reason: impl Into<String>) -> Failure {
     let (name, value) = UNSUPPORTED;
     Failure::plain(code::RDMANotSupported)
@@ -34,7 +34,7 @@ pub(crate) struct Preparation {
     pub offset: u64,
     pub size: u64,
     pub cookie: u32,
-    /// Without its number, which comes when it is ready. `None`: on the same card as the server's.
+    /// The client's address without its queue pair number, which comes with `ready`. `None` means the same NIC as the server's.
     pub peer: Option<PairAddress>,
     pub first_packet: u32,
 }
@@ -70,7 +70,7 @@ impl Preparation {
     }
 }
 
-/// What a client says when it is ready.
+/// The headers of a `ready` request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Readiness {
     pub session: SessionId,
@@ -129,7 +129,7 @@ fn number(text: &str, digits: usize) -> Option<u64> {
     is_valid.then(|| u64::from_str_radix(text, 16).ok()).flatten()
 }
 
-/// A number of so many hex digits that is not 0.
+/// A nonzero number of exactly `digits` hex digits.
 fn nonzero(text: &str, digits: usize) -> Option<u32> {
     let number = number(text, digits).filter(|number| text.len() == digits && *number != 0)?;
     u32::try_from(number).ok()

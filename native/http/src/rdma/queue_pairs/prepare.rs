@@ -1,4 +1,4 @@
-//! Prepares a transfer: checks everything that can be checked before bytes move, and makes a queue pair for the client's.
+//! Prepares a transfer: validates the operation before any bytes move, and creates the server's queue pair.
 
 use crate::access::authorize::{authorize, hide_missing_key};
 use crate::errors::{Failure, code, no_effect};
@@ -19,7 +19,7 @@ use openlake_fabric::{Direction, NoQueuePair, PairAddress, PairRequest};
 use openlake_object::StoreError;
 use std::time::Duration;
 
-/// The protocol's own limit: cards write at most twice as much at once.
+/// The protocol's limit. A NIC can write at most twice as much at once.
 const LARGEST_BYTES: u64 = (1 << 31) - 1;
 
 /// Answers with a queue pair for the client's.
@@ -30,7 +30,7 @@ pub(crate) async fn prepare<O: Objects>(
     client: Client,
 ) -> Result<Reply<O::Reader>, Failure> {
     let wanted = Preparation::read(&request.fields)?;
-    let object = request.standing_for(wanted.method, &wanted.target, request.fields.clone())?;
+    let object = request.representing(wanted.method, &wanted.target, request.fields.clone())?;
     let allowed = match authorize(state, &object, client).await {
         Ok(()) => check(state, settings, &object, &wanted).await,
         Err(failure) => Err(failure),
@@ -90,16 +90,16 @@ pub(crate) async fn prepare<O: Objects>(
     };
     sessions.add(id, session);
     // The client sends its next request at once. It has as long as for a request's head.
-    let patience = Duration::from_millis(settings.tables.limits.head_timeout_ms.into());
+    let timeout = Duration::from_millis(settings.tables.limits.head_timeout_ms.into());
     let runtime = state.runtime.clone();
     state.runtime.spawn(async move {
-        runtime.sleep(patience).await;
+        runtime.sleep(timeout).await;
         sessions.expire(id);
     });
     Ok(reply)
 }
 
-/// Checks the operation that a transfer stands for.
+/// Validates the operation that a transfer represents.
 async fn check<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
@@ -110,7 +110,11 @@ async fn check<O: Objects>(
         Operation::GetObject { part: None } => (RequestKind::GetObject, LARGEST_BYTES),
         Operation::PutObject if wanted.offset == 0 => (RequestKind::PutObject, settings.tables.limits.object_bytes),
         Operation::UploadPart { .. } if wanted.offset == 0 => (RequestKind::UploadPart, settings.tables.limits.object_bytes),
-        _ => return Err(unsupported("only GetObject, PutObject and UploadPart go over queue pairs")),
+        _ => {
+            return Err(unsupported(
+                "only GetObject, PutObject and UploadPart are supported over queue pairs",
+            ));
+        }
     };
     let limit = limit.min(LARGEST_BYTES);
     if wanted.size > limit {
@@ -130,7 +134,7 @@ async fn check<O: Objects>(
 fn too_large(limit: u64) -> Failure {
     Failure::new(
         code::RDMATransferTooLarge,
-        format!("At most {limit} bytes go over a queue pair here."),
+        format!("A transfer over a queue pair is limited to {limit} bytes."),
     )
 }
 
@@ -138,6 +142,6 @@ fn no_pair(reason: NoQueuePair) -> Failure {
     match reason {
         NoQueuePair::Unsupported(reason) => unsupported(reason),
         NoQueuePair::TooLarge(limit) => too_large(limit),
-        NoQueuePair::Busy => Failure::new(code::SlowDown, no_effect("This server has as many queue pairs as it may have")),
+        NoQueuePair::Busy => Failure::new(code::SlowDown, no_effect("The server has reached its limit of queue pairs")),
     }
 }

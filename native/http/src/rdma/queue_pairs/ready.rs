@@ -1,4 +1,4 @@
-//! Runs a transfer that was prepared: connects the queue pairs and moves the bytes. The reply comes when the client may use its memory anew.
+//! Runs a prepared transfer: connects the queue pairs and moves the bytes. The reply is sent when the client may reuse its memory.
 
 use crate::access::authorize::{authorize, hide_missing_key};
 use crate::errors::{Failure, code};
@@ -29,16 +29,16 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A transfer that is under way.
+/// A transfer in flight.
 struct Transfer {
     session: Session,
     claim: Claim,
     runtime: Runtime,
     /// How long the client may keep the next bytes waiting.
-    patience: Duration,
+    timeout: Duration,
 }
 
-/// Runs the transfer, and answers as the operation does that it stands for.
+/// Runs the transfer, and responds as the operation that it represents.
 pub(crate) async fn ready<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
@@ -66,10 +66,10 @@ pub(crate) async fn ready<O: Objects>(
         session,
         claim,
         runtime: state.runtime.clone(),
-        patience: Duration::from_millis(settings.tables.limits.body_timeout_ms.into()),
+        timeout: Duration::from_millis(settings.tables.limits.body_timeout_ms.into()),
     };
     let outcome = match kind {
-        RequestKind::GetObject => send(state, (request, input.client()), client.memory, transfer).await,
+        RequestKind::GetObject => send(state, request, input.client(), client.memory, transfer).await,
         _ => store(state, settings, request, input, transfer).await,
     };
     (kind, outcome)
@@ -78,7 +78,8 @@ pub(crate) async fn ready<O: Objects>(
 /// GetObject: writes the range into the client's memory.
 async fn send<O: Objects>(
     state: &ServerState<O>,
-    (request, client): (&Request<'_>, Client),
+    request: &Request<'_>,
+    client: Client,
     memory: Option<PairMemory>,
     transfer: Transfer,
 ) -> Result<Reply<O::Reader>, Failure> {
@@ -91,7 +92,7 @@ async fn send<O: Objects>(
     let kept = request.fields.iter().filter(|(name, _)| is_kept(name));
     let pairs = kept.chain([("range", range.as_str())]);
     let fields = Fields::of_form(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
-    let object = request.standing_for("GET", &transfer.session.target, fields)?;
+    let object = request.representing("GET", &transfer.session.target, fields)?;
     authorize(state, &object, client.without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
@@ -125,7 +126,7 @@ async fn store<O: Objects>(
     transfer: Transfer,
 ) -> Result<Reply<O::Reader>, Failure> {
     let (size, cookie) = (transfer.session.size, transfer.session.cookie);
-    let object = request.standing_for("PUT", &transfer.session.target, request.fields.clone())?;
+    let object = request.representing("PUT", &transfer.session.target, request.fields.clone())?;
     authorize(state, &object, input.client().without_tls())
         .await
         .map_err(|failure| object.describe(failure))?;
@@ -133,14 +134,14 @@ async fn store<O: Objects>(
     let (limit, room) = (settings.tables.limits.object_bytes, bytes.len() as u64);
     let request = &object;
     let body = async move { upload::payload(request, input, Rc::new(bytes), room, limit, &state.digest_lanes) };
-    // This runs the prepared operation: `standing_for` ignores headers that were added since, such as those of a copy.
+    // This runs the prepared operation: `representing` ignores headers that were added since, such as those of a copy.
     let stored = upload::store(state, request, body).await;
-    // Whoever cancels a transfer has its reply when nothing changes any more.
+    // A request to cancel the transfer is answered only now, when its outcome is final.
     drop(claim);
     Ok(report(stored.map_err(|failure| object.describe(failure))?, cookie, size))
 }
 
-/// Adds what the protocol says of a transfer that was successful.
+/// Adds the protocol's headers for a successful transfer.
 fn report<R>(mut reply: Reply<R>, cookie: u32, size: u64) -> Reply<R> {
     let etag = reply.value("etag").map(|etag| etag.trim_matches('"').to_owned());
     reply.header("x-amz-rdma-reply", "200");
@@ -160,10 +161,10 @@ impl Transfer {
             session,
             mut claim,
             runtime,
-            patience,
+            timeout,
         } = self;
         let connecting = session.pair.connect(&runtime, session.peer);
-        let mut connection = wait(&runtime, patience, &mut claim, connecting).await?;
+        let mut connection = wait(&runtime, timeout, &mut claim, connecting).await?;
         let mut checksum = Hasher::new(Algorithm::Crc64Nvme);
         let mut write_all = async || {
             while let Some((start, bytes)) = pieces.next().await? {
@@ -174,7 +175,7 @@ impl Transfer {
                 };
                 let is_last = start + bytes.len() as u64 == session.size;
                 let written = connection.write(to, bytes, is_last.then_some(session.cookie));
-                wait(&runtime, patience, &mut claim, written).await?;
+                wait(&runtime, timeout, &mut claim, written).await?;
             }
             Ok(())
         };
@@ -192,11 +193,11 @@ impl Transfer {
             session,
             mut claim,
             runtime,
-            patience,
+            timeout,
         } = self;
         let connecting = session.pair.connect(&runtime, session.peer);
-        let mut connection = wait(&runtime, patience, &mut claim, connecting).await?;
-        let arrived = match select(pin!(wait(&runtime, patience, &mut claim, connection.arrival())), pin!(input.end())).await {
+        let mut connection = wait(&runtime, timeout, &mut claim, connecting).await?;
+        let arrived = match select(pin!(wait(&runtime, timeout, &mut claim, connection.arrival())), pin!(input.end())).await {
             Either::Left((arrived, _)) => arrived,
             Either::Right(_) => Err(failed("the client closed its connection")),
         };
@@ -206,7 +207,7 @@ impl Transfer {
         if (arrival.mark, arrival.bytes) != (session.cookie, session.size) {
             let text = |bytes: u64, cookie: u32| format!("{bytes} bytes with the cookie {cookie:08x}");
             // The message is also a reason that is counted, so it is always the same.
-            return Err(failed("the client wrote something else than it announced")
+            return Err(failed("the client's write does not match the announced size and cookie")
                 .with_element("Announced", text(session.size, session.cookie))
                 .with_element("Written", text(arrival.bytes, arrival.mark)));
         }
@@ -217,7 +218,7 @@ impl Transfer {
 /// Waits for a part of the transfer, unless the client takes too long or cancels it.
 async fn wait<T>(
     runtime: &Runtime,
-    patience: Duration,
+    timeout: Duration,
     claim: &mut Claim,
     part: impl Future<Output = Result<T, FabricError>>,
 ) -> Result<T, Failure> {
@@ -227,11 +228,11 @@ async fn wait<T>(
             Either::Right(_) => Err(Failure::new(code::RDMASessionConflict, "The client cancelled the transfer.")),
         }
     };
-    match runtime.timeout(patience, wanted).await {
+    match runtime.timeout(timeout, wanted).await {
         Ok(outcome) => outcome,
         Err(_) => Err(Failure::new(
             code::RDMATransferTimeout,
-            format!("Nothing came or was taken for {} s.", patience.as_secs()),
+            format!("The transfer made no progress for {} s.", timeout.as_secs()),
         )),
     }
 }

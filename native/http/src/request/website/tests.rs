@@ -72,7 +72,7 @@ fn all_requests_may_go_to_another_host() {
 }
 
 #[test]
-fn a_rule_says_what_changes_of_the_address() {
+fn a_rule_determines_the_redirect_location() {
     for (rule, target, location) in [
         (
             "prefix old/\nreplace-prefix new/",

@@ -1,4 +1,4 @@
-//! The end of a connection.
+//! Closes a connection gracefully.
 
 use super::{BodyState, Input};
 use openlake_io::AlignedBuffer;
@@ -21,16 +21,16 @@ impl Input {
         }
     }
 
-    /// Ends TLS, so that the client can tell this end from a broken connection.
+    /// Sends TLS `close_notify`, so that the client can distinguish the close from a broken connection.
     pub(crate) async fn end_session(&self) {
         if self.is_secured() {
             let _ = self.timer.limit(self.after(FAREWELL), self.stream.end_send()).await;
         }
     }
 
-    /// Closes the connection as in RFC 9112 section 9.6: closes the sending side, then reads and drops what comes until the client closes
-    /// its side, 16 MiB have come, or `time` is over. If it were closed at once, bytes still on their way would cause a reset, and the
-    /// client might lose the reply.
+    /// Performs a lingering close (RFC 9112 section 9.6): shuts down the sending side, then discards input until the client closes, 16 MiB
+    /// have arrived, or `time` has passed. An immediate close would answer bytes in flight with a reset, and the client might lose the
+    /// reply.
     pub(crate) async fn linger(&mut self, time: Duration) {
         let deadline = self.after(time);
         if self.timer.limit(deadline, self.stream.end_send()).await.is_err() {
@@ -43,7 +43,7 @@ impl Input {
         let mut dropped = self.buffer.unread().len() as u64;
         while dropped < limit {
             let buffer = match self.is_done() {
-                true => self.buffer.lend(),
+                true => self.buffer.take_for_receive(),
                 false => AlignedBuffer::with_capacity(64 * 1024),
             };
             match self.timer.limit(deadline, self.stream.receive(buffer)).await {

@@ -60,7 +60,7 @@ fn golden_bytes() {
         ]
     );
 
-    // By this text alone, nodes of the first release know a blank drive.
+    // Nodes of 0.1.0 recognize a blank drive only by this text.
     let mut expected = vec![14, 45, 0, 0, 0];
     expected.extend(b"the drive is blank and waits for its adoption");
     assert_eq!(written(&Answer::Blank).0, expected);

@@ -1,4 +1,4 @@
-//! Messages about the drives that took over slots, drawn by chance.
+//! Randomly generated messages about slot ownership.
 
 use super::ballot;
 use openlake_drive::{SetView, SlotOwner, Step};
@@ -23,7 +23,7 @@ pub fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-pub fn standing() -> impl Strategy<Value = SetView> {
+pub fn set_view() -> impl Strategy<Value = SetView> {
     (any::<(u32, bool, bool)>(), ballot(), vec(owner(), 0..3)).prop_map(|((generation, backfilling, serves), round, owners)| SetView {
         generation,
         backfilling,

@@ -34,10 +34,10 @@ fn frame(message: &Message) -> Vec<u8> {
     [&header[..], &head, &bulk].concat()
 }
 
-/// Numbers that look like chance and replay by their seed.
-struct Chance(u64);
+/// A seeded pseudorandom generator.
+struct Random(u64);
 
-impl Chance {
+impl Random {
     fn below(&mut self, bound: usize) -> usize {
         self.0 = self
             .0
@@ -55,11 +55,11 @@ impl Chance {
 
 async fn exchange(runtime: &Runtime, seed: u64) {
     println!("seed {seed}");
-    let mut chance = Chance(seed);
+    let mut random = Random(seed);
     let messages: Vec<Message> = (0..40)
         .map(|_| Message {
-            head: chance.bytes(),
-            bulk: chance.bytes(),
+            head: random.bytes(),
+            bulk: random.bytes(),
         })
         .collect();
     let mut stream = Bytes::from(messages.iter().flat_map(frame).collect::<Vec<u8>>());
@@ -69,10 +69,10 @@ async fn exchange(runtime: &Runtime, seed: u64) {
     let (sender, (receiver, _)) = (sender.expect("connects"), accepted.expect("accepts"));
     let sending = async {
         while !stream.is_empty() {
-            let bound = [2, 40, 3000, 200_000][chance.below(4)];
-            let piece = stream.split_to((1 + chance.below(bound)).min(stream.len()));
+            let bound = [2, 40, 3000, 200_000][random.below(4)];
+            let piece = stream.split_to((1 + random.below(bound)).min(stream.len()));
             sender.send(vec![piece]).await.expect("the other side reads");
-            if chance.below(8) == 0 {
+            if random.below(8) == 0 {
                 runtime.yield_now().await;
             }
         }

@@ -1,4 +1,4 @@
-//! Frames whose bulk may go another way than the connection.
+//! Frames whose bulk may be transferred by RDMA.
 
 use super::{Large, Outgoing};
 use crate::codec::frame::{BulkPlace, FrameError, FrameKind, HEADER_BYTES, Header, MAX_BULK_BYTES, MAX_HEAD_BYTES};
@@ -56,7 +56,7 @@ impl Outgoing {
         } = prepared;
         let (header, rest) = head.split_at_mut(HEADER_BYTES);
         let parts = bulk.iter().map(|part| &part[..]);
-        header.copy_from_slice(&Header::encode_placed(self.version, (kind, request), rest, parts, place));
+        header.copy_from_slice(&Header::encode_placed(self.version, kind, request, rest, parts, place));
         let mut queue = self.queue.borrow_mut();
         let (mut bytes, mut queued) = (head.len(), None);
         if place == BulkPlace::Region || bulk.is_empty() {
@@ -75,7 +75,7 @@ impl Outgoing {
         self.note(bytes, queued);
     }
 
-    /// Counts bytes that are on their way by a window as not sent yet, until the result is dropped.
+    /// Counts the bytes of an RDMA transfer as unsent until the result is dropped.
     pub fn hold(&self, bytes: usize) -> Held<'_> {
         self.unsent_bytes.set(self.unsent_bytes.get() + bytes);
         Held { outgoing: self, bytes }
