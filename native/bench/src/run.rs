@@ -122,12 +122,13 @@ fn run_thread(
 
 /// Exposes memory of this thread to the servers, if objects are transferred by RDMA.
 fn offers(runtime: &Runtime, options: &BenchOptions) -> Result<Option<Rc<Offers>>, String> {
-    let way = match options.rdma {
+    let (wire, address) = match options.rdma {
         None => return Ok(None),
         Some(Rdma::Memory) => (Wire::Shm, None),
         Some(Rdma::Address(address)) => (Wire::Rxm, Some(address)),
     };
-    let offers = Library::load(Vec::new()).and_then(|library| Offers::new(runtime, &Arc::new(library), way, Access::ReadAndWrite));
+    let offers =
+        Library::load(Vec::new()).and_then(|library| Offers::new(runtime, &Arc::new(library), wire, address, Access::ReadAndWrite));
     offers
         .map(|offers| Some(Rc::new(offers)))
         .map_err(|error| format!("RDMA is unavailable: {error}"))

@@ -10,7 +10,7 @@ pub(crate) const REMOTE_READ: u64 = 1 << 12;
 pub(crate) const REMOTE_WRITE: u64 = 1 << 13;
 pub(crate) const TRANSMIT: u64 = 1 << 11;
 pub(crate) const RECEIVE: u64 = 1 << 10;
-/// A write is complete when its bytes are in the other side's memory, not when they were sent.
+/// A write completes when its bytes are in remote memory, not when they were sent.
 pub(crate) const DELIVERY_COMPLETE: u64 = 1 << 28;
 
 /// Forms of addresses: `sockaddr_in` and `sockaddr_in6`.
@@ -33,7 +33,7 @@ pub(crate) const CONTROL_ENABLE: c_int = 6;
 pub(crate) const TRY_AGAIN: isize = -(libc::EAGAIN as isize);
 pub(crate) const ERROR_AVAILABLE: isize = -259;
 
-/// What every object begins with.
+/// The common header of all objects.
 #[repr(C)]
 pub(crate) struct Object {
     class: usize,
@@ -187,7 +187,7 @@ pub(crate) struct CompletionQueueOperations {
     pub(crate) read_error: unsafe extern "C" fn(*mut CompletionQueue, *mut CompletionError, u64) -> isize,
 }
 
-/// A failed operation. Later releases write more fields, for which there is room.
+/// A failed operation, with padding for the fields that later releases add.
 #[repr(C)]
 pub(crate) struct CompletionError {
     pub(crate) context: *mut c_void,

@@ -33,7 +33,7 @@ impl Endpoint {
         Endpoint::open_alternative(library, wire, purpose, &[])
     }
 
-    /// As `open`, if possible over none of the devices named last.
+    /// Like `open`, but avoids the `shunned` devices if possible.
     pub(crate) fn open_alternative(
         library: &Arc<Library>,
         wire: Wire,
@@ -187,7 +187,7 @@ impl Endpoint {
         Ok(name)
     }
 
-    /// Lets others at memory. `number`: one that no other region of this endpoint has.
+    /// Registers memory for remote access. `number` must be unique among this endpoint's regions.
     ///
     /// # Safety
     /// The memory must stay valid and otherwise unused until [`Endpoint::withdraw`] closes the region.
@@ -294,7 +294,7 @@ impl Endpoint {
         }
     }
 
-    /// The error behind a negative result.
+    /// Converts a negative result into an error.
     pub(crate) fn error(&self, action: &str, code: isize) -> FabricError {
         self.library.error(action, code)
     }

@@ -42,7 +42,7 @@ struct Host {
 /// The wire protocol and address of a remote endpoint.
 type Route = (Wire, Option<IpAddr>);
 
-/// A device that failed on the way to a host.
+/// A device that failed to reach a host.
 struct Failure {
     route: Route,
     device: String,

@@ -14,7 +14,7 @@ const NAMES: [&CStr; 2] = [c"libfabric.so.1", c"libfabric.so"];
 /// The interface that this crate was written for: 1.17. Older libraries get their own version, as they refuse a newer one.
 const VERSION: u32 = (1 << 16) | 17;
 
-/// Why something did not work, in words for the log.
+/// An RDMA error, with its message for the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FabricError(pub String);
 
@@ -75,7 +75,7 @@ pub struct Library {
     version: u32,
     /// Devices or interfaces that may be used; none: any.
     allowed: Vec<String>,
-    /// What was found when it was loaded.
+    /// The devices discovered at load time.
     found: Vec<Device>,
     /// Whether only RDMA NICs and shared memory may be used.
     only_nics: bool,
@@ -149,7 +149,7 @@ impl Library {
         devices
     }
 
-    /// What was found when it was loaded: each device by each provider that can use it.
+    /// The devices discovered at load time, once for each provider that supports them.
     pub fn found(&self) -> &[Device] {
         &self.found
     }
@@ -197,7 +197,7 @@ impl Library {
         all.filter(move |provider| !self.only_nics || *provider == NICS || wire == Wire::Shm)
     }
 
-    /// The error behind a negative result. `action`: what was tried.
+    /// Converts a negative result of `action` into an error.
     pub(crate) fn error(&self, action: &str, code: isize) -> FabricError {
         // SAFETY: every number has a text, which is never freed.
         let text = unsafe { CStr::from_ptr((self.error_text)(-code as c_int)) };
@@ -214,14 +214,14 @@ impl Library {
         Ok(info)
     }
 
-    /// A description of its own with the content of another one.
+    /// Duplicates a provider description.
     pub(crate) fn copy(&self, info: &Info) -> Result<*mut Info, FabricError> {
         // SAFETY: the description is valid, and the library only reads it.
         let copy = unsafe { (self.duplicate_info)(info) };
         if copy.is_null() { Err(no_memory()) } else { Ok(copy) }
     }
 
-    /// What fulfils the wishes. `address`: one that must be reachable, or with `abi::SOURCE` among the flags the endpoint's own.
+    /// The providers that match the hints. `address` is the destination, or with `abi::SOURCE` in the flags the endpoint's own.
     ///
     /// # Safety
     /// `wishes` comes from [`Library::new_info`].

@@ -24,7 +24,7 @@ pub trait LocalRegions {
 
 /// Memory that others may write into until this is dropped. Nothing is written after that, however late it arrives.
 pub trait LocalRegion {
-    /// What others have to know.
+    /// The descriptor to send to a peer.
     fn remote(&self) -> &RemoteRegion;
     /// The first `length` bytes. Call this only when no remote write can still arrive.
     fn bytes(&self, length: usize) -> Bytes;

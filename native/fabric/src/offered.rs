@@ -49,12 +49,12 @@ impl Offers {
         })
     }
 
-    /// What others reach it by.
+    /// The device through which peers reach it.
     pub fn device(&self) -> &Device {
         &self.device
     }
 
-    /// Offers the first `length` bytes of a buffer's room, until the result is dropped.
+    /// Registers the first `length` bytes of a buffer's capacity, until the result is dropped.
     pub fn offer(&self, mut memory: AlignedBuffer, length: usize) -> Result<OfferedRegion, FabricError> {
         memory.set_len(length);
         let room = memory.as_mut_slice();

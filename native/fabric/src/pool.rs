@@ -29,7 +29,7 @@ pub struct RegionPool {
     limit_bytes: usize,
     /// The total size of all regions, including those in use.
     bytes: Cell<usize>,
-    /// By size. The bytes of some may still be read.
+    /// The idle regions by size. Some may still have readers.
     idle: RefCell<BTreeMap<usize, VecDeque<Box<dyn LocalRegion>>>>,
     /// The quarantined regions, which a peer may still write into.
     abandoned: RefCell<VecDeque<Abandoned>>,
@@ -114,7 +114,7 @@ pub struct PooledRegion {
 }
 
 impl PooledRegion {
-    /// What others have to know.
+    /// The descriptor to send to a peer.
     pub fn remote(&self) -> &RemoteRegion {
         &self.remote
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::ffi::CString;
 use std::net::{IpAddr, SocketAddr};
 
-/// What an endpoint is for.
+/// The purpose of an endpoint.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
     /// Reads and writes regions at this address, which is `None` for shared memory.
@@ -113,7 +113,7 @@ impl Search<'_> {
         // them here.
         let first = unsafe {
             (*wishes).capabilities = abi::RMA | capabilities;
-            // FI_CONTEXT and FI_CONTEXT2: the library may use 64 bytes behind each context.
+            // FI_CONTEXT and FI_CONTEXT2: the library may use 64 bytes at each context pointer.
             (*wishes).mode = (1 << 59) | (1 << 52);
             (*(*wishes).endpoint).kind = abi::ENDPOINT_DATAGRAM_RELIABLE;
             (*(*wishes).domain).memory_mode = abi::MR_VIRTUAL_ADDRESS | abi::MR_ALLOCATED | abi::MR_PROVIDER_KEY;

@@ -12,11 +12,11 @@ use openlake_io::Runtime;
 /// The address of a port: an IPv6 address, or an IPv4 address written as one.
 pub type Gid = [u8; 16];
 
-/// What one side has to know of the other to connect.
+/// The address by which the peer connects to a queue pair.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PairAddress {
     pub gid: Gid,
-    /// By which InfiniBand finds the port.
+    /// The InfiniBand local identifier of the port.
     pub lid: u16,
     /// The port number on the NIC.
     pub port: u8,
@@ -26,7 +26,7 @@ pub struct PairAddress {
     pub first_packet: u32,
 }
 
-/// Registered memory, as the other side names it.
+/// The remote address and key of registered memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PairMemory {
     pub address: u64,
@@ -40,7 +40,7 @@ pub enum Direction {
     FromPeer,
 }
 
-/// What a queue pair is to be.
+/// The parameters of a new queue pair.
 #[derive(Clone, Debug)]
 pub struct PairRequest {
     /// Whose transfer it is for. No user gets all of the memory.
@@ -48,7 +48,7 @@ pub struct PairRequest {
     /// The port that it will be connected to. `None` means the NIC's own port.
     pub peer: Option<Gid>,
     pub direction: Direction,
-    /// How much will be written.
+    /// The size of the transfer.
     pub bytes: u64,
     /// See [`PairAddress::first_packet`].
     pub first_packet: u32,
@@ -59,7 +59,7 @@ pub struct PairRequest {
 pub enum NoQueuePair {
     /// This machine has none, or none that leads to the peer.
     Unsupported(String),
-    /// It would need more memory than the queue pairs of one user may have, which is this many bytes.
+    /// It would exceed the memory limit per user, which is this many bytes.
     TooLarge(u64),
     /// All that there may be are in use.
     Busy,
@@ -79,7 +79,7 @@ pub trait QueuePairs {
 
 /// A queue pair that waits for its peer. Any core may connect it.
 pub trait QueuePair: Send {
-    /// What the peer has to know.
+    /// The address to send to the peer.
     fn address(&self) -> PairAddress;
     /// The memory that the peer may write.
     fn memory(&self) -> PairMemory;
@@ -87,10 +87,10 @@ pub trait QueuePair: Send {
     fn connect(self: Box<Self>, runtime: &Runtime, peer: PairAddress) -> Connecting;
 }
 
-/// What the peer wrote.
+/// A completed write from the peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arrival {
-    /// The number that came with the bytes.
+    /// The immediate data of the write.
     pub mark: u32,
     pub bytes: u64,
 }
@@ -102,7 +102,7 @@ pub trait Connection {
     fn write(&mut self, to: PairMemory, bytes: Bytes, mark: Option<u32>) -> LocalBoxFuture<'_, Result<(), FabricError>>;
     /// Waits until the peer has written.
     fn arrival(&mut self) -> LocalBoxFuture<'_, Result<Arrival, FabricError>>;
-    /// Closes it: nothing is written by either side any more. Returns its memory.
+    /// Closes it, which ends all writes in both directions, and returns its memory.
     fn close(self: Box<Self>) -> LocalBoxFuture<'static, Result<Bytes, FabricError>>;
 }
 

@@ -23,7 +23,7 @@ pub struct RemoteRegion {
 }
 
 impl RemoteRegion {
-    /// What a client sends as `x-amz-rdma-token`.
+    /// The value of `x-amz-rdma-token` for this region.
     pub fn token(&self) -> String {
         let name: String = self.endpoint.iter().map(|byte| format!("{byte:02x}")).collect();
         format!(

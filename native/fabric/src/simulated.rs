@@ -14,11 +14,11 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// What a transfer takes at least, and beyond that at random.
+/// The minimum latency of a transfer, and the range of its random part.
 const USUAL: Duration = Duration::from_micros(20);
-/// And a late one at most.
+/// The maximum latency of a late transfer.
 const LATEST: Duration = Duration::from_secs(2);
-/// When a lost one counts as failed.
+/// The time after which a lost transfer fails.
 const SILENCE: Duration = Duration::from_secs(13);
 
 /// Fault rates, per thousand transfers.
@@ -28,11 +28,11 @@ pub struct SimTransferFaults {
     pub lost: u64,
     /// Transfers that take up to two seconds, and continue after they are canceled.
     pub late: u64,
-    /// They fail at once.
+    /// Transfers that fail immediately.
     pub refused: u64,
 }
 
-/// What happened so far.
+/// Cumulative transfer counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SimTransferCounts {
     pub transfers: u64,
@@ -69,7 +69,7 @@ impl SimMemory {
             cluster: self.0.clone(),
         })
     }
-    /// How transfers fare from now on.
+    /// Sets the fault rates for subsequent transfers.
     pub fn set_faults(&self, faults: SimTransferFaults) {
         self.0.faults.set(faults);
     }

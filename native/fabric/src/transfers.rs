@@ -20,10 +20,10 @@ const SILENCE: Duration = Duration::from_secs(10);
 /// Writes sent before an endpoint was closed may arrive for this long, so the failure is reported only afterward.
 const STRAGGLERS: Duration = Duration::from_secs(3);
 
-/// Between two looks at a queue that has no descriptor, or at one whose connection is being made.
+/// The polling interval for a queue that has no descriptor, or whose connection is being established.
 const PAUSE: Duration = Duration::from_micros(50);
 
-/// What a transfer reads from or writes to.
+/// The local memory of a transfer.
 pub(crate) enum Memory {
     Source(Bytes),
     Target(AlignedBuffer),
@@ -56,7 +56,7 @@ pub(crate) struct Transfers {
     slots: RefCell<Vec<Option<Box<Slot>>>>,
     in_flight: Cell<usize>,
     progressing: Cell<bool>,
-    /// Whether one ended because nothing arrived on the other side.
+    /// Whether a transfer timed out.
     silent: Cell<bool>,
 }
 
@@ -101,7 +101,7 @@ impl Transfers {
         self.endpoint.borrow().is_some()
     }
 
-    /// Whether the way to the other side may be broken, and not only the other side.
+    /// Whether a transfer timed out, which may indicate a broken path instead of a failed peer.
     pub(crate) fn was_silent(&self) -> bool {
         self.silent.get()
     }
@@ -162,7 +162,7 @@ impl Transfers {
         index
     }
 
-    /// Hands a transfer to the library, as soon as there is a connection and room for it.
+    /// Submits a transfer, retrying until the connection is up and the queue has room.
     async fn begin(&self, index: usize, at: RemoteSpan) -> Result<(), FabricError> {
         let asked = self.runtime.now();
         loop {
@@ -201,12 +201,12 @@ impl Transfers {
         }
     }
 
-    /// Takes all completions, and returns how many there were.
+    /// Drains the completion queue, and returns the number of completions.
     fn reap(&self) -> Result<usize, FabricError> {
         let mut count = 0;
         while let Some(Completion { context, outcome }) = self.with_endpoint(Endpoint::next_completion)? {
             if context.is_null() {
-                // Of a connection, not of a transfer.
+                // The error belongs to a connection, not to a transfer.
                 continue;
             }
             count += 1;
@@ -280,7 +280,7 @@ fn closed() -> FabricError {
     FabricError("the endpoint was closed after an error".to_owned())
 }
 
-/// The place of a transfer whose future is alive.
+/// The slot of a transfer whose future is alive.
 struct Running<'t> {
     transfers: &'t Transfers,
     index: usize,

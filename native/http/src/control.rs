@@ -23,7 +23,7 @@ pub struct ControlRequest {
     pub body: Bytes,
     /// Empty if the request was not signed.
     pub access_key: String,
-    /// Who that is, in the words of `openlake_policy`: `root`, `user alice`, `anonymous`.
+    /// The caller as `openlake_policy` names it: `root`, `user alice`, `anonymous`.
     pub principal: String,
     /// Set for temporary credentials: the role session name, or empty if no role was assumed.
     pub session: Option<String>,
@@ -55,7 +55,7 @@ pub(crate) fn error_code_in(body: &[u8]) -> &str {
 pub enum NoReply {
     /// The control plane hangs or has too many requests, and was not asked.
     Busy,
-    /// It was asked, and hangs. It may still do what it was asked.
+    /// The control plane received the request and hangs. It may still run it.
     Silent,
 }
 
@@ -65,21 +65,21 @@ pub struct KeyUse {
     /// An access key of a user, or the id of a role.
     pub who: String,
     pub at_seconds: u64,
-    /// What the signature was made for.
+    /// The service in the signature's credential scope.
     pub service: String,
     pub region: String,
 }
 
-/// The way to the control plane.
+/// The interface to the control plane.
 pub trait Control {
-    /// Asks for a reply.
+    /// Forwards a request and awaits the reply.
     fn ask(&self, request: ControlRequest) -> LocalBoxFuture<'_, Result<ControlReply, NoReply>>;
     /// Reports a slow request, for the log.
     fn note_slow(&self, request: SlowRequest);
     /// Reports that a key or a role was used.
     fn note_use(&self, key: KeyUse);
-    /// Takes a line of the access log.
+    /// Writes a line to the access log.
     fn log_access(&self, line: &str);
-    /// Takes a line of the node's own log.
+    /// Writes a line to the node's log.
     fn log(&self, line: String);
 }

@@ -140,7 +140,7 @@ pub(crate) struct Failure {
     pub message: String,
     /// Further headers of the reply, e.g. `content-range`.
     pub headers: Vec<(&'static str, String)>,
-    /// What S3 adds to the document for this code, by name.
+    /// Additional elements of the error document, by name.
     pub elements: Vec<(&'static str, String)>,
     /// The connection must be closed, because the start of the next request is unknown.
     pub close: bool,
@@ -185,17 +185,17 @@ impl Failure {
         let detail = std::mem::take(&mut self.message);
         self.with_element("Detail", detail)
     }
-    /// The same, and the connection ends after the reply.
+    /// Closes the connection after the reply.
     pub(crate) fn closing(mut self) -> Failure {
         self.close = true;
         self
     }
-    /// The same with one more header.
+    /// Adds a response header.
     pub(crate) fn with_header(mut self, name: &'static str, value: String) -> Failure {
         self.headers.push((name, value));
         self
     }
-    /// The same with one more element in the document, unless it has one of this name.
+    /// Adds an element to the error document, unless it has one of this name.
     pub(crate) fn with_element(mut self, name: &'static str, value: String) -> Failure {
         if self.elements.iter().all(|(known, _)| *known != name) {
             self.elements.push((name, value));

@@ -30,7 +30,7 @@ pub trait ObjectReader {
     fn rest(&mut self, _unsent: u64) -> bool {
         false
     }
-    /// Has an object decrypted that only a customer's key opens. False: it is another key.
+    /// Supplies the customer-provided key for decryption. Returns false if it is the wrong key.
     fn unlock(&mut self, _key: &CustomerKey) -> bool {
         true
     }
@@ -78,7 +78,7 @@ pub trait Objects: Clone + 'static {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
-    /// The same for a body that is stored again at once; it brings the memory for that.
+    /// Like `get`, for the source of a copy. It also reserves the memory for the write.
     fn get_to_copy(
         &self,
         bucket: BucketView,
@@ -101,7 +101,8 @@ pub trait Objects: Clone + 'static {
         version: Option<VersionId>,
         part: (u16, bool),
     ) -> impl Future<Output = Result<(ObjectInfo, Option<(u64, u64)>), StoreError>>;
-    /// What locks a new version, by what its request asks for and the bucket of this name has for all. A store without locks refuses to.
+    /// The Object Lock settings of a new version, from its request or its bucket's default. A store without Object Lock rejects a requested
+    /// lock.
     fn lock_of_new(
         &self,
         _name: &str,
@@ -110,8 +111,8 @@ pub trait Objects: Clone + 'static {
     ) -> impl Future<Output = Result<Vec<(String, String)>, StoreError>> {
         async move { asked.where_there_is_none() }
     }
-    /// How a new object is encrypted, by what its request asks for and the bucket of this name has for all. `None`: not at all. A store without
-    /// encryption refuses to drop what was asked for.
+    /// The encryption of a new object, from its request or its bucket's default; `None` for none. A store without encryption rejects a
+    /// request for it.
     fn encryption_of_new(
         &self,
         _bucket: (&str, BucketView),
@@ -149,7 +150,7 @@ pub trait Objects: Clone + 'static {
     fn was_written_in(&self, _bucket: BucketView, _key: &Bytes, _call: CallMark) -> impl Future<Output = bool> {
         async { false }
     }
-    /// What an upload was created with. A store without users, encryption and lifecycle rules may return nothing.
+    /// The attributes that an upload was created with. A store without users, encryption and lifecycle rules may return none.
     fn head_upload(&self, _bucket: BucketView, _key: &Bytes, _upload: [u8; 16]) -> impl Future<Output = Result<UploadInfo, StoreError>> {
         async { Ok(UploadInfo::default()) }
     }

@@ -57,9 +57,9 @@ pub(crate) struct Request<'r> {
     /// Whether that key belongs to temporary credentials.
     pub is_temporary: bool,
     pub signature: Option<Signature>,
-    /// The body, if it came before the request and by another way.
+    /// The body, if it was read before authentication.
     pub received: Option<Bytes>,
-    /// What will run. It determines the permissions and condition keys of the request.
+    /// The operation to run. It determines the permissions and condition keys of the request.
     pub operation: Operation,
     /// Set once the request is authorized, unless no policy can apply to it.
     pub authorization: OnceCell<Authorization>,

@@ -26,10 +26,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a drain looks whether connections are left.
+/// How often a drain checks for remaining connections.
 const DRAIN_PERIOD: Duration = Duration::from_millis(10);
 
-/// Where and with what to serve.
+/// The address and settings of a server.
 #[derive(Clone)]
 pub struct ServerOptions {
     pub listen: SocketAddr,
@@ -146,11 +146,11 @@ impl Server {
     pub fn set_tables(&self, tables: Arc<Tables>) {
         self.port.set_tables(tables);
     }
-    /// What reaches memory that clients registered. Without this, nothing does.
+    /// Enables RDMA to the memory regions of clients.
     pub fn set_regions(&self, regions: Rc<dyn Regions>) {
         self.port.set_regions(regions);
     }
-    /// What makes queue pairs for clients that connect theirs. `sessions`: the same for all cores. Without this, there are none.
+    /// Enables transfers over queue pairs. `sessions` is shared by all cores.
     pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         self.port.set_queue_pairs(pairs, sessions);
     }

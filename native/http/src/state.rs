@@ -34,7 +34,7 @@ pub(crate) struct ServerState<O> {
     pub control: Rc<dyn Control>,
     pub counters: Counters,
     pub timers: Timers,
-    /// The timers of connections without a place, oldest first.
+    /// The timers of connections beyond the limit, oldest first.
     pub excess: Timers,
     /// Computes the ETags of large bodies side by side.
     pub digest_lanes: DigestLanes,
@@ -45,7 +45,7 @@ pub(crate) struct ServerState<O> {
     pub regions: RefCell<Rc<dyn Regions>>,
     /// Makes queue pairs for clients that connect theirs, and what these are for.
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
-    /// What buckets allow to whom.
+    /// The cache of bucket policies.
     pub policies: KnownPolicies,
     pub lifecycle_rules: KnownLifecycleRules,
     /// Users and roles, by their access keys.
@@ -102,7 +102,7 @@ impl<O> ServerState<O> {
     pub(crate) fn is_in_use(&self) -> bool {
         self.drain.listeners.get() > 0 || self.counters.connections.get() > 0
     }
-    /// Gives a connection a place among those that may be open, if one is free or an idle one can make room.
+    /// Admits a connection within the limit, evicting an idle one if necessary.
     pub(crate) fn give_place(&self, timer: &Timer) -> bool {
         let limit = u64::from(self.settings.borrow().tables.limits.connections);
         self.timers.give_place(timer, limit, self.runtime.now())

@@ -20,7 +20,7 @@ const ROOM: Room = Room {
 /// Sessions that clients can take up again on a new connection, which saves a signature.
 const CACHED_SESSIONS: usize = 1024;
 
-/// What TLS with clients is made of. Texts are PEM.
+/// The TLS settings for S3 clients. Certificates and key are PEM.
 #[derive(Clone, Debug)]
 pub struct TlsOptions {
     /// Requests without TLS are refused, but for probes.
@@ -38,7 +38,7 @@ pub struct ClientTls {
 
 struct Inner {
     required: bool,
-    /// Of the options.
+    /// A fingerprint of the options.
     id: [u8; 32],
     config: Arc<ServerConfig>,
     wall: Arc<Wall>,

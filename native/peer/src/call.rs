@@ -3,7 +3,7 @@
 use openlake_drive::Ballot;
 use openlake_fabric::RemoteRegion;
 
-/// Why no answer came.
+/// Why a call got no response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallError {
     /// There is no link to the node. Holds the reason.
@@ -52,7 +52,7 @@ pub struct PeerStatus {
     pub connected: bool,
     /// The connection runs over TLS.
     pub encrypted: bool,
-    /// Why not, or the last refusal.
+    /// The reason for the disconnection, or the last rejection.
     pub reason: String,
     pub round_trip_us: u64,
     /// Frames queued for the peer by this core's link, and in how many sends they left.
@@ -61,15 +61,15 @@ pub struct PeerStatus {
     pub rdma: RdmaCounts,
 }
 
-/// What went by RDMA over a link so far.
+/// Cumulative RDMA counters of a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RdmaCounts {
-    /// In answers to this node.
+    /// Bytes in responses to this node.
     pub received_bytes: u64,
-    /// In its requests.
+    /// Bytes in this node's requests.
     pub sent_bytes: u64,
     /// Put into the memory of clients for this node.
     pub delivered_bytes: u64,
-    /// How often bulk had to go over the link after all.
+    /// The number of fallbacks to the link.
     pub failures: u64,
 }

@@ -43,7 +43,7 @@ pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest reason shown of those that a peer sends, in characters.
 const MAX_REASON_CHARS: usize = 400;
 
-/// Who the other side has proven to be, and how.
+/// An authenticated peer, and the parameters of its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
     pub node: u32,
@@ -59,10 +59,10 @@ pub struct Peer {
 /// A handshake that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The id that the other side claimed, if it came that far.
+    /// The id that the peer claimed, if the handshake got that far.
     pub node: Option<u32>,
     pub reason: String,
-    /// It is the other side that refused.
+    /// Whether the peer sent the rejection.
     pub is_theirs: bool,
 }
 
@@ -77,7 +77,7 @@ impl Refusal {
     }
 }
 
-/// Why a message of the handshake did not come.
+/// Why a handshake message was not received.
 enum NoMessage {
     /// The peer closed the connection between two messages. Before the first message this is a port probe.
     Closed,
@@ -130,7 +130,7 @@ pub async fn initiate(
         .map_err(|error| refusal(wanted, error))?;
     let welcome: Welcome = expect(incoming, FrameKind::Welcome).await.map_err(|error| error.from(wanted))?;
     if let Err(reason) = validate::welcome(me, &hello, &welcome, secret, binding) {
-        // Best effort: it lets the other side's operator see the reason too.
+        // Best effort: it lets the peer log the reason too.
         let _ = send(stream, FrameKind::Refused, &Refused { reason: reason.clone() }).await;
         return Err(refusal(wanted, reason));
     }

@@ -40,7 +40,7 @@ pub struct Home {
     /// Bytes of bulk that this core takes in for all peers together.
     pub budget_bytes: u64,
     pub port: Port,
-    /// The way to the memory of clients, if there is any.
+    /// Access to the memory of clients, if RDMA is available.
     pub regions: Option<Rc<dyn Regions>>,
     /// `None` disables RDMA between nodes.
     pub remote_memory: Option<RemoteMemory>,
@@ -152,7 +152,7 @@ impl Home {
         (self.cluster, self.node, slot)
     }
 
-    /// Adds a drive, or puts it in the place of the slot's earlier one.
+    /// Adds a drive, or replaces the slot's previous one.
     pub fn put_drive(&self, drive: LocalDrive) {
         self.remove_drive(drive.slot);
         if let Some(server) = &drive.drive {
@@ -161,7 +161,7 @@ impl Home {
         self.drives.borrow_mut().insert(drive.slot, drive);
     }
 
-    /// Takes a slot's drive out: requests for it get `Wrong` from now on.
+    /// Removes a slot's drive. Further requests for the slot get `Wrong`.
     pub fn remove_drive(&self, slot: SlotId) {
         let removed = self.drives.borrow_mut().remove(&slot);
         if let Some(server) = removed.and_then(|drive| drive.drive) {
@@ -205,7 +205,7 @@ impl Home {
 
     /// Records and logs a rejection. A repeated reason is logged once.
     pub fn refused(&self, node: Option<u32>, reason: String) {
-        // A probe that only looks whether the port is open.
+        // A port probe.
         if reason.is_empty() {
             return;
         }

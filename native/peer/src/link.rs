@@ -36,12 +36,12 @@ const MAX_IN_FLIGHT_BYTES: usize = 64 << 20;
 /// A new link's first attempt is waited for, at most this long: a coordinator that just started is not to fail its first requests.
 const FIRST_ATTEMPT: Duration = Duration::from_millis(500);
 
-/// What a request is like.
+/// The properties of a request that affect its transport.
 #[derive(Clone, Copy, Default)]
 pub struct Asking {
     /// Bytes of objects that it brings.
     pub bulk_bytes: usize,
-    /// And its answer, at most.
+    /// The maximum object bytes in its response.
     pub answer_bytes: usize,
     /// Its round trip is one of a read, and teaches how fast the peer is.
     pub timed: bool,
@@ -59,12 +59,12 @@ struct Line {
     /// The memory regions that are exposed for responses.
     exposed: Rc<ExposedRegions>,
     stream: Stream,
-    /// When bytes last came.
+    /// The time of the last received bytes.
     heard: Rc<Cell<u64>>,
     pinged: Cell<Option<Instant>>,
     /// Its other end closed it, or is gone.
     ended_by_peer: Cell<bool>,
-    /// Why this side gave the connection up.
+    /// Why this node closed the connection.
     close_reason: RefCell<Option<String>>,
 }
 
@@ -79,7 +79,7 @@ pub struct LinkState {
     pub rdma: RdmaCounts,
 }
 
-/// The way to one peer.
+/// The link to one peer.
 pub struct Link {
     home: Rc<Home>,
     node: u32,
@@ -101,7 +101,7 @@ pub struct Link {
     answers_by_region: CircuitBreaker,
     deliveries: CircuitBreaker,
     requests_by_region: CircuitBreaker,
-    /// Of the protocol, as the last connection spoke it; 0 before the first.
+    /// The protocol version of the last connection, or 0 before the first.
     version: Cell<u8>,
     /// Frames and sends of earlier connections.
     counted: Cell<(u64, u64)>,
@@ -193,13 +193,12 @@ impl Link {
         self.version.get()
     }
 
-    /// When an answer of this peer is late.
+    /// The hedge delay for this peer.
     pub fn hedge_after(&self) -> Duration {
         self.estimate.get().hedge_after()
     }
 
-    /// Asks a slot once; requests with bulk wait behind those of the same slot. `timed`: the round trip is one of a read, and teaches how
-    /// fast the peer is.
+    /// Calls a slot once. Requests with bulk queue per slot. With `timed` the round trip is a sample of the peer's read latency.
     pub async fn ask_slot(
         &self,
         slot: SlotId,
@@ -221,7 +220,7 @@ impl Link {
         self.ask(FrameKind::Request, message, asking, deadline.saturating_sub(waited)).await
     }
 
-    /// Asks once.
+    /// Sends a request once and awaits its response.
     pub async fn ask(&self, kind: FrameKind, message: &impl Wire, asking: Asking, deadline: Duration) -> Result<AnyAnswer, CallError> {
         let runtime = &self.home.runtime;
         let end = Instant(
@@ -251,7 +250,7 @@ impl Link {
         outcome
     }
 
-    /// How a request ends that was just queued.
+    /// Awaits the outcome of a request that was just queued.
     async fn outcome(&self, line: &Line, id: u64, bytes: usize, timed: bool, end: Instant) -> Result<AnyAnswer, CallError> {
         let runtime = &self.home.runtime;
         let (_ticket, receiver) = line.pending.enter(id, bytes, runtime.now(), timed);
@@ -262,7 +261,7 @@ impl Link {
         }
     }
 
-    /// Queues a message that gets no answer; false when there is no way for it now.
+    /// Queues a message that has no response. Returns false if the link is down or congested.
     pub fn notice(&self, message: &impl Wire) -> bool {
         let line = self.line.borrow();
         let open = line

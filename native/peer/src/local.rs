@@ -16,7 +16,7 @@ use std::task::Poll;
 /// A pending response.
 pub type Answering = Pin<Box<dyn Future<Output = Answer>>>;
 
-/// What answers for a slot on the core that owns it: a drive.
+/// Serves a slot on the core that owns its drive.
 pub trait SlotServer {
     /// Handles one request. The work continues even if the caller stops waiting.
     fn handle(&self, request: Request) -> Answering;
@@ -65,7 +65,7 @@ thread_local! {
     static REGISTER: RefCell<HashMap<Address, Weak<dyn SlotServer>>> = RefCell::new(HashMap::new());
 }
 
-/// Makes a drive of this core known to closures from others, in place of an earlier one of the same address.
+/// Registers a drive of this core for calls from other cores, replacing any earlier one at that address.
 pub fn register(address: Address, server: &Rc<dyn SlotServer>) {
     REGISTER.with_borrow_mut(|register| register.insert(address, Rc::downgrade(server)));
 }
@@ -86,7 +86,7 @@ fn find(address: &Address) -> Option<Rc<dyn SlotServer>> {
     REGISTER.with_borrow(|register| register.get(address).and_then(Weak::upgrade))
 }
 
-/// Asks a drive of this node; `done` gets the reply, at once where the drive has it at once. `generation` 0 means any.
+/// Calls a drive of this node. `done` gets the reply, synchronously if it is ready. `generation` 0 matches any.
 pub async fn start(
     runtime: &Runtime,
     drive: &LocalDrive,

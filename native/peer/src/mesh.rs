@@ -22,11 +22,11 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often links are looked at; a fraction of the shortest of their time limits.
+/// The interval of liveness checks: a fraction of the shortest link timeout.
 const WATCH_EVERY: Duration = Duration::from_millis(250);
 /// A check that is this late means that this core stalled, not the peers.
 const STALL: Duration = Duration::from_secs(1);
-/// What a core's mesh is made of. Everything in an `Arc` is shared by the node's cores.
+/// The inputs of a core's mesh. Everything in an `Arc` is shared by the node's cores.
 #[derive(Clone)]
 pub struct MeshOptions {
     pub cluster: [u8; 16],
@@ -36,9 +36,9 @@ pub struct MeshOptions {
     pub versions: Versions,
     /// Bytes of bulk that this core takes in for all peers together.
     pub budget_bytes: u64,
-    /// Where everything arrives that others send to this node.
+    /// Paces all inbound transfers of this node.
     pub port: Arc<SharedPort>,
-    /// The way to the memory of clients, if there is any.
+    /// Access to the memory of clients, if RDMA is available.
     pub regions: Option<Rc<dyn Regions>>,
     /// `None` disables RDMA between nodes.
     pub remote_memory: Option<RemoteMemory>,
@@ -50,11 +50,11 @@ pub struct MeshOptions {
     pub clock: Arc<Clock>,
     pub fences: Arc<Fences>,
     pub drives: Vec<LocalDrive>,
-    /// Where to listen for peers; `None`: this core does not.
+    /// The address to listen on for peers. `None` if this core does not listen.
     pub listen: Option<SocketAddr>,
 }
 
-/// One core's way to every slot and node. A cheap handle.
+/// One core's access to every slot and node. Cheap to clone.
 #[derive(Clone)]
 pub struct Mesh {
     home: Rc<Home>,
@@ -68,7 +68,7 @@ pub struct Mesh {
 /// The drive of the highest generation that answered for a slot.
 struct Newest {
     generation: u32,
-    /// It took another one's place, and does not know all that this one had up to here.
+    /// If it replaced another drive, the ballot up to which it may lack that drive's state.
     forgotten: Option<Ballot>,
 }
 
@@ -215,7 +215,7 @@ impl Mesh {
         self.home.put_drive(drive);
     }
 
-    /// Takes a drive out: requests for its slot are answered `Wrong` from now on.
+    /// Removes a drive. Further requests for its slot get `Wrong`.
     pub fn remove_drive(&self, slot: SlotId) {
         self.home.remove_drive(slot);
     }

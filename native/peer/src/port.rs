@@ -36,7 +36,7 @@ pub struct SharedPort {
     ledger: Mutex<Ledger>,
 }
 
-/// What happened at a port.
+/// The state and counters of a port.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PortStatus {
     pub window_bytes: u64,
@@ -50,7 +50,7 @@ pub struct PortStatus {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct GrantCounts {
     pub bytes: u64,
-    /// How many had to wait, and how long in all.
+    /// The number of grants that waited, and their total wait.
     pub waited: u64,
     pub waited_ns: u64,
 }
@@ -61,14 +61,14 @@ struct Ledger {
     /// The grants that count against the receive window, in the order of issue.
     out: BTreeMap<u64, Out>,
     out_bytes: u64,
-    /// Whose bytes came late last, and when.
+    /// The last node whose bytes were late, and when.
     late: Option<(u32, Instant)>,
     last: u64,
     now: Instant,
     counts: [GrantCounts; Urgency::ALL.len()],
 }
 
-/// Who sends, and what for.
+/// The sender and priority of a transfer.
 #[derive(Clone, Copy)]
 struct Source {
     node: u32,
@@ -97,7 +97,7 @@ struct Claim {
     since: Instant,
     source: Source,
     bytes: u64,
-    /// When the bytes were here.
+    /// The arrival time of the bytes.
     arrived: Option<Instant>,
 }
 
@@ -263,7 +263,7 @@ impl Grant {
 }
 
 impl Port {
-    /// The core's way to the port.
+    /// Creates one core's handle to the port.
     pub fn new(runtime: &Runtime, shared: Arc<SharedPort>) -> Port {
         Port {
             runtime: runtime.clone(),

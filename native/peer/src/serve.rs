@@ -31,7 +31,7 @@ use std::time::Duration;
 
 /// The maximum bytes of a session's requests in flight. It exceeds a link's own limit, so only a peer that ignores that limit is throttled.
 const MAX_RUNNING_BYTES: usize = 96 << 20;
-/// And in number.
+/// The maximum number of a session's requests in flight.
 const MAX_RUNNING: usize = 16_384;
 /// The maximum time for which a request counts against the limits. Only a hung drive takes longer.
 const COUNTED_FOR: Duration = Duration::from_secs(4);

@@ -24,15 +24,15 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// Names this protocol in the TLS handshake, so that a certificate is never used here by way of another service that takes it.
+/// The ALPN protocol name, which prevents cross-protocol use of a certificate through another service.
 const PROTOCOL: &[u8] = b"openlake-peer/1";
 /// The placeholder for a node's id in a name.
 const ID: &str = "{id}";
 
-/// What TLS between peers is made of. Texts are PEM.
+/// The mTLS settings between nodes. Certificates and key are PEM.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsOptions {
-    /// Without it links to nodes that have no TLS (yet, or any more) are made and taken without.
+    /// If false, plaintext links are allowed with nodes that have no TLS, as during a migration.
     pub required: bool,
     /// The node's certificate, followed by any intermediate certificates.
     pub certificate: String,

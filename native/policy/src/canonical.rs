@@ -57,7 +57,7 @@ impl ValueKind {
     }
 }
 
-/// The name of a key in the key management service, which knows neither regions nor accounts nor aliases (`node/kms/key-service.ts`).
+/// The name of a key in the KMS, which has no regions, accounts or aliases (`node/kms/key-service.ts`).
 pub fn kms_key_name(id: &str) -> &str {
     let in_arn = id.split_once(":key/").or_else(|| id.split_once(":alias/"));
     let name = in_arn.map_or(id, |(_, name)| name);

@@ -38,7 +38,7 @@ pub struct Record<'t> {
     pub encoded_statements: &'t str,
 }
 
-/// Why a text is not a record.
+/// A record decoding error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodeError {
     line_number: usize,

@@ -58,7 +58,7 @@ impl Order {
     }
 }
 
-/// By the name of the operator: how it compares, and whether it holds where nothing is alike.
+/// Each operator's name, its comparison, and whether it is negated.
 const OPERATORS: [(&str, Comparison, bool); 26] = [
     ("StringEquals", Comparison::Text, false),
     ("StringNotEquals", Comparison::Text, true),
@@ -197,7 +197,7 @@ impl Condition {
             Scope::All => found.iter().all(holds_for),
             Scope::Any if found.is_empty() => self.if_exists,
             Scope::Any => found.iter().any(holds_for),
-            // What is not there is not alike.
+            // A missing key matches no value.
             Scope::Single if found.is_empty() => self.if_exists || self.is_negated,
             Scope::Single => found.iter().any(is_like_one) != self.is_negated,
         }
@@ -228,7 +228,7 @@ impl Condition {
     }
 }
 
-/// The parts between the first five colons and behind them. In a pattern, variables have colons of their own.
+/// Splits an ARN at its first five colons, ignoring colons inside policy variables.
 fn arn_parts(text: &str) -> Vec<&str> {
     let (mut parts, mut start, mut in_variable) = (Vec::new(), 0, false);
     for (place, character) in text.char_indices() {

@@ -48,7 +48,7 @@ impl ResourcePolicies {
 /// All policies that apply to a request.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Policies<'p> {
-    /// Those of the user and their groups, or of the role.
+    /// The policies of the user and their groups, or of the role.
     pub identity: Option<&'p Policy>,
     /// Limits what temporary credentials may do.
     pub session: Option<&'p Policy>,

@@ -46,7 +46,7 @@ impl Pattern {
     pub fn parse(text: &str) -> Pattern {
         Pattern::read(text, true)
     }
-    /// Where `*` and `?` mean themselves; variables count.
+    /// Parses a pattern in which `*` and `?` are literal. Variables are still substituted.
     pub fn parse_plain(text: &str) -> Pattern {
         Pattern::read(text, false)
     }
@@ -76,7 +76,7 @@ impl Pattern {
         }
     }
 
-    /// What all matching texts have in common.
+    /// The filter that all matching texts pass.
     pub fn filter(&self) -> PrefixFilter {
         PrefixFilter::of_prefix(&self.beginning)
     }
@@ -94,7 +94,7 @@ impl Pattern {
                 .is_some_and(|rest| compile(rest).matches(text)),
         }
     }
-    /// The same without regard to the case of letters, for a pattern without wildcards.
+    /// Matches case-insensitively. The pattern must have no wildcards.
     pub fn matches_ignoring_case(&self, text: &str, context: &dyn ConditionContext) -> bool {
         self.with_values(context, text.len()).is_some_and(|rest| {
             let wanted = self.beginning.chars().chain(rest.iter().filter_map(Piece::character));

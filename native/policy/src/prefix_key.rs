@@ -8,7 +8,7 @@ const BYTES: usize = 16;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PrefixKey(u128);
 
-/// What these bytes are in every text that some patterns describe. Others may have them too.
+/// The prefix bits that all texts matching a set of patterns share. False positives are possible.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PrefixFilter {
     /// The bits that are always the same.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Who makes a request.
+/// The caller of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Principal<'q> {
     /// The request has no signature.

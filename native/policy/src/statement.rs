@@ -32,7 +32,7 @@ impl Verdict {
 #[derive(Clone, Debug, Default)]
 pub struct Policy {
     statements: Vec<Statement>,
-    /// Of the resources of each statement. Most statements of a user with many policies are about other buckets.
+    /// The resource filter of each statement. Most statements of a user with many policies are about other buckets.
     outlines: Vec<PrefixFilter>,
 }
 
@@ -58,7 +58,7 @@ pub(crate) enum Who {
     Root,
     /// A user, a role or one session of a role, as `aws:userid` has it.
     Id(String),
-    /// By legacy name, in a record without bindings.
+    /// A user by legacy name, in a record without bindings.
     User(String),
     Role(String),
 }

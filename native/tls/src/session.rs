@@ -10,13 +10,13 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io::{self, IoSlice, Read, Write};
 
-/// What a segment's records take beyond its plain bytes, with a margin: 22 bytes for each of at most 16 KiB, and a change of keys.
+/// An upper bound for the overhead of a segment: 22 bytes per record of up to 16 KiB, and a key update.
 const SEGMENT_OVERHEAD_BYTES: usize = 4096;
 const ALERT: u8 = 21;
 /// The first byte of a TLS handshake. No HTTP request or peer frame begins with it.
 pub const HANDSHAKE: u8 = 22;
 
-/// How many bytes a session works with at once.
+/// The buffer sizes of a session.
 #[derive(Clone, Copy, Debug)]
 pub struct Room {
     /// Received while little comes, so that many quiet sessions hold little.
@@ -30,11 +30,11 @@ pub struct Room {
 pub enum NoSession {
     /// The peer does not use TLS. Holds the bytes that it sent instead.
     NotSpoken(Bytes),
-    /// Where TLS itself failed, the error holds a [`rustls::Error`].
+    /// If TLS itself failed, the error holds a [`rustls::Error`].
     Failed(io::Error),
 }
 
-/// How far [`Session::send_some`] came.
+/// The progress of [`Session::send_some`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
     /// Plain bytes that the session took. Those that it could not send yet go first the next time.
@@ -49,7 +49,7 @@ pub struct Session {
     room: Room,
     /// Received and not yet handed to rustls.
     ciphertext: RefCell<Bytes>,
-    /// How much is received next.
+    /// The size of the next receive.
     receive_bytes: Cell<usize>,
     /// Encrypted, and not taken by the socket yet.
     unsent: RefCell<VecDeque<Bytes>>,
@@ -80,7 +80,7 @@ impl Session {
                 }
             }
             if let Err(error) = feed(&mut connection, &mut ciphertext) {
-                // Best effort: it lets the other side know why.
+                // Best effort: the alert gives the peer the reason.
                 let _ = flush(socket, &mut connection).await;
                 return Err(NoSession::Failed(error));
             }
@@ -94,12 +94,12 @@ impl Session {
         })
     }
 
-    /// Looks at what the two sides agreed on.
+    /// Inspects the negotiated connection.
     pub fn inspect<T>(&self, look: impl FnOnce(&Connection) -> T) -> T {
         look(&self.connection.borrow())
     }
 
-    /// As [`Socket::receive`], of plain bytes. Dropping the future loses none.
+    /// Like [`Socket::receive`], for plaintext. Dropping the future loses no bytes.
     pub async fn receive(&self, socket: &Socket, mut buffer: AlignedBuffer) -> io::Result<(AlignedBuffer, usize)> {
         if buffer.len() == buffer.capacity() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the receive buffer is full"));
@@ -139,7 +139,7 @@ impl Session {
         }
     }
 
-    /// As [`Socket::send`], of plain bytes, behind those that were taken before.
+    /// Like [`Socket::send`], for plaintext. It follows any bytes that are already buffered.
     pub async fn send(&self, socket: &Socket, mut parts: Vec<Bytes>) -> io::Result<()> {
         let unsent = self.unsent.take();
         if !unsent.is_empty() {
@@ -153,8 +153,8 @@ impl Session {
         Ok(())
     }
 
-    /// Takes what fits into one segment, unless an earlier one is not sent yet, and sends as much as the socket takes at once, unless
-    /// `given_up` comes first. As [`Socket::send_some`], so that a sender notices a peer that does not read.
+    /// Like [`Socket::send_some`], so that a sender detects a peer that does not read. Encrypts one segment unless an earlier one is
+    /// unsent, and sends what the socket accepts unless `given_up` completes first.
     pub async fn send_some(&self, socket: &Socket, mut parts: Vec<Bytes>, given_up: impl Future<Output = ()>) -> io::Result<Progress> {
         let mut taken = 0;
         if self.is_flushed() {
@@ -200,7 +200,7 @@ impl Session {
     }
 }
 
-/// Takes parts off the end, which come first, until they make a segment.
+/// Removes one segment from `parts`, which is in reverse order.
 fn cut_segment(parts: &mut Vec<Bytes>, mut room: usize) -> Vec<Bytes> {
     let mut segment = Vec::new();
     while room > 0
@@ -237,7 +237,7 @@ fn feed(connection: &mut Connection, ciphertext: &mut Bytes) -> io::Result<()> {
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
-/// What rustls has to send, most likely of no more than `expected_bytes`.
+/// The pending output of rustls, which is usually at most `expected_bytes`.
 fn drain(connection: &mut Connection, expected_bytes: usize) -> io::Result<Vec<Bytes>> {
     let mut drained = Vec::new();
     while connection.wants_write() {
@@ -256,7 +256,7 @@ async fn flush(socket: &Socket, connection: &mut Connection) -> io::Result<()> {
     socket.send(drained).await
 }
 
-/// At least one byte; none when the other side has closed.
+/// Receives at least one byte, or none if the peer has closed.
 async fn receive(socket: &Socket, room: usize) -> io::Result<Bytes> {
     let (buffer, _) = socket.receive(AlignedBuffer::with_stale_capacity(room)).await?;
     Ok(buffer.freeze())
@@ -267,7 +267,7 @@ fn broken(error: io::Error) -> NoSession {
     NoSession::Failed(io::Error::new(error.kind(), text))
 }
 
-/// Collects what rustls writes, as much as has room.
+/// Collects the output of rustls, up to its capacity.
 struct Output(AlignedBuffer);
 
 impl Write for Output {

@@ -62,7 +62,7 @@ pub(crate) struct MemoryRegion {
 pub(crate) const PORT_ACTIVE: c_int = 4;
 pub(crate) const LINK_ETHERNET: u8 = 2;
 
-/// The older form of these attributes, which the library still fills, and some room behind it.
+/// The older layout of these attributes, which the library still fills, with padding.
 #[repr(C)]
 #[derive(Default)]
 pub(crate) struct PortAttributes {
@@ -140,7 +140,7 @@ pub(crate) const SET_SEND_PACKET: c_int = 1 << 16;
 pub(crate) const SET_PEER_READS: c_int = 1 << 17;
 pub(crate) const SET_PEER: c_int = 1 << 20;
 
-/// How packets get to the peer.
+/// The address vector for the peer.
 #[repr(C, align(8))]
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Route {
@@ -205,7 +205,7 @@ pub(crate) struct SendRequest {
     pub(crate) piece_count: c_int,
     pub(crate) operation: c_int,
     pub(crate) flags: c_int,
-    /// In the order of the network.
+    /// In network byte order.
     pub(crate) mark: u32,
     pub(crate) remote_address: u64,
     pub(crate) remote_key: u32,
@@ -231,7 +231,7 @@ pub(crate) struct Completion {
     pub(crate) operation: c_int,
     vendor_error: u32,
     pub(crate) bytes: u32,
-    /// In the order of the network.
+    /// In network byte order.
     pub(crate) mark: u32,
     others: [u32; 5],
 }

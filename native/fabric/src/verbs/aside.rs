@@ -14,7 +14,7 @@ pub(crate) async fn aside<T: Send + 'static>(work: impl FnOnce() -> T + Send + '
         .map_err(|_| FabricError("the thread of the call ended early".to_owned()))
 }
 
-/// Something that is dropped on a thread of its own.
+/// A value that is dropped on a separate thread.
 pub(crate) struct DroppedAside<T: Send + 'static>(Option<T>);
 
 impl<T: Send + 'static> DroppedAside<T> {

@@ -70,7 +70,7 @@ impl ConnectedPair {
                 return Ok(completion);
             }
             parts.ask_for_event()?;
-            // It may have come just before.
+            // The completion may have arrived before the event was requested.
             if let Some(completion) = parts.poll()? {
                 return Ok(completion);
             }

@@ -13,7 +13,7 @@ use std::ffi::{CStr, c_int};
 use std::os::fd::BorrowedFd;
 use std::ptr::null_mut;
 
-/// What one write moves. A network of 400 Gb/s takes 5 us for it.
+/// The size of one write, which takes 5 us at 400 Gb/s.
 pub(crate) const SLOT_BYTES: usize = 256 << 10;
 /// The number of writes in flight, enough for a round-trip time of 20 us.
 const SLOTS: usize = 4;
@@ -26,7 +26,7 @@ const RETRIES_UNTIL_READY: u8 = 7;
 /// The peer is to try again after 0.64 ms.
 const UNREADY_PAUSE: u8 = 12;
 
-/// How much memory a queue pair needs.
+/// The staging memory that a queue pair needs.
 pub(crate) fn staging_bytes(wish: &PairRequest) -> u64 {
     let slot = SLOT_BYTES as u64;
     match wish.direction {
@@ -213,7 +213,7 @@ impl Parts {
         self.change("connecting the queue pair", attributes, which)
     }
 
-    /// What the peer has to know.
+    /// The address to send to the peer.
     pub(crate) fn address(&self, first_packet: u32) -> PairAddress {
         PairAddress {
             gid: self.port.gid,
@@ -299,7 +299,7 @@ impl Parts {
         }
     }
 
-    /// Asks for an event with the next completion. One that came before has none.
+    /// Requests an event for the next completion. Earlier completions cause none.
     pub(crate) fn ask_for_event(&self) -> Result<(), FabricError> {
         // SAFETY: the queue is there.
         check("requesting a completion event", unsafe {
@@ -307,7 +307,7 @@ impl Parts {
         })
     }
 
-    /// Takes all events.
+    /// Consumes all pending events.
     pub(crate) fn take_events(&self) {
         let (mut queue, mut context) = (null_mut(), null_mut());
         // SAFETY: the channel is there, and only has events of this queue.

@@ -45,7 +45,7 @@ pub(crate) struct Room {
     taken: Mutex<Taken>,
 }
 
-/// What one queue pair has taken. Dropping it gives it back.
+/// One queue pair's reservation, released on drop.
 pub(crate) struct Share {
     room: Arc<Room>,
     user: String,

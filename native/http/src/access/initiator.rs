@@ -10,7 +10,7 @@ use openlake_object::{INITIATOR, StoreError, UploadInfo};
 
 const ACTIONS: [&str; 2] = ["s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"];
 
-/// What an upload records of the caller who initiates it; nothing of the root user.
+/// The initiator to record with a new upload. The root user is not recorded.
 pub(crate) fn initiator(request: &Request<'_>, account: &str) -> Option<String> {
     let caller = Some(&request.caller).filter(|caller| !caller.is_owner())?;
     Some(format!("{} {}", caller.id(account)?, caller.session_arn(account)?))

@@ -27,13 +27,13 @@ pub(crate) struct Need<'r> {
 pub(crate) enum Scope<'r> {
     /// No others.
     Caller,
-    /// Those of the request's own operation.
+    /// The keys of the request's own operation.
     Request,
     /// The same, with the tags of a copy's source as the request's tags.
     InheritedTags,
-    /// Those of a plain GET of this version.
+    /// The keys of a plain GET of this version.
     Read(Option<VersionId>),
-    /// Those of a list with this prefix.
+    /// The keys of a listing with this prefix.
     List(Cow<'r, str>),
 }
 
@@ -138,7 +138,7 @@ pub(crate) fn is_iam_query(request: &Request<'_>) -> bool {
     request.address.bucket.is_none() && (request.method == "POST" || request.method == "GET" && asks_by_url(&request.query))
 }
 
-/// What it takes to make a bucket with the settings that these headers ask for.
+/// The additional permissions for the bucket settings that CreateBucket's headers request.
 fn of_new_bucket(fields: &Fields<'_>) -> impl Iterator<Item = &'static str> {
     let is_grant = |(name, value): (&str, &str)| name.starts_with("x-amz-grant-") || name == "x-amz-acl" && value != "private";
     let lock = fields.get("x-amz-bucket-object-lock-enabled");

@@ -78,7 +78,7 @@ pub(crate) async fn authorize_source<O: Objects>(
     object.get(SERVICE_KEY).map_or(Ok(()), |key| authorize_key(of_target, DECRYPT, key))
 }
 
-/// How a new object is encrypted, if the caller may use the KMS key that the request or the bucket's default selects.
+/// The encryption of a new object, if the caller may use the KMS key that the request or the bucket's default selects.
 pub(crate) async fn authorized_sealing<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,

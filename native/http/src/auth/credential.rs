@@ -241,7 +241,7 @@ pub(crate) fn scope_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, &'r str)>
 
 fn credential_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, Scope<'r>)> {
     let authorization = head.header("authorization")?;
-    // Where nearly all clients have it, it is found without a search.
+    // Fast path: nearly all clients send it first.
     let first = authorization
         .strip_prefix(ALGORITHM)
         .and_then(|rest| rest.strip_prefix(" Credential="));
@@ -249,7 +249,7 @@ fn credential_in_header<'r>(head: &Head<'r>) -> Option<(&'r str, Scope<'r>)> {
     read_credential(credential.split(',').next()?.trim(), &ALL_SERVICES).ok()
 }
 
-/// The same of a presigned URL.
+/// The unverified access key of a presigned URL.
 pub(crate) fn access_key_in_query(query: &Query) -> Option<&str> {
     match query.get_any_case("x-amz-credential") {
         Some(credential) => read_credential(credential, &ALL_SERVICES).ok().map(|(key, _)| key),

@@ -60,7 +60,7 @@ pub(crate) fn verify(fields: &Fields<'_>, keys: &Keys, now_seconds: u64) -> Resu
         .with_element("StringToSignBytes", bytes.join(" ")))
 }
 
-/// What kind of signature a form has that was verified.
+/// Describes the signature of a verified form.
 pub(crate) fn signature_of_form(fields: &Fields<'_>) -> Signature {
     let is_version_2 = fields.get(VERSION_2[0]).is_some();
     Signature {
@@ -112,7 +112,7 @@ fn required<'f>(fields: &'f Fields<'_>, name: &'static str) -> Result<&'f str, F
     fields.get(name).ok_or_else(|| missing(name))
 }
 
-/// A form without a field that must be there, in front of the file.
+/// The error for a required field that is missing before the file.
 pub(crate) fn missing(name: &'static str) -> Failure {
     let message = format!("Bucket POST must contain a field named '{name}'.  If it is specified, please check the order of the fields.");
     Failure::argument(name, "", message)

@@ -9,13 +9,13 @@ use std::rc::Rc;
 
 /// The service in whose scope S3 requests are signed.
 pub(crate) const SERVICE: &str = "s3";
-/// Those of requests about users and their keys.
+/// The services of IAM and STS requests.
 pub(crate) const QUERY_SERVICES: [&str; 2] = ["iam", "sts"];
 
 /// The key pairs of one version of the tables.
 pub(crate) struct Keys {
     by_access_key: HashMap<String, Key>,
-    /// They came with a session token, which was checked.
+    /// The keys belong to a validated session token.
     pub of_session: bool,
 }
 

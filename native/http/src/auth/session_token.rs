@@ -59,7 +59,7 @@ pub(crate) struct Session {
 pub(crate) struct KnownTokens(RefCell<HashMap<String, Rc<Session>>>);
 
 impl KnownTokens {
-    /// The session of a token that came with this access key.
+    /// Validates a session token for this access key.
     pub(crate) fn read(&self, token: &str, access_key: &str, owner: &Keys, now_seconds: u64) -> Result<Rc<Session>, Failure> {
         let mut known = self.0.borrow_mut();
         let is_good = |session: &&Rc<Session>| session.until_seconds > now_seconds && session.keys.has(access_key);

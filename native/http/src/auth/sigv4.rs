@@ -16,9 +16,9 @@ use crate::message::head::Head;
 use crate::message::uri::Query;
 use openlake_checksum::sha256;
 
-/// How far the client's clock may be off.
+/// The maximum clock skew of a client.
 const SKEW_SECONDS: u64 = 15 * 60;
-/// `x-amz-` headers that a proxy or an SDK may add after signing. They are harmless, or part of the signature in another place.
+/// `x-amz-` headers that a proxy or an SDK may add after signing. They are harmless, or covered by the signature elsewhere.
 const MAY_BE_UNSIGNED: [&str; 3] = ["x-amz-content-sha256", "x-amz-date", "x-amz-user-agent"];
 
 /// Verifies a request. `path` and `query_text` are as they were sent, `query` is decoded.

@@ -7,7 +7,7 @@ use crate::errors::{Failure, code};
 use crate::message::head::Head;
 use crate::message::uri::Query;
 
-/// How a request is signed. Policies may ask for that.
+/// The properties of a signature that condition keys expose.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Signature {
     pub place: SignaturePlace,
@@ -41,7 +41,7 @@ pub(crate) enum SignaturePlace {
     Form,
 }
 
-/// What is known of a request with a valid signature.
+/// The result of verifying a signature.
 pub(crate) struct Verified {
     pub access_key: String,
     pub payload_hash: PayloadHash,

@@ -12,7 +12,7 @@ use futures_util::future::LocalBoxFuture;
 use openlake_checksum::{Algorithm, DigestLanes};
 use openlake_object::{Body, BodyError, CustomerKey, DataKey, Finish, Metadata, StoreError, StoredBytes};
 
-/// What is known of the bytes before they are read, and what has to be computed.
+/// The known properties of the copied bytes, and the digests to compute.
 pub(crate) struct CopiedBytes<'a> {
     pub length: u64,
     /// Their MD5, if the source's ETag is that.
@@ -21,11 +21,11 @@ pub(crate) struct CopiedBytes<'a> {
     pub checksum: Option<Algorithm>,
     /// Their checksums that are known: header name and value.
     pub known_checksums: Vec<(String, String)>,
-    /// What the copy carries besides its checksum.
+    /// The metadata of the copy, without its checksum.
     pub metadata: Metadata,
     /// Encrypts the copy.
     pub data_key: Option<DataKey>,
-    /// For a part: the customer's key that came with it.
+    /// The customer-provided key of a part.
     pub customer_key: Option<CustomerKey>,
     pub lanes: &'a DigestLanes,
 }

@@ -8,7 +8,7 @@ use openlake_checksum::Algorithm;
 
 /// The prefix of headers that carry checksums.
 pub(crate) const CHECKSUM_PREFIX: &str = "x-amz-checksum-";
-/// In which the AWS SDK for JavaScript sends the checksum MD5, as header and as trailer.
+/// The header and trailer in which the AWS SDK for JavaScript sends an MD5 checksum.
 const CONTENT_MD5: &str = "content-md5";
 
 /// Where the client sends the checksum.
@@ -17,7 +17,7 @@ pub(crate) enum ValueIn {
     Header(Vec<u8>),
     /// In the trailer of this name.
     Trailer(&'static str),
-    /// It does not: the checksum is computed here and stored.
+    /// The client sends none. The checksum is computed and stored.
     Nowhere,
 }
 
@@ -84,7 +84,7 @@ impl ExpectedDigests {
             checksum,
         })
     }
-    /// For a request whose checksum headers are about something else than its own body.
+    /// For a request whose checksum headers describe the object instead of its own body.
     pub(crate) fn of_message(fields: &Fields<'_>, payload_hash: PayloadHash) -> Result<ExpectedDigests, Failure> {
         refuse_unknown_checksums(fields)?;
         Ok(ExpectedDigests {
@@ -142,7 +142,7 @@ fn content_md5(fields: &Fields<'_>) -> Result<Option<[u8; 16]>, Failure> {
     }
     let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'+' || byte == b'/';
     match text.strip_suffix("==") {
-        // The form of a digest, with bits behind the last byte: that of no body.
+        // Well-formed, but with nonzero padding bits, so it matches no body.
         Some(digits) if digits.len() == 22 && digits.bytes().all(is_digit) => Err(Failure::plain(code::BadDigest)),
         _ => Err(Failure::plain(code::InvalidDigest).with_element("Content-MD5", text.to_owned())),
     }

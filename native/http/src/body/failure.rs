@@ -37,7 +37,7 @@ pub(crate) fn body_error(end: BodyEnd) -> BodyError {
             );
             refusal(code::RequestTimeout, text)
         }
-        // Clients repeat it, also those that look at the status only.
+        // A status that all clients retry, even those that ignore the error code.
         BodyEnd::GaveWay(pace) => refusal(
             code::SlowDown,
             no_effect(&format!(

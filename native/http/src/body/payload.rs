@@ -97,12 +97,12 @@ impl<'c> Payload<'c> {
         }
     }
 
-    /// Has the object carry more. To be called before the body is read.
+    /// Adds metadata to the object. Call it before the body is read.
     pub(crate) fn carry(&mut self, more: Metadata) {
         self.metadata.pairs.extend(more.pairs);
     }
 
-    /// Has the object encrypted.
+    /// Sets the encryption of the object.
     pub(crate) fn seal(&mut self, sealing: Option<Sealing>) {
         if let Some(Sealing { key, pairs }) = sealing {
             self.data_key = Some(key);
@@ -110,7 +110,7 @@ impl<'c> Payload<'c> {
         }
     }
 
-    /// For a part: the customer's key that came with it.
+    /// Sets the customer-provided key of a part.
     pub(crate) fn bring_key(&mut self, key: Option<CustomerKey>) {
         self.customer_key = key;
     }

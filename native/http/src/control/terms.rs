@@ -9,12 +9,12 @@ pub(crate) const EXISTING_TAG: &str = "s3:existingobjecttag/";
 pub(crate) const RETAIN_UNTIL_DATE: &str = "s3:object-lock-retain-until-date";
 pub(crate) const REMAINING_DAYS: &str = "s3:object-lock-remaining-retention-days";
 
-/// The caller of a request and the policies that apply to them. Each policy is a record of its own in the stored format.
+/// The caller of a request and the policies that apply to them. Each policy is a separate record in the stored format.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AccessTerms {
     /// As `Principal` displays it.
     pub principal: String,
-    /// What errors call the caller. `None`: they are anonymous.
+    /// The caller's ARN for error messages. `None` if anonymous.
     pub arn: Option<String>,
     /// The request's condition keys and their values.
     pub facts: Vec<(String, String)>,

@@ -14,11 +14,11 @@ pub(crate) struct AccessLine<'r> {
     pub access_key: &'r str,
     pub method: &'r str,
     pub version: &'r str,
-    /// Of a copy: `BUCKET/KEY`.
+    /// The source of a copy, as `BUCKET/KEY`.
     pub copy_source: &'r str,
     /// The permission that the client lacked.
     pub denied: &'r str,
-    /// Of a request of IAM or STS: a line with name and value for each thing that it was about.
+    /// The subjects of an IAM or STS request: one line with name and value for each.
     pub about: &'r str,
     pub user_agent: &'r str,
     pub received_bytes: u64,
@@ -76,7 +76,7 @@ impl AccessLine<'_> {
     }
 }
 
-/// A member of an object, and the comma behind it.
+/// Appends a JSON member and a comma.
 fn push_field(line: &mut String, name: &str, value: &str) {
     push_text(line, name);
     line.push(':');
@@ -84,7 +84,7 @@ fn push_field(line: &mut String, name: &str, value: &str) {
     line.push(',');
 }
 
-/// A JSON string. Line separators that only some programs know are escaped too, so that a key can't look like another line.
+/// Appends a JSON string. Unicode line separators are escaped too, so that a key cannot forge a log line.
 fn push_text(line: &mut String, text: &str) {
     line.push('"');
     for character in text.chars() {

@@ -14,13 +14,13 @@ use std::sync::Arc;
 
 const DAY_SECONDS: u64 = 86_400;
 
-/// Where lines are delivered. Those of the same place share an object.
+/// The destination of log records. Records with the same destination share an object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct LogPlace {
     pub bucket: String,
     /// `None` for the cluster's access log, whose bucket the control plane verifies.
     pub bucket_id: Option<u64>,
-    /// What names begin with.
+    /// The key prefix.
     pub prefix: String,
     /// Whether a folder for each day follows.
     pub has_folders: bool,
@@ -71,7 +71,7 @@ impl BucketLog {
             is_by_event: dates == Some("event"),
         })
     }
-    /// Where the line of a request of this time goes.
+    /// The destination for a request at this time.
     pub(crate) fn place(&self, seconds: u64) -> Arc<LogPlace> {
         if !self.is_by_event {
             return self.place.clone();

@@ -14,7 +14,7 @@ const MOST_BYTES: usize = 64 << 20;
 /// Lines for one object.
 struct Batch {
     lines: Vec<u8>,
-    /// When the first one came.
+    /// The arrival time of the first record.
     since: Instant,
 }
 
@@ -26,8 +26,8 @@ struct Waiting {
 }
 
 impl Waiting {
-    /// Makes room for more lines of a place, at the cost of places that have more waiting. So a team whose target is full can't keep lines
-    /// out of the audit log. False: there is none.
+    /// Makes room for a destination by dropping records of destinations with longer queues, so that one full target bucket cannot block
+    /// other logs. Returns false if there is no room.
     fn make_room(&mut self, place: &LogPlace, bytes: usize) -> bool {
         while self.bytes + bytes > MOST_BYTES {
             let own_bytes = bytes + self.batches.get(place).map_or(0, |batch| batch.lines.len());
@@ -80,7 +80,7 @@ impl LogCollector {
         waiting.bytes -= due.iter().map(|(_, lines)| lines.len()).sum::<usize>();
         due
     }
-    /// Keeps lines for another try, as far as there is room. They wait as long again.
+    /// Requeues records for a retry after the same delay, as far as they fit.
     pub(crate) fn give_back(&self, place: Arc<LogPlace>, mut lines: Vec<u8>, now: Instant) {
         let mut waiting = self.waiting();
         if !waiting.make_room(&place, lines.len()) {
@@ -99,7 +99,7 @@ impl LogCollector {
     }
 }
 
-/// How many lines these are.
+/// The number of records.
 pub(crate) fn count(lines: &[u8]) -> u64 {
     lines.iter().filter(|byte| **byte == b'\n').count() as u64
 }

@@ -24,15 +24,15 @@ const MOST_LINES: usize = 10_000;
 /// After a lookup failed, the bucket counts as one without a log for this long.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// A line, and when its request came, in seconds since 1970.
+/// A record, and the time of its request in seconds since 1970.
 type Line = (u64, String);
 
 enum Known {
     Log(Rc<BucketLog>),
     None,
-    /// It is being looked up, and these lines wait.
+    /// A lookup is in flight, and these records wait for it.
     Asked(Vec<Line>),
-    /// It could not be read at this time.
+    /// The lookup failed at this time.
     Failed(Instant),
 }
 
@@ -96,7 +96,7 @@ impl KnownLogs {
             let mut changes = objects.bucket_changes();
             loop {
                 let found = objects.bucket_setting(&bucket, SETTING, false).await;
-                // Lines that came meanwhile may be about a newer setting.
+                // Records that arrived during the lookup may need a newer setting.
                 match std::mem::replace(&mut changes, objects.bucket_changes()) {
                     before if before == changes || found.is_err() => return own.learn(&bucket, changes, found, &to, runtime.now()),
                     _ => {}
@@ -121,7 +121,7 @@ impl KnownLogs {
     }
 }
 
-/// Where lines are collected, and what names their store.
+/// The collector, and the tables with this cluster's account and region.
 #[derive(Clone)]
 pub(crate) struct Place {
     pub collector: Arc<LogCollector>,

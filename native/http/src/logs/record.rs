@@ -35,11 +35,11 @@ pub(crate) enum Subject {
     /// The one that it addresses, if any.
     Target,
     CopySource,
-    /// One of several that it deletes.
+    /// One object of a DeleteObjects request.
     Deleted,
 }
 
-/// One request, and how it ended.
+/// One request and its outcome.
 pub(crate) struct Record<'r> {
     pub owner: &'r str,
     pub kind: RequestKind,
@@ -52,7 +52,7 @@ pub(crate) struct Record<'r> {
     /// From the last byte of the request to the first one of the reply.
     pub turn_around: Duration,
     pub sent_bytes: u64,
-    /// When the request came, in seconds since 1970.
+    /// The time of the request, in seconds since 1970.
     pub at_seconds: u64,
     pub cipher: Option<Cipher>,
 }

@@ -51,7 +51,7 @@ impl<'r> Fields<'r> {
         });
         Fields { sent, hoisted }
     }
-    /// Those of a form. Names are in lower case.
+    /// The fields of a form, with lowercase names.
     pub(crate) fn of_form(fields: Vec<(String, String)>) -> Fields<'r> {
         Fields {
             sent: &[],

@@ -17,7 +17,7 @@ pub(crate) use header::{Malformed, Part, boundary_of};
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Blanks behind a boundary, which mail gateways are known to add. With more of them, the line is content.
+/// The maximum whitespace after a boundary, which mail gateways add. A line with more is content.
 const PADDING_BYTES: usize = 64;
 
 /// What was decoded. Each part gives `Part`, its `Data` in pieces, and `PartEnd`.
@@ -34,7 +34,7 @@ pub(crate) enum Event {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// In front of the first part.
+    /// Before the first part.
     Preamble,
     Header,
     Content,
@@ -66,13 +66,13 @@ impl FormDecoder {
     pub(crate) fn new(boundary: &str) -> FormDecoder {
         FormDecoder {
             delimiter: [b"\r\n--", boundary.as_bytes()].concat(),
-            // With this in front, the first delimiter is like all others.
+            // This prefix lets the first delimiter be parsed like all others.
             input: Bytes::from_static(b"\r\n"),
             state: State::Preamble,
         }
     }
 
-    /// Takes more of the body.
+    /// Appends more of the body.
     pub(crate) fn push(&mut self, bytes: Bytes) {
         if self.input.is_empty() {
             self.input = bytes;
@@ -84,7 +84,7 @@ impl FormDecoder {
         self.input = joined.freeze();
     }
 
-    /// How many bytes it holds.
+    /// The number of buffered bytes.
     pub(crate) fn held(&self) -> usize {
         self.input.len()
     }
@@ -125,7 +125,7 @@ impl FormDecoder {
         }
     }
 
-    /// How much of the input is surely content, and the delimiter that follows: its length, and whether the form ends with it.
+    /// The length of the input that is certainly content, and the delimiter after it: its length, and whether it ends the form.
     fn find_delimiter(&self) -> (usize, Option<(usize, bool)>) {
         let length = self.delimiter.len();
         let mut start = 0;

@@ -14,7 +14,7 @@ pub(crate) const TARGET_BYTES: usize = 8 * 1024;
 /// Most header lines: enough for 2 KiB of user metadata in the shortest possible lines, with all other headers.
 pub(crate) const HEADER_LINES: usize = 512;
 
-/// Why a head was refused. The connection is closed after it.
+/// An invalid request head. The connection is closed after the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct HeadError {
     pub code: &'static str,
@@ -92,7 +92,7 @@ pub(crate) enum Framing {
 #[derive(Clone, Debug)]
 pub(crate) struct Head<'head> {
     pub method: &'head str,
-    /// Path and query as they were sent, without the scheme and host that requests through a proxy have in front.
+    /// The raw path and query, without the scheme and host of a proxy request.
     pub target: &'head str,
     /// Lower-case names, trimmed values, in order of appearance.
     pub headers: Vec<(&'head str, &'head str)>,

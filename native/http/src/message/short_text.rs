@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 thread_local! {
-    /// As many as this thread ever needed at a time.
+    /// Grows to the most that this thread has needed at once.
     static SPARE: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 

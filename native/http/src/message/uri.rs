@@ -35,7 +35,8 @@ pub(crate) fn split_target(target: &str) -> Result<(&str, &str), Failure> {
     Ok(target.split_once('?').unwrap_or((target, "")))
 }
 
-/// The path in path style: if `host` is a bucket's name in front of one of `domains`, that name is put in front of the path.
+/// Converts a virtual-hosted-style request to its path-style path: if `host` is a subdomain of one of `domains`, that bucket name is
+/// prepended.
 pub(crate) fn path_style<'r>(host: Option<&str>, path: &'r str, domains: &[String]) -> Cow<'r, str> {
     match host.and_then(|host| bucket_of_host(host, domains)) {
         Some(bucket) => Cow::Owned(["/", &bucket, path].concat()),
@@ -49,7 +50,7 @@ pub(crate) fn bucket_of_path(path: &str) -> &str {
     path.split_once('/').map_or(path, |(bucket, _)| bucket)
 }
 
-/// `Host` without the bucket's name in front, for URLs in path style.
+/// `Host` without the bucket name, for path-style URLs.
 pub(crate) fn endpoint<'r>(host: &'r str, domains: &[String]) -> &'r str {
     let labels = bucket_of_host(host, domains).map_or(0, |bucket| bucket.len() + 1);
     host.get(labels..).unwrap_or(host)

@@ -13,7 +13,7 @@ pub struct ServerCounters {
     pub connections_total: u64,
     /// By kind of request: requests, errors (status 500 and above), bytes received, bytes sent, microseconds in total.
     pub operations: Vec<(String, [u64; 5])>,
-    /// By operation. Those of the control plane appear with their first request.
+    /// By operation. Control plane operations appear after their first request.
     pub latencies: Vec<(String, Latency)>,
     pub rdma: RdmaCounters,
 }

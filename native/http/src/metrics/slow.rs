@@ -8,7 +8,7 @@ use std::time::Duration;
 /// A request may take this much longer for each MiB of its body.
 const PER_MEBIBYTE: Duration = Duration::from_millis(10);
 
-/// Where the time of a request went.
+/// The latency breakdown of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Times {
     pub total: Duration,
@@ -59,7 +59,7 @@ pub(crate) fn object_of(path: &str) -> String {
 }
 
 impl fmt::Display for SlowRequest {
-    /// `name=value` for each fact. The object is quoted and escaped, so that a key can't look like more of the line, or like another one.
+    /// Formats `name=value` pairs. The object is quoted and escaped, so that a key cannot forge a field or a line.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Times {
             total,

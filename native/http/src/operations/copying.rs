@@ -18,7 +18,7 @@ use bytes::Bytes;
 use openlake_checksum::Algorithm;
 use openlake_object::{CustomerKey, DataKey, Metadata, ObjectInfo, Range, StoreError};
 
-/// How often a copy begins again because its source was overwritten meanwhile.
+/// The maximum restarts of a copy whose source is overwritten during the copy.
 pub(crate) const RESTARTS: u32 = 8;
 
 /// A source that was opened.
@@ -26,7 +26,7 @@ pub(crate) struct Source {
     pub info: ObjectInfo,
     /// How many bytes are copied.
     pub length: u64,
-    /// What the reply calls its version; `None` if its bucket never had any.
+    /// The version ID for the reply, or `None` if the bucket was never versioned.
     version: Option<String>,
 }
 

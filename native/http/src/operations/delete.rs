@@ -13,7 +13,7 @@ use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_object::{BucketView, Condition, PutTarget, StoreError, VersionId, Versioning};
 
-/// How often an object is looked at again because another one took its place before it could be deleted.
+/// The maximum attempts if the object is replaced between the comparison and the delete.
 const TRIES: u32 = 8;
 
 /// DeleteObject, also with If-Match: an ETag, or * for any object. Without it, deleting an absent key succeeds too. Where versions are kept, it

@@ -37,7 +37,7 @@ const OWN_HEADERS: [&str; 7] = [
 /// Longer bodies take memory like those of objects, so that a crowd of them waits or is refused.
 const SHORT_BYTES: u64 = 64 * 1024;
 
-/// Asks the control plane and returns its reply.
+/// Forwards a request to the control plane and returns its reply.
 pub(crate) async fn forward<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
@@ -47,7 +47,7 @@ pub(crate) async fn forward<O: Objects>(
     forward_with_notes(state, settings, request, input, Vec::new()).await
 }
 
-/// The same with notes for the control plane, which travel as headers.
+/// Like `forward`, with notes for the control plane as additional headers.
 pub(crate) async fn forward_with_notes<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,

@@ -20,7 +20,7 @@ const LOCKED: &str = "openlake-locked";
 
 type Notes = Vec<(&'static str, String)>;
 
-/// Asks the control plane about any request.
+/// Forwards any request to the control plane, with the notes that it needs.
 pub(crate) async fn forward_object<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,

@@ -12,7 +12,7 @@ use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_object::{BucketView, CustomerKey, ObjectInfo, Range, StoreError};
 
-/// How often a part is looked up, if the object is overwritten each time before it can be read.
+/// The maximum lookups of a part if the object is overwritten before each read.
 const TRIES: u32 = 4;
 
 /// The bytes of part `number`.

@@ -132,7 +132,7 @@ pub(crate) fn object_head<R>(
             reply.header(header, value);
         }
     }
-    // S3 leaves out that of most objects. Programs that look for it find the same here and in lists.
+    // S3 omits the storage class of most objects. Returning it keeps this header consistent with listings.
     if !has_class {
         reply.header(STORAGE_CLASS, "STANDARD");
     }
@@ -156,7 +156,7 @@ fn push_validators<R>(reply: &mut Reply<R>, bucket: BucketView, info: &ObjectInf
     }
 }
 
-/// What a reply calls a version that is there already; `None` in a bucket that never had any.
+/// The version ID of an existing version for a reply, or `None` if the bucket was never versioned.
 pub(crate) fn version_in(bucket: BucketView, version: VersionId) -> Option<String> {
     (bucket.versioning != Versioning::Off).then(|| version.to_string())
 }

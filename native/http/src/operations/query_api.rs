@@ -21,7 +21,7 @@ use openlake_checksum::sha256;
 const FORM_BYTES: usize = 128 * 1024;
 const HASH: &str = "x-amz-content-sha256";
 
-/// Asks the control plane.
+/// Authenticates an IAM or STS request and forwards it to the control plane.
 pub(crate) async fn ask_by_query<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,

@@ -15,7 +15,7 @@ use openlake_checksum::sha256;
 const INCOMPLETE: &str = "IncompleteSignature";
 const NO_MATCH: &str = "SignatureDoesNotMatch";
 const MISSING: &str = "MissingAuthenticationToken";
-/// For how long a signature is good, and how far a clock may be ahead.
+/// The validity of a signature, and the maximum clock skew.
 const MINUTES: u64 = 15;
 
 /// Status, code and message.
@@ -62,7 +62,7 @@ pub(crate) fn query_refusal<R>(settings: &Settings, failure: &Failure, head: &He
     reply.with(Content::Bytes(document.into()))
 }
 
-/// What is wrong with the form or the time of a signature, in the order in which AWS looks for it.
+/// The first error in the format or time of a signature, in the order of AWS's checks.
 fn fault_of_signature(head: &Head<'_>, now_seconds: u64) -> Option<ErrorContent> {
     let (_, query) = split_target(head.target).ok()?;
     let query = Query::parse(query).ok()?;

@@ -17,7 +17,7 @@ pub(crate) async fn upload_part<'c, O: Objects>(
     number: u16,
 ) -> Result<Reply<O::Reader>, Failure> {
     authorize_unseen_key(state, request).await?;
-    // The object's own headers came with CreateMultipartUpload; a part has only a checksum.
+    // The object's headers are sent with CreateMultipartUpload; a part has only a checksum.
     let customer = encryption::customer_key(&request.fields)?;
     let mut payload = body.await?;
     payload.bring_key(customer);

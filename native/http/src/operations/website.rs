@@ -30,7 +30,7 @@ pub(crate) struct Visitor<'v> {
     pub bucket: String,
 }
 
-/// Answers with the page that is at this address, or with the way to another one.
+/// Responds with the page at this address, or with a redirect.
 pub(crate) async fn visit<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,
@@ -83,14 +83,14 @@ async fn find<O: Objects>(state: &ServerState<O>, settings: &Settings, visitor: 
 }
 
 impl Visitor<'_> {
-    /// The reply with an object, or with the way that is stored with it.
+    /// Responds with an object, or with the redirect that is stored with it.
     async fn read<O: Objects>(&self, state: &ServerState<O>, key: &str, fields: Fields<'_>) -> Result<Reply<O::Reader>, Failure> {
         check_key(key.as_bytes())?;
         let request = Request::of_visitor(self.id, self.head.method, &self.bucket, key, fields);
         authorize(state, &request, self.client)
             .await
             .map_err(|failure| match failure.code {
-                // Visitors need not know how the bucket is set up.
+                // Do not reveal the bucket's configuration to visitors.
                 code::AccessDenied => Failure::plain(code::AccessDenied),
                 _ => failure,
             })?;
@@ -120,7 +120,7 @@ impl Visitor<'_> {
             && head_object(state, &request, None).await.is_ok()
     }
 
-    /// The website's own page for errors in the place of ours.
+    /// Responds with the website's error document instead of the default page.
     async fn explain<O: Objects>(
         &self,
         state: &ServerState<O>,

@@ -46,7 +46,7 @@ pub(crate) async fn download<O: Objects>(
         Proposal::Accepted { region, remote } => match fill(&state.runtime, &*region, remote, &mut reply).await? {
             Ok(()) => return Ok(reply),
             Err(reason) => {
-                // What was read is gone, so the object is read again, for the body.
+                // The first read was consumed, so read the object again for the HTTP body.
                 reply = get_object(state, request, part).await?;
                 reason
             }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use openlake_object::{ClientRegion, Piece};
 use std::rc::Rc;
 
-/// What is left of a content.
+/// The remaining content of a reply.
 pub(crate) struct Pieces<R> {
     first: Bytes,
     reader: Option<R>,

@@ -32,7 +32,7 @@ use crate::transport::input::Input;
 
 const PROTOCOL: (&str, &str) = ("x-amz-rdma-protocol", "hipobj-rc-v2");
 
-/// What a request asks for.
+/// A step of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     Prepare,

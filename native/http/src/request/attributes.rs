@@ -23,9 +23,9 @@ const STANDARD: [&str; 5] = [
     "content-language",
     "expires",
 ];
-/// Where a website sends its visitors (`operations/website.rs`). To S3 clients it is only returned.
+/// The redirect location for website requests (`operations/website.rs`). S3 clients only get it back as a header.
 pub(crate) const REDIRECT: &str = "x-amz-website-redirect-location";
-/// What no copy inherits of its source.
+/// The attributes that a copy never inherits from its source.
 const NOT_INHERITED: [&str; 8] = [
     STORAGE_CLASS,
     REDIRECT,
@@ -50,7 +50,7 @@ pub(crate) fn read(fields: &Fields<'_>) -> Result<Metadata, Failure> {
     Ok(metadata)
 }
 
-/// The same for the control plane, with S3's code and a text if they are refused.
+/// Like `read`, for the control plane. The error is an S3 code and a message.
 pub fn read_attributes(headers: &[(String, String)]) -> Result<Metadata, (&'static str, String)> {
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     read(&Fields::new(&headers)).map_err(|failure| (failure.code, failure.message))

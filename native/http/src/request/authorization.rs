@@ -9,10 +9,10 @@ use std::rc::Rc;
 
 pub(crate) struct Authorization {
     pub client: Client,
-    /// For the time, which few policies ask for.
+    /// Supplies the time, which few policies use.
     pub runtime: Runtime,
     pub settings: Rc<Settings>,
-    /// Those of the request's own bucket.
+    /// The policies of the request's bucket.
     pub policies: Option<Rc<BucketPolicies>>,
     /// A condition depends on the object's tags or on the request's body, so the operation evaluates the policies again with what it reads.
     pub is_provisional: bool,

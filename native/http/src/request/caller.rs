@@ -31,7 +31,7 @@ impl KeyHolder {
             KeyHolder::Signer(signer) => signer.session.is_some(),
         }
     }
-    /// Who it is, if the signature is valid.
+    /// The caller, if the signature is valid.
     pub(crate) fn caller(&self) -> Caller {
         match self {
             KeyHolder::Owner | KeyHolder::OwnerSession(_) => Caller::Owner,
@@ -40,7 +40,7 @@ impl KeyHolder {
     }
 }
 
-/// Who makes a request.
+/// The caller of a request.
 #[derive(Clone)]
 pub(crate) enum Caller {
     /// Signed with one of the store's own keys.
@@ -58,7 +58,7 @@ impl Caller {
     pub(crate) fn is_anonymous(&self) -> bool {
         matches!(self, Caller::Anonymous)
     }
-    /// The same in the words of rules.
+    /// The caller as policies name it.
     pub(crate) fn principal(&self) -> Principal<'_> {
         match self {
             Caller::Owner => Principal::Root,

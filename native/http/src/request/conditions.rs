@@ -6,7 +6,7 @@ use crate::message::encoding::{from_hex, hex};
 use crate::message::fields::Fields;
 use openlake_object::{Condition, ObjectInfo};
 
-/// What the conditions of a read lead to.
+/// The result of evaluating the conditions of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Serve,

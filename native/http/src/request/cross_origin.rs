@@ -12,7 +12,7 @@
 //! age 3000
 //! ```
 
-/// What a page asks for.
+/// A cross-origin request or preflight.
 pub(crate) struct CorsRequest<'r> {
     pub origin: &'r str,
     pub method: &'r str,

@@ -10,7 +10,7 @@ const MODIFIED: &str = "x-amz-if-match-last-modified-time";
 /// The headers with these conditions.
 pub(crate) const CONDITIONS: [&str; 2] = [SIZE, MODIFIED];
 
-/// The object as the client knows it.
+/// The size and modification time that the client expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct DescribedObject {
     size: Option<u64>,

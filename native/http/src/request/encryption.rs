@@ -16,10 +16,10 @@ const AES256: &str = "AES256";
 const KMS: &str = "aws:kms";
 const CONTEXT: &str = "x-amz-server-side-encryption-context";
 const CUSTOMER: &str = "x-amz-server-side-encryption-customer-";
-/// The same of the source of a copy.
+/// The corresponding headers for the source of a copy.
 const CUSTOMER_OF_SOURCE: &str = "x-amz-copy-source-server-side-encryption-customer-";
 
-/// How a new object is to be encrypted.
+/// The requested encryption of a new object.
 pub(crate) fn read(fields: &Fields<'_>) -> Result<AskedEncryption, Failure> {
     let asked = fields.get(ENCRYPTION).filter(|value| !value.is_empty());
     let customer = customer_key(fields)?;
@@ -56,7 +56,7 @@ fn missing(name: &str, value: &str) -> Failure {
         .with_element("Detail", detail)
 }
 
-/// The same for the control plane, with S3's code and a text if the headers are refused.
+/// Like `read`, for the control plane. The error is an S3 code and a message.
 pub fn read_encryption(headers: &[(String, String)]) -> Result<AskedEncryption, (&'static str, String)> {
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     read(&Fields::new(&headers)).map_err(|failure| (failure.code, failure.message))
@@ -67,7 +67,7 @@ pub(crate) fn customer_key(fields: &Fields<'_>) -> Result<Option<CustomerKey>, F
     key_under(fields, CUSTOMER, true)
 }
 
-/// The same with a request that reads. As in S3, it may come without its digest.
+/// The customer-provided key of a read. As in S3, its digest is optional.
 pub(crate) fn key_to_read(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Failure> {
     // Only a write chooses the kind of encryption.
     let chosen = fields
@@ -83,12 +83,12 @@ pub(crate) fn key_to_read(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Fa
     key_under(fields, CUSTOMER, false)
 }
 
-/// The same with a request that lists or completes an upload.
+/// The customer-provided key of a request that lists or completes an upload.
 pub(crate) fn key_of_upload(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Failure> {
     key_under(fields, CUSTOMER, false)
 }
 
-/// The same for the source of a copy.
+/// The customer-provided key for the source of a copy.
 pub(crate) fn customer_key_of_source(fields: &Fields<'_>) -> Result<Option<CustomerKey>, Failure> {
     key_under(fields, CUSTOMER_OF_SOURCE, false)
 }
@@ -140,7 +140,7 @@ pub(crate) fn must_open(customer: Option<&CustomerKey>, bucket: BucketView, key:
     }
 }
 
-/// The same for a body that is about to be read, which is decrypted by the key from here on.
+/// Like `must_open`, and also makes the reader decrypt with the key.
 pub(crate) fn open<R: ObjectReader>(
     customer: Option<&CustomerKey>,
     bucket: BucketView,
@@ -165,7 +165,7 @@ pub(crate) fn add_headers_of_new<R>(reply: &mut Reply<R>, metadata: &Metadata, f
     add_key_headers(reply, metadata, fields);
 }
 
-/// Repeats the digest of the customer's key, by which clients know that it was used.
+/// Echoes the digest of the customer-provided key, which confirms to the client that it was used.
 pub(crate) fn add_key_headers<R>(reply: &mut Reply<R>, metadata: &Metadata, fields: &Fields<'_>) {
     let name = [CUSTOMER, "key-md5"].concat();
     if metadata.get(CUSTOMER_ALGORITHM).is_some()

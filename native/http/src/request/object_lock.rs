@@ -29,13 +29,13 @@ pub(crate) fn read(fields: &Fields<'_>) -> Result<AskedLock, Failure> {
     Ok(AskedLock { retention, legal_hold })
 }
 
-/// The same for the control plane, with S3's code and a text if the headers are refused.
+/// Like `read`, for the control plane. The error is an S3 code and a message.
 pub fn read_lock(headers: &[(String, String)]) -> Result<AskedLock, (&'static str, String)> {
     let headers: Vec<(&str, &str)> = headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
     read(&Fields::new(&headers)).map_err(|failure| (failure.code, failure.message))
 }
 
-/// What locks an object that is about to be stored, by its request or its bucket. Buckets without versions are not asked.
+/// The Object Lock settings of a new object, from its request or its bucket's default. Unversioned buckets need no lookup.
 pub(crate) async fn of_new<O: Objects>(objects: &O, name: &str, bucket: BucketView, asked: AskedLock) -> Result<Metadata, Failure> {
     if bucket.versioning == Versioning::Off && asked == AskedLock::default() {
         return Ok(Metadata::default());

@@ -27,7 +27,7 @@ fn number(text: &str) -> Option<u64> {
     Some(text.parse().unwrap_or(u64::MAX))
 }
 
-/// First byte and length of a range in an object of `size` bytes; `None` if it begins behind the end.
+/// First byte and length of a range in an object of `size` bytes; `None` if it begins past the end.
 pub(crate) fn resolve(range: Range, size: u64) -> Option<(u64, u64)> {
     let (first, length) = match range {
         Range::FromTo(first, last) => (first, last.min(size.saturating_sub(1)).saturating_sub(first).saturating_add(1)),

@@ -9,7 +9,7 @@ use crate::request::copy_source::COPY_SOURCE;
 use crate::request::described_object;
 use crate::request::version_id;
 
-/// What can be changed of a single version. Every other write makes one.
+/// The sub-resources that can be written for a specific version. Every other write creates a version.
 const VERSIONED: [&str; 6] = ["acl", "encryption", "legal-hold", "restore", "retention", "tagging"];
 /// S3's largest part number.
 const PARTS: u16 = 10_000;

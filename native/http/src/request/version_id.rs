@@ -5,7 +5,7 @@ use openlake_object::{NoVersionId, VersionId};
 
 /// The query parameter that names it.
 pub(crate) const PARAMETER: &str = "versionId";
-/// In the place of ids that other stores gave: no version has it.
+/// Replaces IDs in other stores' formats. No version has it.
 const OF_NONE: &str = "00000000000000000000000000000000";
 
 /// Parses a version ID. IDs in other stores' formats are accepted too, so that a migrated client gets NoSuchVersion.
@@ -21,7 +21,7 @@ pub(crate) fn read(text: &str) -> Result<VersionId, Failure> {
     }
 }
 
-/// The same for the control plane, with S3's code and a text if it can be no id.
+/// Like `read`, for the control plane. The error is an S3 code and a message.
 pub fn read_version(text: &str) -> Result<VersionId, (&'static str, String)> {
     read(text).map_err(|failure| (failure.code, failure.message))
 }

@@ -32,7 +32,7 @@ pub(crate) struct Visit<'r> {
     /// As it was sent.
     pub path: &'r str,
     pub query: &'r str,
-    /// The path decoded, without the slash in front.
+    /// The decoded path, without the leading slash.
     pub key: &'r str,
 }
 
@@ -86,18 +86,18 @@ impl Website {
         website
     }
 
-    /// Where a visitor is sent whatever the bucket holds.
+    /// The redirect that applies regardless of the bucket's contents.
     pub(crate) fn redirect_first(&self, visit: &Visit<'_>) -> Option<Redirect> {
         if let Some(target) = &self.everything {
             let path = visit.path.strip_prefix('/').unwrap_or(visit.path);
             return Some(target.redirect(visit, path.to_owned()));
         }
-        // If the first rule depends on the reply, so does what comes of those behind it.
+        // If the first matching rule depends on the reply's status, the later rules must wait for it too.
         let first = self.rules.iter().find(|rule| visit.key.starts_with(&rule.prefix))?;
         first.status.is_none().then(|| first.redirect(visit))
     }
 
-    /// Where a visitor is sent instead of the reply of this status.
+    /// The redirect that replaces a reply of this status.
     pub(crate) fn redirect_instead(&self, visit: &Visit<'_>, status: u16) -> Option<Redirect> {
         let fits = |rule: &&Rule| visit.key.starts_with(&rule.prefix) && rule.status.is_none_or(|wanted| wanted == status);
         self.rules.iter().find(fits).map(|rule| rule.redirect(visit))
@@ -109,14 +109,14 @@ impl Website {
         [visit.key, if is_folder { &self.index } else { "" }].concat()
     }
 
-    /// If there is no such object: the page of the folder that may be meant, and the way there.
+    /// For a missing object: the index document of the folder of that name, and the redirect to it.
     pub(crate) fn folder(&self, visit: &Visit<'_>) -> Option<(String, Redirect)> {
         if visit.key.is_empty() || visit.key.ends_with('/') {
             return None;
         }
         let folder = [visit.key, "/"].concat();
         let mut location = "/".to_owned();
-        // Two slashes in front would name a host.
+        // Two leading slashes would name a host.
         let rest = folder.strip_prefix('/').inspect(|_| location.push_str("%2F"));
         location.push_str(&encoded(rest.unwrap_or(&folder)));
         Some((

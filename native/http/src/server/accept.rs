@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// Pause after a failed accept. The process is out of file descriptors, and another try at once would fail too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
-/// For this long a closing listener still accepts connections that the kernel has completed already. Clients would see a reset otherwise.
+/// For this long, a closing listener still accepts the connections in its backlog, which would otherwise be reset.
 const LAST_CALL: Duration = Duration::from_millis(5);
 
 /// Begins to accept from `listener`.

@@ -74,7 +74,7 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
             .set(Duration::from_millis(state.settings().tables.limits.body_timeout_ms.into()));
         let HeadTimeouts { idle, arrival } = head_timeouts(&state, excess);
         let arrived = input.read_head(&mut head, idle, arrival).await;
-        // Another connection may have become idle since, or this one may have just lost its place.
+        // Another connection may have become idle, or this one may have just been evicted.
         excess = arrived.is_ok() && !state.give_place(&timer);
         let next = match arrived {
             Ok(()) => serve_request(&state, &mut input, &output, &mut head, excess).await,
@@ -104,7 +104,7 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
     socket.shutdown();
 }
 
-/// How long a client may take for a request. `excess`: its connection has no place.
+/// The timeouts for a request's head. `excess` means that the connection is beyond the limit.
 fn head_timeouts<O>(state: &ServerState<O>, excess: bool) -> HeadTimeouts {
     let settings = state.settings();
     let limits = &settings.tables.limits;
@@ -205,8 +205,8 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
     if input.is_done() { Next::Request } else { Next::Close }
 }
 
-/// The answer to a request. Probes are answered always, S3 requests only if the port is open and the connection has a place (`excess`: it
-/// has none).
+/// Answers a request. Probes are always answered; S3 requests only if the port is open and the connection is not beyond the limit
+/// (`excess`).
 async fn answer<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,

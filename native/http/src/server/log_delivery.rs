@@ -13,7 +13,7 @@ use openlake_object::{AskedEncryption, AskedLock, Body, BodyError, Condition, Da
 use std::rc::Rc;
 use std::time::Duration;
 
-/// How often each core looks for lines that have waited long enough.
+/// How often each core checks for records that are due.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Larger objects would take a core too long, which computes the ETag.
@@ -60,7 +60,7 @@ async fn deliver<O: Objects>(state: &ServerState<O>, max_wait: Duration) {
     }
 }
 
-/// Where the first of the objects ends that these lines are written into.
+/// The end of the first log object that these records are split into.
 fn end_of_object(lines: &[u8]) -> usize {
     let after = lines.get(OBJECT_BYTES..).unwrap_or_default();
     let end = after.iter().position(|byte| *byte == b'\n');

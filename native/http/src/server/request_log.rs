@@ -22,18 +22,18 @@ use openlake_io::line_format::unescape;
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// What is gathered while a request is answered.
+/// The log fields that are collected during a request.
 pub(crate) struct RequestLog<'r> {
     head: &'r Head<'r>,
     id: &'r str,
     bucket: Cow<'r, str>,
     target: Described,
-    /// Of a copy.
+    /// The source of a copy.
     source: Described,
     turn_around: Duration,
-    /// Of a request that names several.
+    /// The results of a request that names several objects.
     objects: String,
-    /// Of a request of IAM or STS.
+    /// The subjects of an IAM or STS request.
     about: String,
     /// S3's error code if it failed, and the permission that its client lacked.
     error: String,
@@ -99,7 +99,7 @@ impl<'r> RequestLog<'r> {
         let sender = &input.sender;
         let bucket = sender.object.as_ref().map_or(&*self.bucket, |object| &object.bucket);
         let is_logged = access_log::is_logged(settings, sample, self.head);
-        // As it is after the request, which may have turned the log on.
+        // Use the setting after the request, which may have enabled logging.
         let wants = |bucket: &str| {
             sample.kind != RequestKind::Live
                 && self.error != "NoSuchBucket"

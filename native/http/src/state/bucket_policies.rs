@@ -13,7 +13,7 @@ const MOST_BUCKETS: usize = 4096;
 /// A bucket's policy, ACL and public access block.
 #[derive(Debug)]
 pub(crate) struct BucketPolicies {
-    /// As they are stored, for the control plane.
+    /// The stored form, for the control plane.
     pub encoded: [Rc<str>; 3],
     pub decoded: ResourcePolicies,
 }

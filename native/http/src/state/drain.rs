@@ -12,7 +12,7 @@ use std::time::Duration;
 /// A connection or port without a request for this long is not in use.
 const QUIET: Duration = Duration::from_secs(1);
 
-/// How far a core's port has come with closing.
+/// The drain state of a core's port.
 #[derive(Default)]
 pub(crate) struct Drain {
     /// Every reply ends its connection.

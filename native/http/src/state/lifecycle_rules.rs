@@ -15,9 +15,9 @@ use std::time::Duration;
 const SETTING: &str = "lifecycle";
 /// More buckets are not cached at a time.
 const MOST_BUCKETS: usize = 4096;
-/// How long after its start requests wait for a lookup.
+/// How long requests wait for a lookup, from its start.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// How long after its start a lookup that failed is repeated.
+/// The retry delay of a failed lookup, from its start.
 const PAUSE: Duration = Duration::from_secs(30);
 
 /// `None`: the bucket has no rules.

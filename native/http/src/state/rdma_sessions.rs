@@ -72,7 +72,7 @@ impl Sessions {
         self.entries().insert(id, Entry::Prepared(session));
     }
 
-    /// Takes a session over, to run its transfer.
+    /// Claims a session to run its transfer.
     pub(crate) fn claim(self: &Arc<Sessions>, id: SessionId, user: &str, cookie: u32) -> Result<(Session, Claim), Refusal> {
         let mut entries = self.entries();
         match entries.get(&id) {

@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// One version of the tables, with what is looked up in them.
+/// One version of the tables, with lookup indexes.
 pub(crate) struct Settings {
     pub tables: Arc<Tables>,
     pub keys: Keys,
@@ -67,7 +67,7 @@ impl Settings {
     pub(crate) fn website(&self, head: &Head<'_>) -> Option<String> {
         website_of_host(head.header("host")?, &self.tables.domains, &self.tables.website_domains)
     }
-    /// The path of a request with the bucket's name in front, also if the host names it.
+    /// The path-style path of a request, even if it is virtual-hosted-style.
     pub(crate) fn path<'r>(&self, head: &'r Head<'_>) -> Result<Cow<'r, str>, Failure> {
         let (path, _) = split_target(head.target)?;
         Ok(match self.website(head) {

@@ -26,7 +26,7 @@ use openlake_policy::{Policy, Principal, Record};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// The hidden bucket of a record has this name, and behind it `key.` and an access key, or `role.` and its name.
+/// The name prefix of a record's hidden bucket. `key.` and an access key follow, or `role.` and a role name.
 const PREFIX: &str = ".openlake.";
 /// The maximum number of cached keys.
 const MOST_KEYS: usize = 65_536;
@@ -48,7 +48,7 @@ pub(crate) struct KnownSigner {
     pub tags: Vec<(String, String)>,
     /// All identity policies together.
     pub policy: Policy,
-    /// The same as it is stored, for the control plane.
+    /// The policy in its stored form, for the control plane.
     pub encoded_policy: String,
     /// The key pair of the access key; of a role none.
     pub keys: Keys,
@@ -134,7 +134,7 @@ struct Known {
     signer: Option<Rc<KnownSigner>>,
 }
 
-/// The signers that one core knows, by `key.ACCESSKEY` or `role.NAME`.
+/// One core's signer cache, by `key.ACCESSKEY` or `role.NAME`.
 #[derive(Default)]
 pub(crate) struct KnownSigners(RefCell<HashMap<String, Rc<Known>>>);
 

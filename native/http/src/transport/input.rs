@@ -23,7 +23,7 @@ use std::time::Duration;
 
 /// Bytes of a body that are received into one buffer: a stripe of the smallest erasure sets, which the store then need not copy together.
 const PIECE_BYTES: u64 = 256 * 1024;
-/// A head that has not arrived after this time counts as none: its connection may be closed to make room for others.
+/// A connection whose head is incomplete after this time counts as idle, and may be evicted.
 pub(crate) const SLOW_HEAD: Duration = Duration::from_secs(1);
 /// A request may arrive just as its connection times out. So the socket is looked at a few more times, with the runtime polling it in
 /// between.
@@ -54,7 +54,7 @@ pub(crate) enum BodyEnd {
     Malformed(Malformed),
 }
 
-/// How much of the current body is to come.
+/// The remaining part of the current body.
 enum BodyState {
     Length(u64),
     Chunked(ChunkDecoder),
@@ -75,7 +75,7 @@ pub(crate) struct Input {
     /// Set while a piece is being read. If that future is dropped, bytes may be lost with it, and the next read fails.
     reading: bool,
     owes_continue: bool,
-    /// How much of the current body is received at once. It takes memory as soon as it is asked for.
+    /// The receive size for the current body. A pending receive already holds that memory.
     pub piece_bytes: u64,
     /// Length of the current body so far, without HTTP's own chunk headers.
     pub body_bytes: u64,
@@ -85,9 +85,9 @@ pub(crate) struct Input {
     lease: Weak<Lease>,
     /// How long the body waited for memory.
     pub memory: Duration,
-    /// Who sent the current request.
+    /// The caller of the current request.
     pub sender: Sender,
-    /// Whether a log wants to know that.
+    /// Whether a log needs `sender`.
     pub wants_sender: bool,
 }
 
@@ -158,7 +158,7 @@ impl Input {
         }
     }
 
-    /// Looks whether a request arrived after all. It counts looks instead of time, because a busy core takes long for each.
+    /// Checks again whether a request has arrived. It counts attempts instead of time, because each is slow on a busy core.
     async fn look_again(&mut self) -> Result<io::Result<(AlignedBuffer, usize)>, Elapsed> {
         let mut receive = pin!(self.stream.receive(self.buffer.take_for_receive()));
         for _ in 1..LAST_LOOKS {
@@ -211,7 +211,7 @@ impl Input {
         self.body = BodyState::Failed;
     }
 
-    /// Who sends the requests.
+    /// The client of this connection.
     pub(crate) fn client(&self) -> Client {
         self.stream.client()
     }
@@ -228,7 +228,7 @@ impl Input {
         self.stream.is_secured()
     }
 
-    /// How much of the body is to come, if its length was sent.
+    /// The remaining bytes of the body, if its length was sent.
     pub(crate) fn left(&self) -> Option<u64> {
         match self.body {
             BodyState::Length(left) => Some(left),

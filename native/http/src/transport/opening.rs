@@ -12,7 +12,7 @@ use openlake_io::{Runtime, Socket};
 use openlake_tls::HANDSHAKE;
 use std::time::Duration;
 
-/// How long a client may take.
+/// The timeouts for receiving a request's head.
 #[derive(Clone, Copy)]
 pub(crate) struct HeadTimeouts {
     /// For the first byte of a request.

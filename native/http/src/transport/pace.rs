@@ -11,7 +11,7 @@ pub(crate) const BYTES_PER_SECOND: u64 = 2048;
 /// for which drives keep bytes of unfinished writes.
 const LONGEST_PAUSE: u32 = 5;
 
-/// How much time a client has left, and what it did so far.
+/// An upload's remaining time, and its progress so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Pace {
     /// How long the next bytes may take.

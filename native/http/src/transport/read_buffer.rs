@@ -41,7 +41,7 @@ impl ReadBuffer {
         piece
     }
 
-    /// Puts bytes back in front of the unread ones.
+    /// Puts bytes back before the unread ones.
     pub(crate) fn give_back(&mut self, bytes: &[u8]) {
         let before = self.start.checked_sub(bytes.len());
         if let Some(before) = before.filter(|before| self.buffer.as_slice().get(*before..self.start) == Some(bytes)) {

@@ -1,6 +1,6 @@
 //! The caller of a request, and the objects that it names outside its path, for logs.
 
-/// Known once the signature was checked, and only if a log wants to know.
+/// Set after authentication, and only if a log needs it.
 #[derive(Debug, Default)]
 pub(crate) struct Sender {
     /// `root`, `user alice`, `role ci` or `anonymous`.

@@ -8,7 +8,7 @@ use std::io;
 use std::net::IpAddr;
 use std::rc::Rc;
 
-/// Who is at the other end of a connection.
+/// The remote end of a connection.
 #[derive(Clone, Copy)]
 pub(crate) struct Client {
     /// `None`: it had gone when the connection was accepted.
@@ -26,7 +26,7 @@ impl Client {
     }
 }
 
-/// How a connection is encrypted, in the words of OpenSSL.
+/// The TLS version and cipher suite of a connection, by their OpenSSL names.
 pub(crate) struct Cipher {
     pub suite: String,
     pub version: &'static str,
@@ -37,7 +37,7 @@ pub(crate) struct Cipher {
 pub(crate) struct Stream {
     socket: Socket,
     session: Option<Rc<Session>>,
-    /// Of the client. Asked for once, as that takes a system call.
+    /// The client's address, cached because it takes a system call.
     address: Option<IpAddr>,
 }
 

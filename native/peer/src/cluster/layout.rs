@@ -9,7 +9,7 @@ pub struct SlotId {
     pub slot: u8,
 }
 
-/// Where a slot is: a drive of a node.
+/// The location of a slot: a drive of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlotPlace {
     pub node: u32,
@@ -26,7 +26,7 @@ pub struct SetLayout {
     pub slots: Vec<SlotPlace>,
 }
 
-/// Where a node's peer port is.
+/// The address of a node's peer port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeAddress {
     pub id: u32,
@@ -49,7 +49,7 @@ impl std::fmt::Display for SlotId {
 }
 
 impl ClusterLayout {
-    /// Where a slot is.
+    /// The location of a slot.
     pub fn place(&self, slot: SlotId) -> Option<SlotPlace> {
         // Sets are mostly numbered in order; a gap costs a search.
         let by_index = self.sets.get(slot.set as usize).filter(|set| set.id == slot.set);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// The last word of every peer about its clock.
 #[derive(Debug, Default)]
 pub struct Skew {
-    /// By node: its clock in milliseconds, and when it was heard on this node's monotonic clock.
+    /// Each node's last clock sample in milliseconds, with its arrival time on this node's monotonic clock.
     heard: BTreeMap<u32, (u64, Instant)>,
     /// When the clocks were compared last.
     compared: Option<Instant>,

@@ -6,7 +6,7 @@ use std::fmt;
 /// Byte strings from this length on travel as bulk: a page, so that short ones cost no buffer of their own.
 pub const BULK_MIN_BYTES: usize = 4096;
 
-/// Why bytes are not a message.
+/// A message decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeError {
     /// The bytes end too early.
@@ -15,7 +15,7 @@ pub enum DecodeError {
     Unknown { field: &'static str, value: u64 },
     /// The bytes of a field make no sense, or end within it.
     Malformed { field: &'static str },
-    /// Bytes are left behind the last field.
+    /// Bytes remain after the last field.
     Trailing { left: usize },
 }
 
@@ -61,7 +61,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// What `take` takes off the front of the head.
+    /// Decodes a field from the front of the head with `take`.
     pub fn take_by<T>(&mut self, field: &'static str, take: impl FnOnce(&mut &'a [u8]) -> Option<T>) -> Result<T, DecodeError> {
         take(&mut self.head).ok_or(DecodeError::Malformed { field })
     }

@@ -38,7 +38,7 @@ const REGION_LOST: u32 = 4;
 /// The first protocol version in which bulk may be transferred by RDMA.
 pub const REGIONS_SINCE: u8 = 2;
 
-/// Where the bulk of a frame is.
+/// The location of a frame's bulk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BulkPlace {
     /// Behind the head.
@@ -49,7 +49,7 @@ pub enum BulkPlace {
     HereAfterAll,
 }
 
-/// What a frame carries.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum FrameKind {
@@ -100,7 +100,7 @@ impl FrameKind {
     }
 }
 
-/// Why bytes are not a frame of this version.
+/// A frame decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameError {
     /// Not this protocol at all.
@@ -116,7 +116,7 @@ pub enum FrameError {
         head: usize,
         bulk: usize,
     },
-    /// The checksum differs: damaged on the way.
+    /// The checksum does not match.
     Damaged,
 }
 
@@ -156,7 +156,7 @@ impl Header {
         Header::encode_placed(version, kind, request, head, bulk, BulkPlace::Here)
     }
 
-    /// The same, with the bulk anywhere.
+    /// Like `encode`, with the location of the bulk.
     pub fn encode_placed<'a>(
         version: u8,
         kind: FrameKind,

@@ -102,7 +102,7 @@ impl Wire for Coding {
     }
 }
 
-/// The version of the protocol in which the shard form `copied` came.
+/// The protocol version that added the shard form `copied`.
 const COPIED_SINCE: u8 = 3;
 
 impl Wire for Shard {

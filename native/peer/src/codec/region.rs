@@ -7,7 +7,7 @@
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_fabric::{RemoteRegion, Wire as Protocol};
 
-/// Of an endpoint, in bytes.
+/// The maximum length of an endpoint name, in bytes.
 const LONGEST_NAME: usize = 256;
 
 const PROTOCOLS: [Protocol; 3] = [Protocol::Rxm, Protocol::Xnet, Protocol::Shm];

@@ -26,13 +26,13 @@ use super::record::{decode_space, decode_spot, encode_spot};
 use super::{Cursor, DecodeError, Wire, Writer};
 use openlake_drive::{Key, Request, Space, Want, WriteId};
 
-/// The versions of the protocol in which `list`, `stage copy`, `usage` and `stage share` came.
+/// The protocol versions that added `list`, `stage copy`, `usage` and `stage share`.
 const LISTS_SINCE: u8 = 2;
 const COPIES_SINCE: u8 = 2;
 const USAGE_SINCE: u8 = 2;
 const SHARES_SINCE: u8 = 3;
 
-/// What a node is asked in place of a request to stage that it does not know: blocks that no drive has, so it answers `Gone`.
+/// Replaces a stage request that an older node does not support: a read of nonexistent blocks, to which it responds `Gone`.
 fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
     Request::Blocks {
         key: key.clone(),

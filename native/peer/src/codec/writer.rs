@@ -19,11 +19,11 @@ impl<'a> Writer<'a> {
             version: u8::MAX,
         }
     }
-    /// The same, but in the form that a link of `version` knows.
+    /// Encodes for a link of protocol `version`.
     pub fn speaking(self, version: u8) -> Writer<'a> {
         Writer { version, ..self }
     }
-    /// In which version's form to write.
+    /// The protocol version to encode for.
     pub fn version(&self) -> u8 {
         self.version
     }
@@ -33,7 +33,7 @@ impl<'a> Writer<'a> {
         self.head.extend_from_slice(bytes);
     }
 
-    /// What `put` appends to the head.
+    /// Appends a field to the head with `put`.
     pub fn put(&mut self, put: impl FnOnce(&mut Vec<u8>)) {
         put(self.head);
     }

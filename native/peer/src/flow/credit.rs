@@ -62,7 +62,7 @@ impl Grants {
     /// Bulk arrived. An error when the sender had no credit for it.
     pub fn take(&self, bytes: usize) -> Result<(), String> {
         let (taken, granted) = (self.taken.get(), self.granted.get());
-        // One frame may go beyond what is left, but something must be left.
+        // A frame may exceed the remaining credit, but some credit must remain.
         if bytes > 0 && taken >= granted {
             return Err(format!(
                 "the peer sent {bytes} bulk bytes without credit: {granted} bytes granted, {taken} already received"
@@ -124,7 +124,7 @@ impl Allowance {
     }
 }
 
-/// What a node takes in for its peers by default on one core, in bytes: two of the largest frames for each of eight peers.
+/// One core's default budget for bulk from peers: two frames of the maximum size for each of eight peers.
 pub const DEFAULT_BUDGET_BYTES: u64 = 16 * MAX_BULK_BYTES as u64;
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ pub struct Lanes {
     room: Notify,
 }
 
-/// A request's place in its lane.
+/// A request's permit in its lane.
 pub struct Place {
     lanes: Rc<Lanes>,
     slot: SlotId,
@@ -31,7 +31,7 @@ pub struct Place {
 }
 
 impl Lanes {
-    /// Waits until the slot has room for a request with bulk; a single one always has. Gives the place up when dropped.
+    /// Waits for a permit for a request with bulk. A single request always fits. The permit is released on drop.
     pub async fn enter(self: &Rc<Lanes>, slot: SlotId, bytes: usize) -> Place {
         loop {
             let change = self.room.wait();

@@ -12,7 +12,7 @@ use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use crate::port::UNSCHEDULED_BYTES;
 use std::cell::Cell;
 
-/// The version of the protocol in which grants came.
+/// The protocol version that added grants.
 pub const GRANTS_SINCE: u8 = 2;
 
 /// Bytes of bulk in large frames since the link began: those that were queued, or those that were granted.

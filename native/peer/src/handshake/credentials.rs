@@ -20,7 +20,7 @@ pub struct Credentials {
     pub nodes: Vec<NodeAddress>,
 }
 
-/// What is known of the boot numbers of a node when it comes.
+/// The boot numbers that are known for a connecting node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KnownBoots {
     /// The newest of those with a session here.

@@ -56,7 +56,7 @@ pub struct Ready {
     pub credit: u64,
 }
 
-/// Why there will be no link.
+/// The rejection of a handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
     pub reason: String,

@@ -32,7 +32,7 @@ impl fmt::Display for Versions {
     }
 }
 
-/// What to do where two nodes, by id and versions, have no version in common.
+/// The upgrade advice for two nodes without a common version.
 pub fn advice(one: (u32, Versions), other: (u32, Versions)) -> String {
     let (behind, ahead) = if one.1.newest < other.1.newest {
         (one, other)

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 /// Time for the last answers of a connection that was replaced: longer than any request waits.
 const RETIREMENT: Duration = Duration::from_secs(60);
-/// How often it is looked whether they came.
+/// The polling interval while a replaced connection drains.
 const RETIREMENT_LOOK: Duration = Duration::from_millis(100);
 
 /// A connection whose peer has proven who it is.
@@ -65,8 +65,8 @@ impl Link {
         }
     }
 
-    /// A connection by the first secret; where that is refused and there is none to replace, by the other: while secrets change, not
-    /// every node knows the new one yet.
+    /// Connects with the first secret. If the peer rejects it and no connection exists, tries the second, because during a rotation not
+    /// every node has the new secret.
     async fn connect(&self) -> Result<Connected, String> {
         let me = self.home.credentials();
         let mut refusal = format!("node {} has no peer secret configured", me.node);
@@ -76,7 +76,7 @@ impl Link {
             }
             match self.connect_by(&me, secret).await {
                 Ok(connected) => return Ok(connected),
-                // Who refuses one secret may know the other; who cannot be reached at all will not be reached by it either.
+                // A peer that rejects one secret may accept the other. A network failure affects both.
                 Err(failure) => {
                     let is_theirs = failure.is_theirs;
                     // The reason for the secret that is meant to be used is the one that helps.
@@ -114,8 +114,8 @@ impl Link {
         }
     }
 
-    /// A connection to the peer, over TLS where that is configured. Where it is not required, a peer without it is linked to as it is,
-    /// but never in the place of a connection that there is.
+    /// Opens a connection, over TLS if configured. If TLS is optional and the peer lacks it, falls back to plaintext, but never to replace
+    /// an existing connection.
     async fn open_stream(&self, tls: Option<&PeerTls>) -> Result<Stream, String> {
         let runtime = &self.home.runtime;
         let connect = || async {
@@ -138,7 +138,7 @@ impl Link {
         }
     }
 
-    /// Puts a connection in use, in place of an older one.
+    /// Activates a connection, replacing any older one.
     fn begin(self: &Rc<Link>, connected: Connected) {
         let Connected { stream, incoming, peer } = connected;
         if self.closed.get() {
@@ -292,7 +292,7 @@ impl Link {
     }
 }
 
-/// Lets a connection end once its last answer came.
+/// Closes a replaced connection after its last response.
 async fn retire(runtime: Runtime, line: Rc<Line>) {
     let mut waited = Duration::ZERO;
     while waited < RETIREMENT && !(line.pending.is_empty() && line.outgoing.unsent_bytes() == 0) {

@@ -15,11 +15,11 @@ pub enum AnyAnswer {
     /// With the generation of the drive that gave it; 0: no drive did.
     Slot(Answer, u32),
     Node(crate::NodeAnswer),
-    /// What a drive of this generation delivered.
+    /// The result of a direct delivery, and the drive's generation.
     Delivered(crate::Delivered, u32),
 }
 
-/// How a waiting request ends.
+/// The outcome of a pending request.
 pub type Outcome = Result<AnyAnswer, CallError>;
 
 struct Waiting {
@@ -119,7 +119,7 @@ impl Pending {
     /// Ends all requests: the connection is gone, and whether they arrived is not known.
     pub fn end_all(&self) {
         let mut ids: Vec<u64> = self.waiting.borrow().keys().copied().collect();
-        // In order, so that a simulation replays.
+        // Sorted, so that simulations are deterministic.
         ids.sort_unstable();
         for id in ids {
             self.end(id, Some(Err(CallError::Lost)));
@@ -127,7 +127,7 @@ impl Pending {
     }
 }
 
-/// A request's place in the table.
+/// A request's entry in the table.
 pub struct Ticket {
     pending: Rc<Pending>,
     id: u64,

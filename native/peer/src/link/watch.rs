@@ -18,7 +18,7 @@ const PING_TIMEOUT: Duration = Duration::from_millis(750);
 const CLOSE_AFTER: Duration = Duration::from_secs(5);
 
 impl Link {
-    /// Looks for silence; called a few times a second. `stalled`: this core itself did not run for a while, so silence means nothing.
+    /// Checks the peer's liveness; called a few times per second. With `stalled` this core itself was paused, so silence is ignored.
     pub fn watch(&self, stalled: bool) {
         let Some(line) = self.line.borrow().clone() else { return };
         let now = self.home.runtime.now();

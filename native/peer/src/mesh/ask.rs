@@ -12,13 +12,13 @@ use openlake_drive::{Answer, Ballot, Request};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Of the drives that a cluster begins with.
+/// The generation of a cluster's initial drives.
 const FIRST_GENERATION: u32 = 1;
 /// A drive of this node is late after this: longer than a cache miss on any NVMe drive.
 const LOCAL_HEDGE: Duration = Duration::from_millis(20);
 
 impl Mesh {
-    /// Asks one slot. The answer is the drive's own word, or the reason why there is none.
+    /// Calls one slot. Returns the drive's response, or the reason why there is none.
     pub async fn call(&self, slot: SlotId, fence: Option<Fence>, request: Request, deadline: Duration) -> Result<Answer, CallError> {
         let node = self.node_of(slot)?;
         let envelope = self.envelope(slot, fence, deadline);
@@ -41,7 +41,7 @@ impl Mesh {
         }
     }
 
-    /// Asks a slot whose drive belongs to this core and has the answer in memory; `None`: it has to be called.
+    /// Calls a slot synchronously if its drive belongs to this core and has the response in memory. On `None`, use `call`.
     pub fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, request: &Request) -> Option<Answer> {
         if self.node_of(slot).ok()? != self.home.node {
             return None;
@@ -71,7 +71,7 @@ impl Mesh {
         Ok(answer)
     }
 
-    /// Up to which ballot the slot may have forgotten what it had, as its drive took another one's place.
+    /// The ballot up to which the slot may have lost state because its drive was replaced.
     pub fn forgotten(&self, slot: SlotId) -> Option<Ballot> {
         self.newest.borrow().get(&slot)?.forgotten
     }
@@ -105,7 +105,7 @@ impl Mesh {
         }
     }
 
-    /// Asks a node (this one included).
+    /// Calls a node, which may be this one.
     pub async fn call_node(&self, node: u32, request: NodeRequest, deadline: Duration) -> Result<NodeAnswer, CallError> {
         if node == self.home.node {
             return Ok(self.home.answer(&request));

@@ -8,8 +8,8 @@ use openlake_fabric::Wire;
 use std::time::Duration;
 
 impl Mesh {
-    /// Asks a slot for blocks that its node writes to their destination. `None`: nothing was written there, or will be. After an error something
-    /// may still arrive for a while.
+    /// Has the slot's node write blocks to `destination`. `None` means that nothing was or will be written. After an error, writes may
+    /// still arrive for a while.
     pub async fn deliver(
         &self,
         slot: SlotId,

@@ -19,7 +19,7 @@ impl Urgency {
     /// All of them, by their numbers.
     pub const ALL: [Urgency; 3] = [Urgency::Read, Urgency::Upload, Urgency::Healing];
 
-    /// What a byte costs: of 21 bytes, readers get 16, uploads 4 and healing 1 while all of them wait.
+    /// The inverse weight: under full contention, reads, uploads and healing share the port 16:4:1.
     fn cost(self) -> u64 {
         match self {
             Urgency::Read => 1,
@@ -43,7 +43,7 @@ pub struct FairQueue<T> {
     level: u64,
 }
 
-/// Those of one urgency.
+/// The requests of one urgency.
 struct Queue<T> {
     /// The cost of what it was given.
     given: u64,
@@ -97,13 +97,13 @@ impl<T> FairQueue<T> {
         sender.waiting.push_back(waiting);
     }
 
-    /// Who is next.
+    /// The next request to serve.
     pub fn first(&self) -> Option<&Waiting<T>> {
         let (urgency, node) = self.next()?;
         self.queues[urgency as usize].senders.get(&node)?.waiting.front()
     }
 
-    /// Takes out who is next. `served`: it gets its bytes, which count for its node and urgency.
+    /// Removes the next request. If `served`, its bytes are charged to its node and urgency.
     pub fn take_first(&mut self, served: bool) -> Option<Waiting<T>> {
         let (urgency, node) = self.next()?;
         let queue = &mut self.queues[urgency as usize];

@@ -27,7 +27,7 @@ const RECOVERY: Duration = Duration::from_millis(400);
 /// How long a size that caused loss is avoided. Each loss delays a request by 200 ms.
 const CAUTION: Duration = Duration::from_secs(30);
 
-/// What is being measured.
+/// The size that is being probed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Trial {
     Present,
@@ -39,7 +39,7 @@ enum Trial {
 /// The receive window of a port.
 pub struct ReceiveWindow {
     bytes: u64,
-    /// It was configured, and stays.
+    /// The size is configured and does not adapt.
     fixed: bool,
     trial: Trial,
     /// The baseline of the current trial: a size and its throughput.
@@ -48,7 +48,7 @@ pub struct ReceiveWindow {
     /// Whether the current size has settled, and the bytes received in the current phase.
     is_settled: bool,
     arrived: u64,
-    /// How long that took. Times without demand do not count.
+    /// The duration of the current phase, excluding periods without demand.
     took: Duration,
     /// The last arrival, if there was demand then.
     last: Option<Instant>,
@@ -132,7 +132,7 @@ impl ReceiveWindow {
             Trial::AfterLoss => rate > 0.95 * self.before_loss.1,
         };
         if self.trial == Trial::AfterLoss && !keeps {
-            // It was something else that took long.
+            // The delay had another cause than the size.
             (self.kept_bytes, self.kept_rate) = self.before_loss;
             self.widest_bytes = BOUNDS_BYTES.1;
         }
@@ -167,8 +167,8 @@ mod tests {
 
     const PIECE_BYTES: u64 = 128 << 10;
 
-    /// What a port of `speed` bytes per second takes in while everyone always wants more, and drives take `delay_ns` or up to twice that: bytes
-    /// per second, and the mean queue at the port, over the second half of the time.
+    /// Simulates a saturated port of `speed` bytes per second, with drive latencies from `delay_ns` to twice that. Returns the throughput
+    /// and the mean queue at the port during the second half of the run.
     fn saturate(mut window: ReceiveWindow, speed: u64, delay_ns: u64, pieces: u64) -> (f64, u64, ReceiveWindow) {
         let (mut now, mut in_flight, mut free_at, mut random) = (0, 0, 0, 1_u64);
         let mut arrivals = BinaryHeap::new();
@@ -263,7 +263,7 @@ mod tests {
             let speed = gigabits * 125_000_000;
             let (rate, queue, window) = saturate(ReceiveWindow::new(None), speed, delay_us * 1000, 40_000);
             prop_assert!(rate > 0.9 * speed as f64, "{rate} of {speed} bytes/s with {}", window.bytes());
-            // What drives bring while the port is busy, and one step of the search.
+            // The bandwidth-delay product, plus one probing step.
             let needed = speed / 1_000_000 * delay_us * 2;
             prop_assert!(queue < 2 * needed.max(FIRST_BYTES), "{queue} bytes wait with {}", window.bytes());
         }

@@ -8,11 +8,11 @@
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use openlake_fabric::RemoteRegion;
 
-/// Where the blocks of an answer go.
+/// The destination of a response's blocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Destination {
     pub region: RemoteRegion,
-    /// Where the first block begins.
+    /// The offset of the first block.
     pub first: u64,
     /// From the beginning of a block to that of the next one.
     pub stride: u64,

@@ -26,7 +26,7 @@ pub struct ExposedRegions(RefCell<BTreeMap<u64, Exposed>>);
 
 struct Exposed {
     region: PooledRegion,
-    /// Of the peer, at this node's port.
+    /// The peer's grant at this node's port.
     grant: Option<Grant>,
     since: Instant,
     ending: Rc<Cell<Ending>>,

@@ -22,7 +22,7 @@ const TRANSFER: Duration = Duration::from_millis(500);
 /// The initial and maximum backoff after a failure. It doubles with each failure.
 const REST: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
-/// A core's way to the memory of other nodes, and theirs to its own.
+/// One core's local and remote memory regions for transfers between nodes.
 #[derive(Clone)]
 pub struct RemoteMemory {
     pub others: Rc<dyn Regions>,

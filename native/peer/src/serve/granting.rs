@@ -39,12 +39,12 @@ impl Granting {
         self.news.notify();
     }
 
-    /// What the peer may still send.
+    /// The granted bytes that have not arrived.
     pub fn left(&self) -> u64 {
         self.granted.get().saturating_sub(self.arrived.get())
     }
 
-    /// What is to be granted next.
+    /// The size of the next grant.
     pub fn missing(&self) -> u64 {
         let missing = self.queued.get().saturating_sub(self.granted.get().max(self.arrived.get()));
         missing.min(MOST_BYTES.saturating_sub(self.left())).min(PIECE_BYTES)

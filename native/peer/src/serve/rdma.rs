@@ -26,7 +26,7 @@ impl Session {
             .cloned()
     }
 
-    /// Notes where the answer to request `id` goes, which comes next.
+    /// Records the destination of the response to request `id`, which follows.
     pub(super) fn take_offer(&self, id: u64, offer: Result<Offered, DecodeError>) -> Result<(), String> {
         let offer = offer.map_err(|error| format!("cannot decode the memory region from node {}: {error}", self.peer.node))?;
         let mut offered = self.offered.borrow_mut();
@@ -40,7 +40,7 @@ impl Session {
         Ok(())
     }
 
-    /// Who sent request `id`.
+    /// The response target of request `id`.
     pub(super) fn asker(self: &Rc<Self>, home: &Rc<Home>, id: u64) -> Asker {
         let offered = self.offered.borrow_mut().remove(&id);
         let (region, awaited) = match offered {

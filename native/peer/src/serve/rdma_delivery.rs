@@ -35,7 +35,7 @@ impl Session {
         awaited
     }
 
-    /// Delivers what a drive answered, unless that came too late.
+    /// Delivers a drive's blocks, unless the delivery has timed out.
     pub(super) fn deliver_blocks(self: &Rc<Self>, home: &Rc<Home>, id: u64, reply: Reply, awaited: &Awaited) {
         if awaited.is_decided.replace(true) {
             return;
@@ -66,7 +66,7 @@ impl Session {
             generation,
             clock: home.clock_for_peers(),
         };
-        // If the link is gone, the asker waits until nothing can arrive any more.
+        // If the link is down, the coordinator waits until no write can still arrive.
         let _ = self.outgoing.push(FrameKind::Delivered, id, &(envelope, delivered));
     }
 }

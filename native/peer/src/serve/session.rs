@@ -22,7 +22,7 @@ pub struct Session {
     pub outgoing: Outgoing,
     pub grants: Grants,
     pub granting: Granting,
-    /// Where the answers to requests go that come next.
+    /// The response destinations of requests that have not arrived yet.
     pub offered: RefCell<BTreeMap<u64, Offered>>,
     /// Bytes in flight to the memory of clients.
     pub delivering: Cell<u64>,
@@ -31,27 +31,27 @@ pub struct Session {
     pub home: Rc<Home>,
     /// The number and the bytes of the requests in flight.
     pub running: Cell<(usize, usize)>,
-    /// The same in the order in which they came, each with the time until which it is counted.
+    /// The requests in flight in arrival order, each with the time until which it is counted.
     pub places: RefCell<VecDeque<(Instant, Weak<Place>)>>,
-    /// When bytes last came; every link sends at least a ping a second.
+    /// The time of the last received bytes. Every link sends at least one ping per second.
     pub heard: Rc<Cell<u64>>,
-    /// Whether it waits for room instead of reading.
+    /// Whether reading is paused by backpressure.
     pub waiting: Cell<bool>,
     /// Woken when a request ends or bytes leave.
     pub room: Rc<Notify>,
 }
 
-/// Who waits for an answer.
+/// The target of a response.
 pub struct Asker {
     /// The number of the request.
     pub id: u64,
-    /// Where the answer's bulk may go.
+    /// The peer's region for the response's bulk.
     pub region: Option<RemoteRegion>,
-    /// Where its blocks are to be delivered.
+    /// The direct delivery of its blocks, if requested.
     pub awaited: Option<Rc<Awaited>>,
 }
 
-/// Where the bulk of an answer may go.
+/// The destination of a response's bulk.
 pub enum Offered {
     Region(RemoteRegion),
     Destination(Destination),
@@ -60,7 +60,7 @@ pub enum Offered {
 /// A delivery that was asked for, and has not begun.
 pub struct Awaited {
     pub destination: Destination,
-    /// It was decided by now whether it takes place.
+    /// Whether the delivery has started or timed out.
     pub is_decided: Cell<bool>,
 }
 

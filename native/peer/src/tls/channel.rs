@@ -23,7 +23,7 @@ impl Channel {
         let peer_chain: Vec<CertificateDer<'static>> = connection.peer_certificates().unwrap_or_default().to_vec();
         let peer = peer_chain.first().ok_or(rustls::Error::NoCertificatesPresented)?;
         let (own, peer) = (digest(&tls.inner.own), digest(peer));
-        // What TLS exports does not cover the certificate of the side that connected, so both go in.
+        // The TLS exporter does not cover the client certificate, so both certificates are its context.
         let certificates = match connection {
             Connection::Client(_) => [own, peer],
             Connection::Server(_) => [peer, own],
@@ -47,7 +47,7 @@ impl Channel {
         self.tls.id()
     }
 
-    /// Whether the other side's certificate is one for `node`, which is at `address` by the layout.
+    /// Whether the peer's certificate matches `node`, whose address in the layout is `address`.
     pub fn is_for(&self, node: u32, address: IpAddr) -> Result<(), String> {
         let name = self.tls.name_of(node, address)?;
         let peer = self.peer_chain.first().ok_or("the peer presented no certificate")?;

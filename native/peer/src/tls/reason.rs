@@ -6,7 +6,7 @@ const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
-/// The reason in words. "Its" is the other side's.
+/// The message for a TLS error.
 pub fn of(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(error) => format!("the peer's certificate was rejected: {}", of_certificate(error)),
@@ -38,7 +38,7 @@ fn of_certificate(error: &CertificateError) -> String {
     }
 }
 
-/// What the other side makes known is one byte.
+/// The peer's alert carries only a one-byte code.
 fn of_alert(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateExpired => "has expired or is not yet valid according to the peer's clock",

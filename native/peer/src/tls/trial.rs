@@ -12,8 +12,8 @@ use std::net::IpAddr;
 const MOST_STEPS: usize = 16;
 
 impl PeerTls {
-    /// Fails with the reason when other nodes would refuse what this one shows as `node` at `address`, at any time. That it is not valid yet, or
-    /// not any more, is no reason: it may be renewed.
+    /// Fails if other nodes would always reject this certificate for `node` at `address`. The current time is ignored, because the
+    /// certificate may be renewed.
     pub fn try_out(&self, node: u32, address: IpAddr) -> Result<(), String> {
         let name = self.name_of(node, address)?;
         let mut at_ms = 0;

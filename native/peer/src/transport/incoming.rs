@@ -16,10 +16,10 @@ use std::rc::Rc;
 
 /// The buffer's usual size: many small frames in one receive.
 const BUFFER_BYTES: usize = 64 << 10;
-/// Room kept behind a head for what is received beyond its bulk's end: a bulk buffer is larger than its bulk by less than this.
+/// Space reserved after a head for bytes received past its bulk. A bulk buffer exceeds its bulk by less than this.
 const OVERRUN_BYTES: usize = 4096;
 
-/// Why no frame came.
+/// Why no frame was received.
 #[derive(Debug)]
 pub enum ReceiveError {
     Frame(FrameError),
@@ -77,9 +77,9 @@ pub struct Incoming {
     version: u8,
     max_head_bytes: usize,
     max_bulk_bytes: usize,
-    /// When bytes last came, in nanoseconds of the runtime's clock.
+    /// The time of the last received bytes, in nanoseconds of the runtime's clock.
     heard: Rc<Cell<u64>>,
-    /// Where bulk may be that does not come over the connection.
+    /// The regions that receive bulk by RDMA.
     exposed: Rc<ExposedRegions>,
 }
 
@@ -113,7 +113,7 @@ impl Incoming {
         self.exposed.clone()
     }
 
-    /// The time at which bytes last came, shared.
+    /// A shared handle to the time of the last received bytes.
     pub fn heard(&self) -> Rc<Cell<u64>> {
         self.heard.clone()
     }
@@ -188,7 +188,7 @@ impl Incoming {
         self.start = 0;
     }
 
-    /// Takes `length` bytes of bulk into a buffer of their own.
+    /// Receives `length` bytes of bulk into a separate buffer.
     async fn bulk(&mut self, length: usize) -> Result<Bytes, ReceiveError> {
         if length == 0 {
             return Ok(Bytes::new());

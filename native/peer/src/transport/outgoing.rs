@@ -179,7 +179,7 @@ impl Outgoing {
         self.closed.set(true);
         self.work.notify();
     }
-    /// Whether nothing leaves any more.
+    /// Whether the queue is closed.
     pub fn is_closed(&self) -> bool {
         self.closed.get()
     }

@@ -40,7 +40,7 @@ impl Stream {
         }
     }
 
-    /// Receives at least one byte behind the bytes `buffer` holds; 0 means the peer closed. Dropping the future may lose bytes.
+    /// Appends at least one byte to `buffer`; 0 means that the peer closed. Dropping the future may lose bytes.
     pub async fn receive(&self, mut buffer: AlignedBuffer) -> io::Result<(AlignedBuffer, usize)> {
         let early = match &*self.way {
             Way::Secured(secured) => return secured.session.receive(&self.socket, buffer).await.map_err(explain),

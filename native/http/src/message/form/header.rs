@@ -32,7 +32,7 @@ impl Part {
     }
 }
 
-/// How long the header lines are, with the empty one behind them; `None` if more must come.
+/// The length of the header lines including the empty line, or `None` if more input is needed.
 pub(super) fn length(input: &[u8]) -> Option<usize> {
     if input.starts_with(b"\r\n") {
         return Some(2);

@@ -25,7 +25,7 @@ pub(crate) fn unsupported(reason: impl Into<String>) -> Failure {
         .with_header(name, value.to_owned())
 }
 
-/// What a client wants to prepare.
+/// The headers of a `prepare` request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Preparation {
     pub method: &'static str,
@@ -77,7 +77,7 @@ pub(crate) struct Readiness {
     pub cookie: u32,
     /// The number of its queue pair.
     pub number: u32,
-    /// Where the bytes of a GET go.
+    /// The client's memory for a GET.
     pub memory: Option<PairMemory>,
 }
 
@@ -135,7 +135,7 @@ fn nonzero(text: &str, digits: usize) -> Option<u32> {
     u32::try_from(number).ok()
 }
 
-/// Reads a token: a queue pair, or with zeros only none. The memory that it also names comes in headers of its own.
+/// Parses the queue pair of a token; all zeros means none. Its memory fields are ignored, because separate headers repeat them.
 fn token(text: &str) -> Option<Option<PairAddress>> {
     let bytes: [u8; 44] = from_hex(text)?;
     if bytes == [0; 44] {

@@ -34,7 +34,7 @@ struct Transfer {
     session: Session,
     claim: Claim,
     runtime: Runtime,
-    /// How long the client may keep the next bytes waiting.
+    /// The timeout for each step of the transfer.
     timeout: Duration,
 }
 
@@ -87,7 +87,7 @@ async fn send<O: Objects>(
     let memory = memory.ok_or_else(|| Failure::argument(name, "", format!("{name} must name the memory for the object.")))?;
     let (offset, size, cookie) = (transfer.session.offset, transfer.session.size, transfer.session.cookie);
     let range = format!("bytes={offset}-{}", offset + size - 1);
-    // What policies ask for, and the customer's key. With a condition, there might be nothing to send.
+    // Keep the headers for policies and the customer-provided key. Drop conditions, which could leave nothing to send.
     let is_kept = |name: &str| name.starts_with("x-amz-") || ["user-agent", "referer"].contains(&name);
     let kept = request.fields.iter().filter(|(name, _)| is_kept(name));
     let pairs = kept.chain([("range", range.as_str())]);
@@ -117,7 +117,7 @@ async fn send<O: Objects>(
     Ok(report(reply, cookie, size))
 }
 
-/// PutObject or UploadPart: lets the client write into memory of this server, and stores what came.
+/// PutObject or UploadPart: the client writes into this server's memory, which is then stored.
 async fn store<O: Objects>(
     state: &ServerState<O>,
     settings: &Settings,

@@ -22,7 +22,7 @@ impl Prepared {
 }
 
 impl Outgoing {
-    /// Of the protocol.
+    /// The protocol version.
     pub fn version(&self) -> u8 {
         self.version
     }
@@ -46,7 +46,7 @@ impl Outgoing {
         })
     }
 
-    /// Queues a frame whose bulk is at this place.
+    /// Queues a prepared frame. `place` is the location of its bulk.
     pub fn send(&self, prepared: Prepared, request: u64, place: BulkPlace) {
         let Prepared {
             kind,
