@@ -8,7 +8,7 @@ use support::body::TestBody;
 use support::run;
 use support::world::World;
 
-/// What was allowed before the bucket's policy changed, a node that was not told of that refuses as soon as it meets another one.
+/// A node that missed a policy change refuses what was allowed before as soon as it contacts another node.
 #[test]
 fn nothing_happens_on_the_terms_of_an_old_policy() {
     run(async move |runtime| {
@@ -48,7 +48,7 @@ fn nothing_happens_on_the_terms_of_an_old_policy() {
     });
 }
 
-/// A key that was revoked is refused by a node that was not told, as soon as it meets another one.
+/// A node that missed a key's revocation refuses the key as soon as it contacts another node.
 #[test]
 fn nothing_happens_for_a_signer_whose_record_changed() {
     const RECORD: &str = ".openlake.key.a";

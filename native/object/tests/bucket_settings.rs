@@ -47,7 +47,7 @@ fn what_one_node_wrote_every_node_reads_at_once() {
     });
 }
 
-/// A node that was not told goes by the old setting until it meets another one, or asks.
+/// A node that missed the change uses the old setting until it contacts another node, or asks.
 #[test]
 fn the_cache_of_a_node_changes_with_the_setting() {
     run(async move |runtime| {

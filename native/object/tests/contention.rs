@@ -13,7 +13,7 @@ use support::world::{Faults, World};
 const KEY: Bytes = Bytes::from_static(b"hot");
 const WRITERS: usize = 50;
 
-/// Fifty writers over so many coordinators of four nodes; what became of each, and how long all of them took, in milliseconds.
+/// Fifty writers over this many coordinators of four nodes; what became of each, and how long all of them took, in milliseconds.
 fn race(seed: u64, coordinators: usize, delay_us: u64) -> (Vec<Result<(), StoreError>>, u64) {
     run_seeded(seed, async move |runtime| {
         let world = World::new(&runtime, seed, 1, 2, 2);

@@ -102,7 +102,7 @@ fn within_an_erasure_set_drives_copy_their_shards_themselves() {
         world.drive(2, |drive| drive.is_release_0_1 = true);
         assert!(copy(&store, bucket, "sent".to_owned(), true).await);
         world.drive(2, |drive| drive.is_release_0_1 = false);
-        // One that is away would miss any write.
+        // An unavailable drive would miss any write.
         world.set_down(1, true);
         assert!(!copy(&store, bucket, "without one".to_owned(), true).await);
         for key in ["copy", "sent", "without one"] {

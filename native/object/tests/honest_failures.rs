@@ -143,7 +143,7 @@ impl Scene {
             Write::Abort | Write::AbortCompleting => store.abort_upload(bucket, &KEY, self.upload).await,
         }
     }
-    /// Runs an operation while slots are down, from so many calls on; also whether it got that far.
+    /// Runs an operation while slots are down, from this many calls on; also whether it got that far.
     async fn meets_outage<T>(&self, calls: u64, slots: &[u8], operation: impl Future<Output = T>) -> (T, bool) {
         let began = self.world.calls.get();
         self.world.set_down_after(calls, slots);

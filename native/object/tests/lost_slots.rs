@@ -91,7 +91,7 @@ fn waiting_for_a_grant_causes_no_hedged_read() {
             }
         });
         let (took, paced_calls) = get(&world, &store, bucket, &bytes).await;
-        // Each turn before it counts for 5 ms.
+        // Each grant before it counts for 5 ms.
         assert!(took > 2 * usual, "it did not wait: {took:?}, {usual:?} without turns");
         assert_eq!(paced_calls, calls);
     });

@@ -20,7 +20,7 @@ use support::world::{Faults, World};
 const BUCKET: &str = "backups";
 const KEYS: [&str; 2] = ["a", "b"];
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// A call takes less. No lock ends while one is judged.
+/// A call takes less. No lock ends while one is evaluated.
 const CALL_MS: u64 = 10_000;
 
 /// A version in the model; no bytes: a delete marker.

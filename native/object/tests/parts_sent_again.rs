@@ -51,7 +51,7 @@ fn of_several_copies_of_a_part_the_last_one_stays_and_counts() {
     });
 }
 
-/// During an upgrade, a node of the first release may still complete an upload with an earlier copy.
+/// During an upgrade, a node of 0.1.0 may still complete an upload with an earlier copy.
 #[test]
 fn with_a_node_of_release_0_1_all_copies_stay_until_the_upload_ends() {
     run(async move |runtime| {

@@ -105,7 +105,7 @@ fn a_refusal_names_how_many_slots_answered_and_why_the_others_did_not() {
         let store = world.store(0);
         unavailable(&world, &[1, 2]);
         let _ = put(&store, bucket, b"x").await;
-        // By now the coordinator knows who is away, and sends nothing.
+        // By now the coordinator knows which drives are down, and sends nothing.
         let Err(StoreError::Unavailable(text)) = put(&store, bucket, b"x").await else {
             panic!("expected 503 without effect")
         };
@@ -143,7 +143,7 @@ fn what_a_crashed_writer_left_half_published_is_settled_one_way_for_all() {
                 let crash = pin!(runtime.sleep(Duration::from_micros(200 + seed * 60)));
                 let _ = matches!(select(write, crash).await, Either::Left(_));
             }
-            // Publishes on the way may arrive later or, with their drive away, never.
+            // Accepts in flight may arrive later or, if their drive is down, never.
             unavailable(&world, &[(seed % u64::from(data + parity)) as u8]);
             runtime.sleep(Duration::from_millis(5)).await;
             back(&world, &[(seed % u64::from(data + parity)) as u8]);

@@ -16,7 +16,7 @@ use support::upload::{KEY, part};
 use support::world::World;
 
 const SETS: u32 = 3;
-/// A sum may be given out again for so long.
+/// A sum may be given out again for this long.
 const AGE: Duration = Duration::from_secs(31);
 
 fn target(bucket: BucketView, key: &str) -> PutTarget {

@@ -8,7 +8,7 @@ use openlake_drive::{Answer, Concern, Drive, DriveState, Kind, Request, Want};
 use openlake_io::Runtime;
 use std::time::Duration;
 
-/// So many new keys in a row that find no room are no accident.
+/// This many new keys in a row that find no room are no accident.
 const REFUSALS: u64 = 20;
 /// Space of bulk comes back within a minute; a busy machine may take longer.
 const TIMEOUT: Duration = Duration::from_secs(180);

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 const IN_FLIGHT: u64 = 48;
 const VERSIONS_PER_RUN: u64 = 1 << 24;
-/// How long a lane lets others go on when the drive is full.
+/// How long a lane lets others continue when the drive is full.
 const FULL_PAUSE: Duration = Duration::from_millis(5);
-/// So many refused writes are no accident: the drive is full.
+/// This many refused writes are no accident: the drive is full.
 const FULL_REFUSALS: u64 = 200;
 /// A full drive that refuses a delete works at making room: within this time it writes something,
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// and before it has written so many times its capacity, there is room.
+/// and before it has written this many times its capacity, there is room.
 const CAPACITIES: u64 = 4;
 
 /// When a load ends.
@@ -122,7 +122,7 @@ impl Writer<'_> {
     fn continues(&self) -> bool {
         self.end.is_none_or(|end| self.runtime.now() < end) && self.refused.get() < self.refused_limit
     }
-    /// Deletes a key, as a user would whose drive is full; that may have to wait for the cleaner, but not for ever.
+    /// Deletes a key, as a user would whose drive is full; that may have to wait for the cleaner, but not forever.
     async fn make_room(&self, number: u64) -> Result<(), String> {
         let first = self.drive.status();
         let (mut end, mut written) = (self.runtime.now().after(TIMEOUT), first.written_bytes);

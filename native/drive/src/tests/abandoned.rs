@@ -24,8 +24,8 @@ async fn write_next(parts: &Parts, lands: bool, succeeds: bool) {
     parts.log.resolve_error();
 }
 
-/// Publishes `refused` on a device that fails twice: the first time although the batch is written. Returns the segment of it, and the one that
-/// the log went on in with its generation.
+/// Publishes `refused` on a device that fails twice: the first time although the batch is written. Returns the segment of it, and the one
+/// that the log continued in with its generation.
 async fn refuse_what_lands(drive: &Drive, now: u64) -> (u32, (u32, u64)) {
     let parts = drive.parts();
     parts.log.all_durable().await.expect("a log that works");
@@ -69,7 +69,7 @@ fn an_abandoned_batch_stays_abandoned_when_no_segment_names_the_end_before_it() 
     come_back_behind_an_end();
 }
 
-/// Refuses a record that lands all the same, gives back the segment that named the end before it, and makes the index anew.
+/// Refuses a record that lands all the same, gives back the segment that named the end before it, and makes the index again.
 pub fn come_back_behind_an_end() {
     let (folder, runtime) = (Folder::new("abandoned"), runtime());
     runtime.run(async {

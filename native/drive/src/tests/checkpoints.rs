@@ -69,7 +69,7 @@ async fn write(drive: &Drive, now: u64, number: u64, reported: &Reported) {
     }
 }
 
-/// What was told last of every key is there, and the drive is exactly what its log says.
+/// What was reported last of every key is there, and the drive is exactly what its log reports.
 async fn check(drive: &Drive, reported: &Reported) {
     let reported = reported.borrow().clone();
     for number in 0..7 {

@@ -21,11 +21,11 @@ const WRITES_OF_START: u64 = 8;
 /// What happens to a drive under load.
 #[derive(Clone, Copy, Debug)]
 struct Trouble {
-    /// After so many writes of the device.
+    /// After this many writes of the device.
     after: u64,
-    /// So many of its operations fail.
+    /// This many of its operations fail.
     errors: u64,
-    /// Then the power is cut, and once more during the next start; otherwise the drive goes on as long as it can.
+    /// Then the power is cut, and once more during the next start; otherwise the drive continues as long as it can.
     is_cut: bool,
 }
 
@@ -36,7 +36,7 @@ fn life(world: &SimWorld) -> (Runtime, Drive) {
     (runtime, drive)
 }
 
-/// The power is cut after so many writes of a start.
+/// The power is cut after this many writes of a start.
 fn cut_start(world: &SimWorld, writes: u64) {
     let (runtime, last) = (start_node(world), world.writes_completed(NODE) + writes);
     let own = runtime.clone();

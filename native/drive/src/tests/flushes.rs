@@ -91,7 +91,7 @@ fn bytes_that_a_failed_flush_may_have_cost_are_not_acknowledged() {
     let staging = drive.clone();
     let staged = world.run(&runtime, async move { stage(&staging, 1).await }, TIMEOUT);
     assert!(matches!(staged, Answer::Staged { .. }), "{staged:?}");
-    // A write of the log meets the failure, and is made anew elsewhere.
+    // A write of the log meets the failure, and is made again elsewhere.
     world.change_options(|options| options.disk_error_probability = 1.0);
     let (own, writer) = (runtime.clone(), drive.clone());
     runtime.spawn(async move {

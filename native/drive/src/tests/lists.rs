@@ -91,7 +91,7 @@ async fn list(drive: &Drive, (prefix, delimiter): (&str, &str), from: &str, limi
     )
 }
 
-/// Where a list goes on behind a name that it showed.
+/// Where a list continues behind a name that it showed.
 fn behind(name: &str, prefix: &str, delimiter: &str) -> String {
     match common_prefix_bytes(name.as_bytes(), prefix.as_bytes(), delimiter.as_bytes()) {
         // Names are ASCII.

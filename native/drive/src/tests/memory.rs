@@ -171,7 +171,7 @@ async fn collect_many(runtime: Runtime, drive: Drive, count: u64) {
         for number in first..first + 64 {
             committed(&drive, &name(number), ballot(now_ms, number)).await;
         }
-        // The first one raises the floor of all keys, and the last one highest.
+        // The first one raises the minimum ballot of all keys, and the last one highest.
         for number in (first..first + 64).rev() {
             let (key, ballot) = (key(&name(number)), ballot(now_ms, number));
             // Refused where its mark waits for a checkpoint's freeze.
@@ -203,7 +203,7 @@ fn traces_of_collected_tombstones_do_not_fill_the_memory() {
             parts.capacity.set_eager(true);
             for number in 0..4000_u64 {
                 own.sleep(Duration::from_millis(500)).await;
-                // The log goes on, and so do segments and checkpoints.
+                // The log continues, and so do segments and checkpoints.
                 if number % 20 == 0 {
                     let near = ballot(own.wall_ms(), 60_000 + number);
                     put(&drive, "on", near, number + 100_000, &pattern(number, 60_000)).await;

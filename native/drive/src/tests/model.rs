@@ -10,13 +10,13 @@ struct KeyModel {
     acknowledged: BTreeSet<Ballot>,
     /// Highest ballot that was sent as committed.
     committed: Option<Ballot>,
-    /// Promises told, and what they listed.
+    /// Promises reported, and what they listed.
     promises: Vec<(Ballot, BTreeSet<Ballot>, Option<Ballot>)>,
-    /// Highest floor told by a promise, a refusal or an acknowledgement.
+    /// Highest minimum ballot reported by a promise, a refusal or an acknowledgement.
     min_ballot: Ballot,
 }
 
-/// What a read that begins now must show of a key: its acknowledged records, and at least this floor.
+/// What a read that begins now must show of a key: its acknowledged records, and at least this minimum ballot.
 pub type Owed = (BTreeSet<Ballot>, Ballot);
 
 /// The checker.
@@ -49,7 +49,7 @@ impl Model {
         self.last_id += 1;
         self.last_id
     }
-    /// A ballot around what the key has seen: mostly above, sometimes below its floor.
+    /// A ballot around what the key has seen: mostly above, sometimes below its minimum ballot.
     pub fn near_ballot(&mut self, name: &str, now_ms: u64, choice: u64, node: u32) -> Ballot {
         let min_ballot = self.keys.get(name).map_or(Ballot::ZERO, |key| key.min_ballot);
         let clock = match choice {

@@ -83,7 +83,7 @@ pub async fn order_rebuild(drive: &Drive) {
     drive.parts().checkpoints.write_root(false).await.expect("a root");
 }
 
-/// Everything that was told is there.
+/// Everything that was reported is there.
 async fn holds_all(drive: &Drive, reported: &Reported) {
     for (name, payload) in reported {
         let state = heads(drive, name).await;
@@ -94,7 +94,7 @@ async fn holds_all(drive: &Drive, reported: &Reported) {
     }
 }
 
-/// What a drive says of every key, and what it makes of a ballot below and one above all that was accepted.
+/// What a drive reports of every key, and what it makes of a ballot below and one above all that was accepted.
 async fn answers(runtime: &Runtime, drive: &Drive) -> Vec<Answer> {
     let now = runtime.wall_ms();
     let mut answers = Vec::new();
@@ -206,7 +206,7 @@ fn two_drives(seed: u64) -> (SimWorld, Reported) {
 fn a_drive_that_rebuilds_its_index_holds_up_no_other_and_joins_when_it_is_done() {
     let (world, reported) = two_drives(1);
     let long = Duration::from_secs(24 * 3600);
-    // A slow disk: the rebuild is still under way when the drive is given out; then it hangs.
+    // A slow disk: the rebuild is still running when the drive is returned; then it hangs.
     let slow = |delay| world.change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, delay));
     slow(Duration::from_millis(100));
     let runtime = world.start_node(1, IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1)));

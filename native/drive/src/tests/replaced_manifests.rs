@@ -16,7 +16,7 @@ async fn put_manifest(drive: &Drive, name: &str, ballot: Ballot, id: u64) {
     assert_eq!(accepted, Answer::Ack);
 }
 
-/// Those that the drive tells of: name, write id, and whether it was known to be committed.
+/// Those that the drive reports of: name, write id, and whether it was known to be committed.
 fn reported(drive: &Drive) -> Vec<(String, u64, bool)> {
     let (found, lost) = drive.take_replaced_manifests();
     assert!(!lost);

@@ -109,7 +109,7 @@ fn lone_records_are_packed_once_though_their_rows_are_not_in_memory() {
             write(&drive, now, at..at + 1, 0, 600).await;
         }
         let moved = rest(&runtime, &drive).await;
-        // Copies that take a page each, as the records did, would be moved for ever.
+        // Copies that take a page each, as the records did, would be moved forever.
         assert!(moved < 10_000 * 1_000, "{moved} bytes were moved: {}", describe(&drive));
     });
 }

@@ -219,7 +219,7 @@ fn a_promise_behind_an_unreadable_end_is_not_forgotten_and_nothing_becomes_unkno
     );
     assert_eq!((state.backfilling, state.records.len()), (None, 1));
     assert_eq!(missing(&world, &runtime, &drive, 0..3), [0_u64; 0]);
-    // Whoever minds its floor is served at once.
+    // A write above its minimum ballot is served at once.
     let (own, writer) = (runtime.clone(), drive.clone());
     let above = Ballot {
         clock: state.min_ballot.clock + 1,

@@ -104,7 +104,7 @@ fn keys_that_the_index_lost_are_recovered_from_the_log() {
         let files = std::fs::read_dir(folder.path()).expect("the drive's files");
         let names = files.map(|file| file.expect("a file").file_name().into_string().expect("a name"));
         let places: Vec<(String, usize)> = names
-            // Another container may just be under way.
+            // Another container may be in the middle of its creation.
             .filter(|name| name.starts_with("data.") && !name.ends_with(".new"))
             .flat_map(|name| folder.find(&name, &keys[75].0.name).into_iter().map(move |at| (name.clone(), at)))
             .collect();

@@ -38,17 +38,17 @@ pub struct Acceptor {
     staged: HashMap<WriteId, BTreeMap<u64, Bytes>>,
     drive_min_ballot: Ballot,
     backfilling: Option<Ballot>,
-    /// It took another drive's place, with this floor.
+    /// It took another drive's place, with this minimum ballot.
     pub adopted_at: Option<Ballot>,
     /// Answers that carried a damaged block on purpose.
     pub damage_blocks: bool,
     /// Publishes of objects fail; uploads and parts are taken.
     pub refuses_objects: bool,
-    /// The turn of another writer lasts: publishes without a prepare have to settle first, and prepares wait.
+    /// Another writer holds the lease: accepts without a prepare have to settle first, and prepares wait.
     pub is_leased: bool,
     /// It knows lists and copies only in the forms that the first release gives them: a scan, and blocks that nobody has.
     pub is_release_0_1: bool,
-    /// No room for bytes; tombstones and everything else go on.
+    /// No room for bytes; tombstones and everything else continue.
     pub full: bool,
 }
 
@@ -62,7 +62,7 @@ impl Acceptor {
             versions.records.sort_by_key(|v| std::cmp::Reverse(v.record.ballot));
         }
     }
-    /// A blank drive in its place, adopted with a floor (protocol.md, "Blank drives").
+    /// A blank drive in its place, adopted with a minimum ballot (protocol.md, "Blank drives").
     pub fn replace_by_blank(&mut self, adopted_at: Ballot) {
         *self = Acceptor {
             drive_min_ballot: adopted_at,
@@ -71,7 +71,7 @@ impl Acceptor {
             ..Acceptor::default()
         };
     }
-    /// Raises the floor of every key.
+    /// Raises the minimum ballot of every key.
     pub fn raise_barrier(&mut self, min_ballot: Ballot) {
         self.drive_min_ballot = self.drive_min_ballot.max(min_ballot);
     }

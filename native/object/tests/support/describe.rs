@@ -8,7 +8,7 @@ pub fn describe_request(request: &Request) -> String {
         _ => return describe_other(request),
     };
     match key.space {
-        // Of a kept version, the end of its id tells it apart.
+        // A noncurrent version is identified by the end of its id.
         Space::Version => format!("{:02x?} {}", &key.name[key.name.len() - 10..], describe_other(request)),
         _ => describe_other(request),
     }

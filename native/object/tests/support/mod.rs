@@ -30,7 +30,7 @@ pub fn run_for<T: 'static, F: Future<Output = T> + 'static>(seed: u64, longest: 
     world.run(&runtime, test(runtime.clone()), longest)
 }
 
-/// As `run_seeded`, where chance plays no part.
+/// Like `run_seeded`, without randomness.
 pub fn run<T: 'static, F: Future<Output = T> + 'static>(test: impl FnOnce(Runtime) -> F) -> T {
     run_seeded(1, test)
 }

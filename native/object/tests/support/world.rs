@@ -51,7 +51,7 @@ pub struct World {
     behind: RefCell<HashMap<u32, Duration>>,
     randomness: Cell<u64>,
     pub calls: Cell<u64>,
-    /// After so many calls, these slots are down.
+    /// After this many calls, these slots are down.
     outage: RefCell<(u64, Vec<u8>)>,
     boots: Cell<u32>,
     pub deadline: Cell<Duration>,
@@ -60,7 +60,7 @@ pub struct World {
     pub links_report_down: Cell<bool>,
     /// The oldest version of the protocol that a node speaks.
     pub oldest_version: Cell<u8>,
-    /// Where answers arrive, if they go by turns.
+    /// The port where answers arrive, if they are paced.
     pub port: RefCell<Option<Port>>,
     /// What drives were asked and said, if somebody wants to know.
     pub log: RefCell<Option<Vec<String>>>,
@@ -188,7 +188,7 @@ impl World {
             };
         }
     }
-    /// After so many more calls these slots, of all sets, are down.
+    /// After this many more calls these slots, of all sets, are down.
     pub fn set_down_after(&self, calls: u64, slots: &[u8]) {
         self.outage.replace((self.calls.get() + calls, slots.to_vec()));
     }
@@ -197,7 +197,7 @@ impl World {
         self.outage.replace((u64::MAX, Vec::new()));
         self.down.borrow_mut().clear();
     }
-    /// From now on the slot, of all sets, takes so long for whatever it is asked.
+    /// From now on the slot, of all sets, takes this long for whatever it is asked.
     pub fn slow_down(&self, slot: u8, by: Duration) {
         self.slow.borrow_mut().insert(slot, by);
     }
@@ -205,7 +205,7 @@ impl World {
     pub fn delay_answers(&self, node: u32, by: Duration) {
         self.answer_delay.borrow_mut().insert(node, by);
     }
-    /// From now on this node says that it is so much earlier.
+    /// From now on this node's clock is behind by `by`.
     pub fn set_behind(&self, node: u32, by: Duration) {
         self.behind.borrow_mut().insert(node, by);
     }

@@ -9,7 +9,7 @@ const UNCOMMITTED: usize = 8;
 const UNCOMMITTED_PREPARED: usize = 64;
 const UNCOMMITTED_SETTLING: usize = 128;
 const CLOCK_LIMIT_MS: u64 = 5_000;
-/// The bound lies so far ahead of promises.
+/// How far the bound is ahead of promises.
 const BOUND_MS: u64 = 1_000;
 
 thread_local! {
@@ -53,7 +53,7 @@ pub struct Acceptor {
     pub keys: BTreeMap<String, KeyModel>,
     pub drive_min_ballot: Ballot,
     /// Highest ballot of anything that was taken, ever and in this life. A drive does not look through its index for the highest one at a
-    /// start, so only the latter is sure to be told.
+    /// start, so only the latter is sure to be reported.
     pub highest: Ballot,
     pub highest_of_life: Ballot,
     /// Bytes staged: complete shards by write id.
@@ -75,7 +75,7 @@ impl Acceptor {
             .map_or(Ballot::ZERO, |key| key.min_ballot)
             .max(self.drive_min_ballot)
     }
-    /// What the bucket uses: objects, their bytes, and of these the parts and bytes of objects in parts.
+    /// What the bucket uses: objects, their bytes, and of these the parts and bytes of objects multipart.
     pub fn usage(&self) -> [u64; 4] {
         let newest = self.keys.values().filter_map(|key| key.records.get(&key.committed?));
         let objects = newest.map(|sent| &sent.record).filter(|record| record.kind == Kind::Data);
@@ -88,7 +88,7 @@ impl Acceptor {
             [objects + 1, bytes + record.size, parts + more_parts, joined + more_joined]
         })
     }
-    /// What a read tells.
+    /// What a read reports.
     pub fn state(&self, name: &str) -> KeyState {
         let nothing = KeyModel::default();
         let key = self.keys.get(name).unwrap_or(&nothing);
@@ -209,7 +209,7 @@ impl Acceptor {
             return (self.refuse(name), "refuse drop");
         }
         *key = KeyModel {
-            // Known beside the rows; it is not lower than what was told.
+            // Known beside the rows; it is not lower than what was reported.
             min_ballot: key.min_ballot,
             ..KeyModel::default()
         };
@@ -236,7 +236,7 @@ impl Acceptor {
             self.committed(name, ballot);
         }
     }
-    /// The first thing that a key tells in a new life: what may have changed is learnt.
+    /// The first thing that a key reports in a new life: what may have changed is learnt.
     pub fn recover(&mut self, name: &str, reported: &KeyState) {
         let (peace, highest, drive_min_ballot) = (self.ends_in_peace, self.highest, self.drive_min_ballot);
         let key = self.key(name);

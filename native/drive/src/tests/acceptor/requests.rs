@@ -35,7 +35,7 @@ impl Caller {
             counter,
         }
     }
-    /// What the drive tells first: everything acknowledged, and what may have changed.
+    /// What the drive reports first: everything acknowledged, and what may have changed.
     pub async fn begin_life(&mut self) {
         self.acceptor.staged.clear();
         self.acceptor.retired.clear();
@@ -84,7 +84,7 @@ impl Caller {
         // A few keys are asked about most of the time.
         NAMES[self.dice.below(if self.dice.below(3) == 0 { 7 } else { 3 }) as usize]
     }
-    /// Mostly above all floors, sometimes among them, rarely too far ahead.
+    /// Mostly above all minimum ballots, sometimes among them, rarely too far ahead.
     fn ballot(&mut self, name: &str) -> Ballot {
         self.counter += 1;
         let (now_ms, min_ballot) = (self.runtime.wall_ms(), self.acceptor.min_ballot(name));

@@ -24,7 +24,7 @@ pub const SEED: DriveSeed = DriveSeed {
     drive: [4; 16],
 };
 pub const RUN: RunSeed = RunSeed { salt: SALT, run: 9 };
-/// Where batches and blocks lie.
+/// Where batches and blocks are stored.
 pub const PLACE: u64 = 8192;
 
 pub fn place() -> Place {

@@ -29,7 +29,7 @@ pub fn of_index() -> Vec<Target> {
             }),
         },
         Target {
-            // Checksums of both lie in the footer.
+            // Checksums of both are stored in the footer.
             name: "fences",
             covers: &["index/fences.rs decode"],
             encode: encodings::fences,

@@ -148,7 +148,7 @@ fn of_format() -> Vec<Target> {
             seal: Some(|bytes| put_crc(bytes, 16, |checked| crc64_seeded(SALT, checked))),
         },
         Target {
-            // Its checksum lies in the root.
+            // Its checksum is stored in the root.
             name: "manifest",
             covers: &["format/manifest.rs decode", "format/manifest.rs read_usage"],
             encode: encodings::manifest,
@@ -192,7 +192,7 @@ fn of_format() -> Vec<Target> {
             seal: Some(seal_mark),
         },
         Target {
-            // These three lie in batches, whose checksums cover them.
+            // These three are stored in batches, whose checksums cover them.
             name: "state record",
             covers: &["format/state_record.rs decode_state_record"],
             encode: encodings::state_record,
