@@ -19,8 +19,9 @@ export const up: Command = {
   summary: 'run a cluster as local processes',
   help: `Usage: openlake up [--file FILE] [--data DIR] [--detach]
 
-Runs an OpenLakeCluster resource as local processes on loopback addresses: the same pods that Kubernetes would run. The first
-start creates DIR with credentials, configuration and drives; later starts reuse it. Ctrl-C stops the cluster.
+Runs an OpenLakeCluster resource as local processes: the same pods that Kubernetes would run. Nodes listen on 127.0.0.x
+(on macOS: on 127.0.0.1, each with its own ports). The first start creates DIR with credentials, configuration and drives;
+later starts reuse it. Ctrl-C stops the cluster.
 
   -f, --file FILE  the resource as YAML (default: the one stored in DIR, or crds/examples/minimal.yaml); - reads standard input
   --data DIR       the data directory (default: .openlake)

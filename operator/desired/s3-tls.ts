@@ -15,7 +15,7 @@ export type S3TlsSettings = ServerCertificate & {
   /** The previous certificate. Nodes present it until they have loaded the new one. */
   readonly previous?: string | undefined;
   /** The CA bundle, if the certificate came with one. Nodes do not need it: it is copied into the Secrets of users. */
-  readonly authority?: string | undefined;
+  readonly caBundle?: string | undefined;
 };
 
 const PREVIOUS = `${PEER_TLS_FILES}s3-previous.crt`;
@@ -35,7 +35,7 @@ export function s3TlsFiles(settings: S3TlsSettings): Readonly<Record<string, str
     [names.certificate]: settings.certificate,
     [names.key]: settings.key,
     ...(settings.previous === undefined ? {} : { [PREVIOUS]: settings.previous }),
-    ...(settings.authority === undefined ? {} : { [S3_CA_FILE]: settings.authority }),
+    ...(settings.caBundle === undefined ? {} : { [S3_CA_FILE]: settings.caBundle }),
   };
 }
 
@@ -45,13 +45,13 @@ export function readS3TlsSettings(table: Partial<S3TlsConfig>, files: Readonly<R
   const read = (path: unknown): string | undefined => (typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined);
   const [certificate, key] = [read(table.certificate_file), read(table.key_file)];
   if (certificate === undefined || key === undefined || !isReadable(certificate)) return undefined;
-  const [previous, authority] = [files[PREVIOUS], files[S3_CA_FILE]];
+  const [previous, caBundle] = [files[PREVIOUS], files[S3_CA_FILE]];
   return {
     mode: table.mode ?? 'require',
     certificate,
     key,
     ...(previous === undefined || !isReadable(previous) ? {} : { previous }),
-    ...(authority === undefined || !isReadable(authority) ? {} : { authority }),
+    ...(caBundle === undefined || !isReadable(caBundle) ? {} : { caBundle }),
   };
 }
 

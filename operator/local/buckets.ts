@@ -1,7 +1,7 @@
 /**
- * Makes the buckets that stand in the file of the resource, each as an OpenLakeBucket, in the same way as the operator does on Kubernetes.
+ * Creates the OpenLakeBuckets in the resource file, with the same code as the operator on Kubernetes.
  *
- * They are made when the cluster is ready, and only by a start with that file: from then on, buckets are changed by S3 tools.
+ * They are created once the cluster is ready, and only by a start with that file. Afterwards, buckets are managed with S3 tools.
  */
 import { messageOf } from '../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../api/cluster.ts';
@@ -38,10 +38,10 @@ export async function makeBuckets(
     const namespace = isLogTarget ? cluster.metadata.namespace : NAMESPACE;
     const bucket = { namespace, name: metadata.name, uid: '', resourceVersion: '', finalizers: [], spec, status: {} };
     try {
-      const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, authority: undefined });
+      const { ready } = await kind.apply(bucket, { storage, isHome: true, endpoint, region, caBundle: undefined });
       print(ready.message);
     } catch (error) {
-      print(`bucket ${metadata.name} is not as the file says: ${messageOf(error)}`);
+      print(`bucket ${metadata.name} could not be applied: ${messageOf(error)}`);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** The status of a local cluster: its processes by the state file, its drives and erasure sets by the answers of the nodes. */
+/** The status of a local cluster: processes from the state file, drives and erasure sets from the nodes' admin API. */
 import type { DriveView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { drivesPerNode } from '../api/rules.ts';
@@ -108,7 +108,7 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   };
 }
 
-/** `Ready` if every erasure set takes writes. The state file says only what the supervisor did last. */
+/** `Ready` if every erasure set has write quorum. The state file records only the supervisor's last action. */
 function phaseNow(
   state: LocalState,
   seen: { readonly nodes: readonly NodeReport[]; readonly sets: readonly SetHealth[] },
@@ -133,7 +133,7 @@ async function nodeReport(
   const { state, paths, access } = from;
   const scheme = access.tls?.isRequired === true ? 'https' : 'http';
   const process = processReport(state.pods.find((pod) => pod.name === member.nodeName));
-  const info = process.pid === null ? { error: 'the node does not run' } : await fetchInfo(member, access);
+  const info = process.pid === null ? { error: 'the node is not running' } : await fetchInfo(member, access);
   const { s3Port, peerPort, adminPort } = portsOf(state.cluster.spec.network, state.portOffsets?.[member.nodeName]);
   const endpoints = {
     s3: `${scheme}://${joinEndpoint(member.address, s3Port)}`,

@@ -1,4 +1,4 @@
-/** Runs the cluster of a data directory: starts its pods, reports what happens to them, and takes orders, until it is stopped. */
+/** Supervises the cluster of a data directory: starts its pods, reports their events, and serves the control API until it is stopped. */
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../node/text/message-of.ts';
@@ -32,7 +32,7 @@ const MAXIMUM_EARLY_EXITS = 3;
 /** Exit code of a node that refuses its configuration. Restarting it would not help. */
 const REFUSED_CONFIGURATION = 2;
 /** If no further node becomes ready for this long, the start is over. */
-const STARTUP_PATIENCE_MS = 120_000;
+const STARTUP_TIMEOUT_MS = 120_000;
 
 /**
  * Runs the cluster in this process. Returns when it was stopped and all nodes have ended.
@@ -108,7 +108,7 @@ class Supervisor {
     await this.#stopAll('Stopped');
   }
 
-  /** Throws LocalError if a new cluster does not start. One that holds data goes on with the nodes that are ready. */
+  /** Throws LocalError if a new cluster does not start. One that holds data continues with the nodes that are ready. */
   async #waitUntilReady(): Promise<'ready' | 'stopped'> {
     let reportedMs = Date.now();
     while (!this.#options.stop.aborted) {
@@ -117,17 +117,17 @@ class Supervisor {
       const givenUp = waiting.filter((pod) => (this.#earlyExits.get(pod.pod.name) ?? 0) >= MAXIMUM_EARLY_EXITS);
       if (givenUp.length > 0 && (!this.#state.bootstrapped || givenUp.length === this.#pods.length)) {
         throw new LocalError(
-          `Cannot start: ${givenUp.map((pod) => `node ${pod.pod.name} ended before it was ready, its log is ${pod.pod.logFile}`).join('; ')}`,
+          `Cannot start: ${givenUp.map((pod) => `node ${pod.pod.name} exited before it was ready, its log is ${pod.pod.logFile}`).join('; ')}`,
         );
       }
       if (givenUp.length === waiting.length) {
-        this.#options.print(`going on without ${givenUp.map((pod) => pod.pod.name).join(', ')}; restarts go on in the background`);
+        this.#options.print(`continuing without ${givenUp.map((pod) => pod.pod.name).join(', ')}; restarts continue in the background`);
         return 'ready';
       }
       const details = waiting.map((pod) => `${pod.pod.name} (${pod.detail || pod.state.phase})`).join(', ');
-      if (Date.now() - this.#lastProgressMs > STARTUP_PATIENCE_MS) {
-        if (!this.#state.bootstrapped) throw new LocalError(`Cannot start: not ready after ${STARTUP_PATIENCE_MS / 1000} s: ${details}`);
-        this.#options.print(`going on, though not ready: ${details}`);
+      if (Date.now() - this.#lastProgressMs > STARTUP_TIMEOUT_MS) {
+        if (!this.#state.bootstrapped) throw new LocalError(`Cannot start: not ready after ${STARTUP_TIMEOUT_MS / 1000} s: ${details}`);
+        this.#options.print(`continuing, although not ready: ${details}`);
         return 'ready';
       }
       if (Date.now() - reportedMs > 10_000) {
@@ -168,7 +168,7 @@ class Supervisor {
       server.closeAllConnections();
     }
     this.#update({ phase, supervisor: undefined, control: undefined });
-    if (phase === 'Stopped') this.#options.print('stopped; the data stays and the next start finds it');
+    if (phase === 'Stopped') this.#options.print('stopped; the data is retained for the next start');
   }
 
   async #carryOut(order: ControlOrder): Promise<ControlReply> {
@@ -204,12 +204,12 @@ class Supervisor {
         print(`node ${name} is not ready: ${event.detail}`);
         break;
       case 'unhealthy':
-        print(`node ${name} is restarted: ${event.detail}`);
+        print(`node ${name} is restarting: ${event.detail}`);
         break;
       case 'ended': {
         if (event.restartInMs === undefined) break;
-        const how = event.exit.signal === null ? `with exit code ${event.exit.code}` : `by ${event.exit.signal}`;
-        print(`node ${name} ended ${how}, restart in ${event.restartInMs / 1000} s`);
+        const how = event.exit.signal === null ? `with code ${event.exit.code}` : `on ${event.exit.signal}`;
+        print(`node ${name} exited ${how}, restarting in ${event.restartInMs / 1000} s`);
         if (!this.#everReady.has(name)) this.#countEarlyExit(pod, event.exit.code);
         break;
       }
@@ -238,7 +238,7 @@ class Supervisor {
       this.#writeError = '';
     } catch (error) {
       const reason = messageOf(error);
-      if (this.#writeError !== reason) this.#options.print(`what changed is not written to ${this.#paths.root}: ${reason}`);
+      if (this.#writeError !== reason) this.#options.print(`cannot write the latest state to ${this.#paths.root}: ${reason}`);
       this.#writeError = reason;
     }
   }

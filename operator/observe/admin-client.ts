@@ -1,4 +1,4 @@
-/** Asks nodes over their admin API for their state, and derives the health of the sets from all answers. */
+/** Queries the nodes' admin API, and derives the health of the erasure sets from the responses. */
 
 import type { ConfigView, HealView, InfoView, SetsView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
@@ -15,7 +15,7 @@ export type AdminAccess = {
   readonly portOffsets?: PortOffsets | undefined;
   readonly token: string;
   readonly timeoutMs: number;
-  /** How nodes are known that have a certificate; undefined where they have none. */
+  /** The pinned certificates of the nodes; undefined without TLS. */
   readonly tls?: AdminTls | undefined;
   /** The clock that stamps the answers. */
   readonly nowMs: () => number;
@@ -39,7 +39,9 @@ export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Pr
     fetchView(member, access),
   ]);
   const error = 'error' in info ? info.error : undefined;
-  const heal = isWhole(view) ? undefined : ((await getJson(member, '/v1/heal', access).catch(() => undefined)) as HealView | undefined);
+  const heal = isFullyRedundant(view)
+    ? undefined
+    : ((await getJson(member, '/v1/heal', access).catch(() => undefined)) as HealView | undefined);
   return {
     info: 'error' in info ? undefined : info,
     config: config as ConfigView | undefined,
@@ -50,7 +52,7 @@ export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Pr
 }
 
 /** Whether none of the node's own drives reports that it lacks something. */
-function isWhole(view: NodeView | undefined): boolean {
+function isFullyRedundant(view: NodeView | undefined): boolean {
   const own = (view?.sets ?? []).flatMap(({ slots }) => slots.filter(({ nodeId }) => nodeId === view?.nodeId));
   return own.every(({ heal = 'Whole' }) => heal === 'Whole');
 }

@@ -31,7 +31,7 @@ export type FoundCluster = {
   readonly endpoint: string;
   readonly region: string;
   /** The CA bundle of the S3 certificate, if it came with one. */
-  readonly authority: string | undefined;
+  readonly caBundle: string | undefined;
   /** The bucket that gets the cluster's access log. */
   readonly accessLogBucket?: string | undefined;
   /** Whether the namespace is kept from locking objects in COMPLIANCE mode. */
@@ -88,7 +88,7 @@ export function reachCluster({ namespace, clusterRef }: ClusterLookupKey, from: 
       isHome,
       endpoint: cluster.status?.endpoints?.s3 ?? '',
       region: cluster.spec.region,
-      authority: applied?.s3Tls?.authority,
+      caBundle: applied?.s3Tls?.caBundle,
       accessLogBucket: service?.accessLogBucket?.split('/')[0],
       deniesComplianceLock: !isHome && allowedNamespaces?.complianceLock === 'Deny',
     },

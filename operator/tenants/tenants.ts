@@ -235,7 +235,7 @@ function readyOf(object: KubernetesObject): Condition | undefined {
 }
 
 /** A hash of the cluster's properties that affect buckets and users. */
-function digest(cluster: OpenLakeCluster | undefined, authority: string | undefined): string {
+function digest(cluster: OpenLakeCluster | undefined, caBundle: string | undefined): string {
   const { spec, status } = cluster ?? {};
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')?.status;
   return hashOf([
@@ -246,6 +246,6 @@ function digest(cluster: OpenLakeCluster | undefined, authority: string | undefi
     ready,
     status?.endpoints,
     status?.config?.hash,
-    authority,
+    caBundle,
   ]);
 }

@@ -1,4 +1,4 @@
-/** The content of DIR/state.json: what a local cluster remembers between starts, and its processes. */
+/** The content of DIR/state.json: the persistent state of a local cluster, and its processes. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { PortOffsets } from '../../desired/config.ts';

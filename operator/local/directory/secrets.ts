@@ -74,7 +74,7 @@ export function writeEnv(
     readonly endpoint: string;
     readonly region: string;
     /** The CA bundle that clients must trust. */
-    readonly authority?: string | undefined;
+    readonly caFile?: string | undefined;
   },
 ): void {
   const root = values.secrets.credentials[0];
@@ -84,7 +84,7 @@ export function writeEnv(
     `export AWS_SECRET_ACCESS_KEY=${root.secretKey}`,
     `export AWS_ENDPOINT_URL=${values.endpoint}`,
     `export AWS_REGION=${values.region}`,
-    ...(values.authority === undefined ? [] : [`export AWS_CA_BUNDLE=${shellWord(values.authority)}`]),
+    ...(values.caFile === undefined ? [] : [`export AWS_CA_BUNDLE=${shellWord(values.caFile)}`]),
     // Older tools read this name.
     `export AWS_DEFAULT_REGION=${values.region}`,
     // Clients in Rust, as in Polars and delta-rs, refuse plain HTTP without it.

@@ -67,8 +67,8 @@ export async function checkStart(paths: DataPaths, options: StartOptions): Promi
   const known = readSecrets(paths, (line) => repairs.push(line));
   if (known === undefined && previous !== undefined) {
     throw new LocalError(
-      `Cannot start: ${paths.secrets} is lost or damaged, and so are the configurations of all nodes, which repeat it. ` +
-        'Without it the drives cannot be opened: put it back from a copy; or, if the data is not needed, remove the whole directory',
+      `Cannot start: ${paths.secrets} is lost or damaged, and so are the configurations of all nodes, which contain a copy. ` +
+        'Without it the drives cannot be opened: restore it from a backup; or, if the data is not needed, remove the entire directory',
     );
   }
   const secrets = known ?? generateSecrets();
@@ -77,7 +77,7 @@ export async function checkStart(paths: DataPaths, options: StartOptions): Promi
   if (previous === undefined || leftoverNodes(paths, previous?.pods ?? []).length > 0) {
     for (const server of (await reserve({ cluster, names, previous: undefined })).servers) server.close();
   }
-  const dropped = forgotten.map((pool) => `pool ${pool} is forgotten: it was added to a cluster with data, so its nodes never served`);
+  const dropped = forgotten.map((pool) => `pool ${pool} is dropped: it was added to a cluster with data, so its nodes never served`);
   return { ...checked, notes: [...repairs, ...dropped, ...chosen.notes, ...notes, ...(share === undefined ? [] : [share.note])] };
 }
 
@@ -104,7 +104,7 @@ function refuseNames(names: readonly string[]): void {
   const taken = names.find((name) => OWN_NAMES.includes(name));
   if (taken !== undefined) throw new LocalError(`Cannot start: a node is called ${taken}: expected none of ${OWN_NAMES.join(', ')}`);
   const twice = names.find((name, index) => names.indexOf(name) !== index);
-  if (twice !== undefined) throw new LocalError(`Cannot start: two nodes are called ${twice}: expected another name of one of their pools`);
+  if (twice !== undefined) throw new LocalError(`Cannot start: two nodes are called ${twice}: rename one of their pools`);
 }
 
 /** Refuses to start if the folders of all nodes are missing, as new ones would be empty. */
@@ -114,8 +114,8 @@ function refuseLostFolders(previous: LocalState | undefined, paths: DataPaths): 
   if (missing.length < previous.members.length) return;
   const names = missing.map((member) => member.nodeName).join(', ');
   throw new LocalError(
-    `Cannot start: ${paths.root} has a state of cluster ${previous.clusterId}, but no folder of any of its nodes (${names}). ` +
-      'Put them back; or, if their data is not needed, remove the whole directory',
+    `Cannot start: ${paths.root} has the state of cluster ${previous.clusterId}, but none of its node directories (${names}). ` +
+      'Restore them; or, if their data is not needed, remove the entire directory',
   );
 }
 

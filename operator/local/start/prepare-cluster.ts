@@ -17,7 +17,7 @@ import { type LocalPod, podsOf } from '../pods/pod.ts';
 import { endProcesses, type ProcessIdentity } from '../process/identity.ts';
 import { type CheckedStart, checkStart, reserve, type StartOptions } from './check-start.ts';
 import { type LocalPlan, planLocally } from './local-plan.ts';
-import { authorityFile } from './s3-tls.ts';
+import { caFile } from './s3-tls.ts';
 
 export type PrepareOptions = StartOptions & { readonly print: (line: string) => void };
 
@@ -65,7 +65,7 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
 
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
   const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
-  writeEnv(paths, { secrets, endpoint, region: cluster.spec.region, authority: authorityFile(cluster, paths) });
+  writeEnv(paths, { secrets, endpoint, region: cluster.spec.region, caFile: caFile(cluster, paths) });
   const state: LocalState = {
     format: 1,
     cluster: checked.resource,

@@ -33,7 +33,7 @@ export function readS3Tls(cluster: OpenLakeCluster, from: Omit<PeerTlsSource, 'm
 }
 
 /** The CA bundle, if the Secret's directory has one; for clients on this machine. */
-export function authorityFile(cluster: OpenLakeCluster, paths: DataPaths): string | undefined {
+export function caFile(cluster: OpenLakeCluster, paths: DataPaths): string | undefined {
   const wish = desiredS3Tls(cluster, false);
   if (wish.kind === 'off') return undefined;
   const file = path.resolve(paths.secret(wish.secretName), 'ca.crt');

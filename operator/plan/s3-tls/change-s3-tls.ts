@@ -74,9 +74,9 @@ function nextSettings(
   const mayRequire = desired.isRequired && before !== undefined && (before.mode === 'require' || isInUse);
   const next = mayRequire ? 'require' : 'accept';
   if (certificate.kind !== 'known') return before === undefined ? undefined : { ...before, mode: next };
-  const { parts, authority } = certificate;
+  const { parts, caBundle } = certificate;
   const isRenewed = before !== undefined && before.certificate !== parts.certificate;
-  return { ...parts, mode: next, previous: isRenewed ? before.certificate : before?.previous, authority };
+  return { ...parts, mode: next, previous: isRenewed ? before.certificate : before?.previous, caBundle };
 }
 
 /** Why not every running node is known to use the configuration that was applied last, with all of its keys. */

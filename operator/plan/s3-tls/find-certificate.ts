@@ -18,7 +18,7 @@ export type S3CertificatePlan =
       readonly finding: Finding;
       readonly parts: ServerCertificate;
       /** The CA bundle. Undefined if the Secret has none, as with a public issuer. */
-      readonly authority: string | undefined;
+      readonly caBundle: string | undefined;
     }
   | { readonly kind: 'wrong'; readonly finding: Finding };
 
@@ -44,7 +44,7 @@ export function findS3Certificate(
   const at = { nowMs: from.nowMs, title: `${title}: the certificate in key ${KEYS.certificate}` };
   const finding = checkValidity(known.certificate, at);
   return finding.status === true
-    ? { kind: 'known', finding, parts: known, authority: readCaBundle(data[CA_KEY]) }
+    ? { kind: 'known', finding, parts: known, caBundle: readCaBundle(data[CA_KEY]) }
     : { kind: 'wrong', finding };
 }
 

@@ -61,18 +61,18 @@ export type SecretContent = KeyPair & {
   readonly rotation: string;
   readonly endpoint: string;
   readonly region: string;
-  readonly authority: string | undefined;
+  readonly caBundle: string | undefined;
 };
 
 /** By key. boto3 knows the region by the second name only. */
-function dataOf({ accessKeyId, secretKey, endpoint, region, authority }: SecretContent): Readonly<Record<string, string>> {
+function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretContent): Readonly<Record<string, string>> {
   return {
     AWS_ACCESS_KEY_ID: accessKeyId,
     AWS_SECRET_ACCESS_KEY: secretKey,
     AWS_ENDPOINT_URL: endpoint,
     AWS_REGION: region,
     AWS_DEFAULT_REGION: region,
-    ...(authority === undefined ? {} : { [CA_KEY]: authority }),
+    ...(caBundle === undefined ? {} : { [CA_KEY]: caBundle }),
   };
 }
 

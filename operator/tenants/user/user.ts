@@ -113,7 +113,7 @@ type KeysResult = {
 
 async function applyKeys(user: User, context: Context): Promise<KeysResult> {
   const { client, cluster, nowMs } = context;
-  const { storage, endpoint, region, authority } = cluster;
+  const { storage, endpoint, region, caBundle } = cluster;
   const { rotation = '', gracePeriodSeconds } = user.spec.keys;
   const secretName = user.spec.secretName ?? user.name;
   const place: SecretPlace = { namespace: user.namespace, name: secretName, owner: { name: user.name, uid: user.uid } };
@@ -150,12 +150,12 @@ async function applyKeys(user: User, context: Context): Promise<KeysResult> {
   await remove(plan);
   if (plan.isNewWanted) {
     const keys = await createKeys(storage, UserName);
-    await writeKeysSecret(client, place, { seen: secret, content: { ...keys, rotation, endpoint, region, authority } });
+    await writeKeysSecret(client, place, { seen: secret, content: { ...keys, rotation, endpoint, region, caBundle } });
     events.push({ type: 'Normal', reason: 'KeysMade', message: `Secret ${secretName} has the new access key ${keys.accessKeyId}` });
     ({ secret, plan } = await look());
     await remove(plan);
   } else if (secret.kind === 'ours' && secret.keys !== undefined) {
-    await writeKeysSecret(client, place, { seen: secret, content: { ...secret.keys, endpoint, region, authority } });
+    await writeKeysSecret(client, place, { seen: secret, content: { ...secret.keys, endpoint, region, caBundle } });
   }
   const held = secret.kind === 'ours' ? secret.keys?.accessKeyId : undefined;
   const { old, isWaiting } = plan;

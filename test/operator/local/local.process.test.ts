@@ -125,8 +125,8 @@ test('a node that cannot start ends `up` with the tail of its log, and nothing s
   writeFileSync(path.join(drive, 'fail'), '');
   const up = await openlake('up', '--file', file, '--data', data);
   assert.equal(up.code, 1);
-  assert.match(up.output, /node p0-2 ended with exit code 3, restart in 1 s\n {2}p0-2: told to fail by /);
-  assert.match(up.errors, /Cannot start: node p0-2 ended before it was ready, its log is .*p0-2\/log/);
+  assert.match(up.output, /node p0-2 exited with code 3, restarting in 1 s\n {2}p0-2: told to fail by /);
+  assert.match(up.errors, /Cannot start: node p0-2 exited before it was ready, its log is .*p0-2\/log/);
   const report = await statusOf(data);
   assert.deepEqual([report.running, report.phase], [false, 'Failed']);
 });
@@ -139,7 +139,7 @@ test('a cluster that holds data starts without a node that cannot', options, asy
   rmSync(path.join(data, 'p0-1/drives/d0'), { recursive: true });
   const up = await openlake('up', '--data', data, '--detach');
   assert.equal(up.code, 0, up.errors);
-  assert.match(up.output, /going on without p0-1/);
+  assert.match(up.output, /continuing without p0-1/);
   assert.equal(existsSync(path.join(data, 'p0-1/drives/d0')), false, 'a lost drive is not replaced by an empty folder');
   const report = await statusOf(data);
   assert.deepEqual([report.phase, report.sets[0]?.state], ['Ready', 'Degraded']);
@@ -156,7 +156,7 @@ test('Ctrl-C stops everything and exits with 0', options, async (context) => {
   child.kill('SIGINT');
   const { code, output } = await ended;
   assert.equal(code, 0);
-  assert.match(output, /stopping 4 nodes \.\.\.\nstopped; the data stays/);
+  assert.match(output, /stopping 4 nodes \.\.\.\nstopped; the data is retained/);
   for (const { pid } of nodes) assert.throws(() => process.kill(pid ?? 0, 0), /ESRCH/);
 });
 
@@ -205,7 +205,7 @@ test('a changed resource with which no node starts does not replace the one befo
   );
   const failed = await openlake('up', '--file', other.file, '--data', data);
   assert.equal(failed.code, 1);
-  assert.match(failed.errors, /Cannot start: node p0-0 ended before it was ready/);
+  assert.match(failed.errors, /Cannot start: node p0-0 exited before it was ready/);
   const again = await openlake('up', '--data', data, '--detach');
   assert.equal(again.code, 0, again.errors);
   assert.match(again.output, /note: the most recent resource never became ready, so the previous one is used/);

@@ -162,7 +162,7 @@ test('the authority goes with the certificate to the configuration, and nothing 
   const authorityAfter = (secret: ObservedSecret): string | undefined => {
     snapshot = withSecret(snapshot, secret);
     snapshot = carried(snapshot, planPass(snapshot), { read: true });
-    return snapshot.applied?.s3Tls?.authority;
+    return snapshot.applied?.s3Tls?.caBundle;
   };
   const { key } = ours.issue({ names: 'DNS:a' });
   assert.equal(authorityAfter(certifyWith(`${key}${ours.pem}`)), ours.pem);
