@@ -49,7 +49,8 @@ export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishe
       `network.rdma_devices allows only ${wishes.devices.join(', ')}, and there is no such device`,
       `name one of ${machine.devices.map(({ name }) => name).join(', ')}`,
     );
-  if (!machine.hasConnections) stops('/dev/infiniband/rdma_cm is missing, so no connection can be established', 'on the host: modprobe rdma_ucm');
+  if (!machine.hasConnections)
+    stops('/dev/infiniband/rdma_cm is missing, so no connection can be established', 'on the host: modprobe rdma_ucm');
   if (!machine.mayLock && machine.lockedBytes !== undefined && machine.lockedBytes < LEAST_LOCKED_BYTES)
     stops(
       `only ${Math.floor(machine.lockedBytes / 1024)} KiB of memory may be locked, and RDMA needs locked memory`,
@@ -60,7 +61,7 @@ export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishe
   if (tools.release && usable.length > 0 && !tools.interfaces.some(({ provider }) => provider === CARDS))
     stops(
       'libfabric finds none of these devices',
-      'install the NIC's userspace driver: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
+      'install the userspace driver of the NIC: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
     );
   return [...findings, ...judgeFrames(usable, wishes.others)];
 }
@@ -99,7 +100,7 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
     return [
       {
         what: `${name} exists on this host, but this process has no device file for it in /dev/infiniband`,
-        mend: inPod ? 'set the device plugin's resource name in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
+        mend: inPod ? 'set the resource name of the device plugin in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
       },
     ];
   return ports.flatMap((port) => {
@@ -118,7 +119,8 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
 }
 
 function mendOfState({ state, linkLayer, interface: of }: Port): string {
-  if (linkLayer === 'InfiniBand' && state === 'INIT') return 'no subnet manager responds: start opensm on a host, or enable the switch's subnet manager';
+  if (linkLayer === 'InfiniBand' && state === 'INIT')
+    return 'no subnet manager responds: start opensm on a host, or enable the one in the switch';
   return linkLayer === 'Ethernet' ? `ip link set ${of?.name ?? 'INTERFACE'} up; then check cable and switch` : 'check cable and switch';
 }
 

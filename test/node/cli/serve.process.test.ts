@@ -90,7 +90,10 @@ test('there is one bucket, without settings', async () => {
   });
   await assert.rejects(client.send(new DeleteBucketCommand({ Bucket })), { name: 'NotImplemented', message: /cannot be deleted/ });
   const Tagging = { TagSet: [] };
-  await assert.rejects(client.send(new PutBucketTaggingCommand({ Bucket, Tagging })), { name: 'NotImplemented', message: /no bucket settings/ });
+  await assert.rejects(client.send(new PutBucketTaggingCommand({ Bucket, Tagging })), {
+    name: 'NotImplemented',
+    message: /no bucket settings/,
+  });
   const VersioningConfiguration = { Status: 'Enabled' } as const;
   await assert.rejects(client.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration })), { name: 'NotImplemented' });
 });
