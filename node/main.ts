@@ -1,11 +1,11 @@
 /**
- * The storage node's process: reads its configuration, runs a StorageNode, ends in order.
+ * The storage node's process: reads its configuration, runs a StorageNode and shuts down gracefully.
  *
  *     node node/main.ts --config FILE
  *     node node/main.ts --check --config FILE [--config FILE ...]
  *
  * SIGTERM first gives clients time to notice that the node is unready; SIGINT does not.
- * Exit codes: 0 after SIGTERM or SIGINT, 1 when the node cannot start or go on, 2 for wrong usage or configuration.
+ * Exit codes: 0 after SIGTERM or SIGINT, 1 when the node cannot start or continue, 2 for invalid usage or configuration.
  */
 import { parseArgs } from 'node:util';
 import { keepLastGood, lastGoodPath } from './config/last-good.ts';
@@ -18,7 +18,7 @@ import { surviveFaults } from './main/faults.ts';
 import { type FirstFiles, readFirstFiles } from './main/first-files.ts';
 import { HostCluster } from './main/host-cluster.ts';
 import { createLog } from './main/log.ts';
-import { adjustOomScore } from './main/memory-shortage.ts';
+import { adjustOomScore } from './main/oom-score.ts';
 import { StorageNode } from './main/storage-node.ts';
 import { prepareFabricEnvironment } from './runtime/fabric-environment.ts';
 import { installedVersion } from './runtime/installation.ts';
@@ -27,10 +27,10 @@ import { messageOf } from './text/message-of.ts';
 const USAGE = `Usage: openlake node --config FILE
        openlake node --check --config FILE [--config FILE ...]
 
-Runs one storage node. FILE is its TOML (docs/operating/hosts.md, docs/reference/configuration.md).
+Runs one storage node. FILE is its TOML configuration (docs/operating/hosts.md, docs/reference/configuration.md).
 
-  --check  starts nothing: says what is wrong with the file, how disks form sets, and what may be away; with the files of
-           several hosts also where they disagree. Exit code 0 if all is well, else 2.
+  --check  validates the file without starting a node, and shows the erasure sets and the failures they tolerate. With the
+           files of several hosts, also reports where they disagree. Exits with 0 if the files are valid, otherwise with 2.
 `;
 
 const file = readArguments();
@@ -39,10 +39,10 @@ const log = createLog({ level: first.config.log.level, wallMs, write: (line) => 
 surviveFaults(process, log);
 adjustOomScore(process.env['OOM_SCORE_ADJUST'], log);
 prepareFabricEnvironment();
-// Whoever reads the log may go away, and its disk may be full.
+// The reader of the log may exit, or its disk may be full.
 process.stderr.on('error', () => undefined);
 if (first.refusal !== '')
-  log.error('the configuration cannot be used: this node serves with the last one that could', {
+  log.error('the configuration is invalid: this node uses the last valid one', {
     reason: first.refusal,
     kept: lastGoodPath(file),
   });
@@ -59,7 +59,7 @@ const node = new StorageNode({
   loopback: process.env['LISTEN_ON_LOOPBACK'] === 'true',
   log,
   onFatal: () => void end(1),
-  onWorn: () => void end(1, { hurry: false }),
+  onRestartNeeded: () => void end(1, { hurry: false }),
   onDrain: () => void end(0, { hurry: false }),
 });
 
@@ -108,7 +108,7 @@ function readArguments(): string {
     process.stdout.write(text);
     process.exit(isGood ? 0 : 2);
   }
-  if (more.length > 0) return refuse(`--config stands ${more.length + 1} times: a node has one file\n${USAGE}`);
+  if (more.length > 0) return refuse(`--config was given ${more.length + 1} times: a node has one file\n${USAGE}`);
   return path;
 }
 

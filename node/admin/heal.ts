@@ -1,29 +1,33 @@
 /**
- * What this node's drives lack and how far their healing is, from the engine's counters.
+ * The healing progress of this node's drives, from the counters of the data plane.
  *
- * A node heals its own drives, so it knows all of it. How long it still takes follows from the pace since the pass was first seen; that
- * is all that is remembered between two answers.
+ * The remaining time is estimated from the rate since the pass was first observed, which is the only state between requests.
  */
 import type { DriveStatus, EngineStatus } from '../engine/addon.ts';
-import type { DriveHealView, HealState, HealView } from './schemas.ts';
+import type { DriveHealView, HealState, HealView, Redundancy } from './schemas.ts';
 
-const STATES: Readonly<Record<string, HealState | undefined>> = { whole: 'Whole', blank: 'Blank', dirty: 'Dirty', healing: 'Healing' };
+const STATES = {
+  whole: { redundancy: 'Redundant', released: 'Whole' },
+  blank: { redundancy: 'Blank', released: 'Blank' },
+  dirty: { redundancy: 'Backfilling', released: 'Dirty' },
+  healing: { redundancy: 'Healing', released: 'Healing' },
+} as const;
 
-/** The state of a drive, as the API names it. One that nobody looked at since the start may lack anything. */
-export function healState(drive: Pick<DriveStatus, 'healState'>): HealState {
-  return STATES[drive.healState] ?? 'Healing';
+/** A drive's state by its current and its released name. A drive that has not been checked since the start may be missing data. */
+export function healStates(drive: Pick<DriveStatus, 'healState'>): { readonly redundancy: Redundancy; readonly released: HealState } {
+  return STATES[drive.healState || 'healing'];
 }
 
-/** Keys of which this node remembers that slots elsewhere missed them. */
+/** The number of keys whose writes the drives of other nodes missed, according to this node. */
 export function hintsHeld(status: Pick<EngineStatus, 'drives'>): number {
   return status.drives.reduce((sum, drive) => sum + counterOf(drive, 'hints_held'), 0);
 }
 
 /** When the pass of each drive was first seen, and what was healed by then. */
-export class HealPaces {
+export class HealRates {
   readonly #begun = new Map<number, { readonly atSeconds: number; readonly objects: number }>();
 
-  /** Seconds that `left` objects take at the pace so far; null while there is none, or nothing is left. `now`: what was healed by when. */
+  /** Seconds that `left` objects take at the rate so far; null if the rate is unknown or nothing is left. */
   secondsLeft(drive: number, now: { readonly atSeconds: number; readonly objects: number; readonly left: number }): number | null {
     if (now.left === 0) {
       this.#begun.delete(drive);
@@ -39,10 +43,10 @@ export class HealPaces {
   }
 }
 
-/** The whole answer. */
+/** The response of GET /v1/heal. */
 export function viewHeal(
   status: Pick<EngineStatus, 'drives'>,
-  seen: { readonly uptimeSeconds: number; readonly paces: HealPaces },
+  seen: { readonly uptimeSeconds: number; readonly rates: HealRates },
 ): HealView {
   const drives = status.drives.map((drive): DriveHealView => {
     const counter = (name: string): number => counterOf(drive, name);
@@ -51,15 +55,17 @@ export function viewHeal(
       index: drive.index,
       setId: drive.set,
       slot: drive.slot,
-      state: healState(drive),
+      redundancy: healStates(drive).redundancy,
+      state: healStates(drive).released,
       reason: drive.healReason,
-      irreparable: [...drive.healIrreparable],
+      unrecoverable: [...drive.healUnrecoverable],
+      irreparable: [...drive.healUnrecoverable],
       objectsTotal: objects,
       bytesTotal: counter('heal_bytes_total'),
       failedTotal: counter('heal_failed_total'),
       objectsLeft: left,
       bytesLeft: counter('heal_bytes_left'),
-      secondsLeft: seen.paces.secondsLeft(drive.index, { atSeconds: seen.uptimeSeconds, objects, left }),
+      secondsLeft: seen.rates.secondsLeft(drive.index, { atSeconds: seen.uptimeSeconds, objects, left }),
       hintsWaiting: counter('heal_hints_waiting'),
       damagedWaiting: counter('heal_damaged_waiting'),
       leastShards: counter('heal_shards_least') || null,
@@ -73,7 +79,8 @@ export function viewHeal(
       },
     };
   });
-  return { whole: drives.every((drive) => drive.state === 'Whole'), drives, hintsHeld: hintsHeld(status) };
+  const fullyRedundant = drives.every((drive) => drive.redundancy === 'Redundant');
+  return { fullyRedundant, whole: fullyRedundant, drives, hintsHeld: hintsHeld(status) };
 }
 
 function counterOf(drive: Pick<DriveStatus, 'counters'>, name: string): number {

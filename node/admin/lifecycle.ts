@@ -2,7 +2,7 @@
 import type { EngineStatus } from '../engine/addon.ts';
 import type { LifecycleView } from './schemas.ts';
 
-/** The whole answer. Drives that never led their set since the start have nothing to tell. */
+/** The response of GET /v1/lifecycle. It omits drives that have not led their set since the start. */
 export function viewLifecycle({ drives }: Pick<EngineStatus, 'drives'>): LifecycleView {
   const views = drives.map((drive) => {
     const counter = (name: string): number => drive.counters.find((candidate) => candidate.name === `lifecycle_${name}`)?.value ?? 0;

@@ -1,18 +1,15 @@
-/**
- * What the admin API shows and may ask for, as main.ts provides it.
- */
+/** The state and actions that a node provides to the admin API. */
 import type { LaterKeys } from '../config/later-keys.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
 import type { NodeConfig } from '../config/schema.ts';
-import type { EngineStatus } from '../engine/addon.ts';
-import type { Usage } from '../engine/bucket-usage.ts';
+import type { EngineStatus, Usage } from '../engine/addon.ts';
 import type { Sample } from '../metrics/definitions.ts';
 import type { HostView } from './schemas.ts';
 
-/** Where the node is on its way; `reason` says what it waits for or why it does not serve. */
+/** `reason`: what the node waits for, or why it is not serving. */
 export type Readiness = { readonly ready: boolean; readonly reason: string };
 
-/** Which configuration is in force, as GET /v1/config tells it. */
+/** The applied configuration, for GET /v1/config. */
 export type ConfigState = {
   readonly hash: string;
   readonly restartKeys: readonly string[];
@@ -32,12 +29,12 @@ export type NodeState = {
   isBootstrapped(): boolean;
   uptimeSeconds(): number;
   status(): Promise<EngineStatus>;
-  /** What each bucket uses, at most half a minute ago. */
+  /** Usage by bucket, at most 30 s old. */
   usage(): Promise<Usage>;
   /** Only where the node's file has the short form. */
   host?(): HostView | undefined;
   /** What the control plane counts itself. */
   samples(): readonly Sample[];
-  /** Begins the orderly end of the process. */
+  /** Starts a graceful shutdown. */
   drain(): void;
 };

@@ -1,10 +1,10 @@
-/** Turns the engine's status into samples of metrics. Pure. */
+/** Converts the status of the data plane and the process into metric samples. */
 import { readFileSync } from 'node:fs';
 import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import type { MetricKey, Sample } from '../metrics/definitions.ts';
-import { healState, hintsHeld } from './heal.ts';
+import { healStates, hintsHeld } from './heal.ts';
 
-/** Every sample that comes out of a status. */
+/** The samples of a status. */
 export function engineSamples(status: EngineStatus): Sample[] {
   return [
     sample('cores', { state: 'configured' }, status.cores),
@@ -21,6 +21,11 @@ export function engineSamples(status: EngineStatus): Sample[] {
       sample('responseBytes', { operation }, counters.responseBytes),
     ]),
     ...requestLatencies(status),
+    sample('hedgedReads', {}, status.degradedReads.hedged),
+    sample('failedDriveReads', {}, status.degradedReads.failed),
+    sample('readRepairs', {}, status.degradedReads.repairs),
+    sample('damagedBlocksRead', {}, status.degradedReads.damagedBlocks),
+    sample('reconstructedBlocks', {}, status.degradedReads.reconstructedBlocks),
     ...status.peers.flatMap((peer) => [
       sample('peerConnected', { peer: String(peer.node) }, peer.connected ? 1 : 0),
       sample('peerEncrypted', { peer: String(peer.node) }, peer.encrypted ? 1 : 0),
@@ -40,12 +45,12 @@ export function engineSamples(status: EngineStatus): Sample[] {
 
 function portSamples({ port }: EngineStatus): Sample[] {
   return [
-    sample('portWindow', {}, port.windowBytes),
-    sample('portUnderWay', {}, port.underWayBytes),
-    ...port.turns.flatMap(({ urgency, bytes, waited, waitSeconds }) => [
-      sample('portTurnBytes', { urgency }, bytes),
-      sample('portTurnsWaited', { urgency }, waited),
-      sample('portWaitSeconds', { urgency }, waitSeconds),
+    sample('receiveWindow', {}, port.windowBytes),
+    sample('inFlightBytes', {}, port.inFlightBytes),
+    ...port.grants.flatMap(({ urgency, bytes, waited, waitSeconds }) => [
+      sample('grantedBytes', { urgency }, bytes),
+      sample('delayedGrants', { urgency }, waited),
+      sample('grantWaitSeconds', { urgency }, waitSeconds),
     ]),
   ];
 }
@@ -56,12 +61,12 @@ function requestLatencies({ latencies: { boundsUs, operations } }: EngineStatus)
     const below = buckets.map((requests, bucket) => {
       count += requests;
       const boundUs = boundsUs[bucket];
-      return sample('requestLatency', { operation, le: boundUs === undefined ? '+Inf' : String(boundUs / 1e6) }, count);
+      return sample('requestLatency', { operation, le: boundUs === undefined ? '+Inf' : String(boundUs / 1e6) }, count, 'bucket');
     });
     return [
       ...below,
-      sample('requestLatencyCount', { operation }, count),
-      sample('requestLatencySum', { operation }, microseconds / 1e6),
+      sample('requestLatency', { operation }, count, 'count'),
+      sample('requestLatency', { operation }, microseconds / 1e6, 'sum'),
       sample('slowRequests', { operation }, slow),
     ];
   });
@@ -77,7 +82,7 @@ const MEMORY_PARTS: Readonly<Record<string, string>> = {
   cache: 'cache',
 };
 
-/** Memory of the whole data plane, by part. */
+/** Memory of the data plane, by part. */
 function memorySamples(status: EngineStatus): Sample[] {
   const bytes = new Map(status.memory.map(({ name, value }) => [name, value]));
   for (const { name, value } of status.drives.flatMap((drive) => drive.counters)) {
@@ -113,7 +118,7 @@ export function processSamples(): Sample[] {
   ];
 }
 
-/** Resident memory that no file backs; undefined where the system does not tell. */
+/** Anonymous resident memory; undefined if the system does not report it. */
 function anonymousBytes(): number | undefined {
   try {
     const kibibytes = /^RssAnon:\s+(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
@@ -132,7 +137,7 @@ const BY_NAME: Readonly<Record<string, readonly [MetricKey, Readonly<Record<stri
   heal_bytes_left: ['healBytesLeft', {}],
   heal_hints_waiting: ['healWaiting', { kind: 'hints' }],
   heal_damaged_waiting: ['healWaiting', { kind: 'damaged' }],
-  heal_irreparable: ['healIrreparable', {}],
+  heal_unrecoverable: ['healUnrecoverable', {}],
   heal_shards_least: ['healShards', { kind: 'least' }],
   heal_shards_all: ['healShards', { kind: 'all' }],
   scrub_objects_total: ['scrubObjects', {}],
@@ -159,8 +164,7 @@ function driveSamples(status: DriveStatus): Sample[] {
     const named = BY_NAME[name];
     if (named !== undefined) return sample(named[0], { drive, ...named[1] }, value);
     switch (name) {
-      // Told by the state, and once for the whole node.
-      case 'heal_dirty':
+      // Exported once per node.
       case 'hints_held':
         return [];
       case 'lifecycle_ended_ms':
@@ -183,21 +187,23 @@ function driveSamples(status: DriveStatus): Sample[] {
         return sample('driveOperations', { drive, kind: name }, value);
     }
   });
-  return [healthy, sample('healState', { drive, state: healState(status).toLowerCase() }, 1), ...counters];
+  return [healthy, sample('redundancy', { drive, state: healStates(status).redundancy.toLowerCase() }, 1), ...counters];
 }
 
-/** The parts of a histogram; `matched` is a counter's name: kind of operation, and the bound of a bucket in microseconds. */
+/** The series of a histogram, from a counter's name: the operation, and the bucket's bound in microseconds. */
 function latencySamples([name, operation = '', boundUs]: RegExpExecArray, drive: string, value: number): Sample[] {
-  if (name.endsWith('_latency_us')) return [sample('driveLatencySum', { drive, operation }, value / 1e6)];
-  if (boundUs !== undefined) return [sample('driveLatency', { drive, operation, le: String(Number(boundUs) / 1e6) }, value)];
-  return [sample('driveLatency', { drive, operation, le: '+Inf' }, value), sample('driveLatencyCount', { drive, operation }, value)];
+  if (name.endsWith('_latency_us')) return [sample('driveLatency', { drive, operation }, value / 1e6, 'sum')];
+  if (boundUs !== undefined) return [sample('driveLatency', { drive, operation, le: String(Number(boundUs) / 1e6) }, value, 'bucket')];
+  return [
+    sample('driveLatency', { drive, operation, le: '+Inf' }, value, 'bucket'),
+    sample('driveLatency', { drive, operation }, value, 'count'),
+  ];
 }
 
 function memorySample([, limit, name = '']: RegExpExecArray, drive: string, value: number): Sample {
   return limit ? sample('driveMemoryLimit', { drive, pool: name }, value) : sample('driveMemory', { drive, part: name }, value);
 }
 
-/** A sample in one line. */
-export function sample(metric: MetricKey, labels: Readonly<Record<string, string>>, value: number): Sample {
-  return { metric, labels, value };
+export function sample(metric: MetricKey, labels: Readonly<Record<string, string>>, value: number, series?: Sample['series']): Sample {
+  return { metric, labels, value, ...(series && { series }) };
 }

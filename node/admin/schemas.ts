@@ -1,31 +1,37 @@
 /**
- * What the admin API answers. The operator's client uses these types, the OpenAPI document is made of these schemas.
+ * The responses of the admin API: the operator's types, and the schemas of the OpenAPI document.
+ *
+ * A renamed field is sent under both names. The new one is optional, because the operator also reads older nodes.
  */
 import { Type } from 'typebox';
 
 const closed = { additionalProperties: false } as const;
+const aliasOf = (field: string) => ({ deprecated: true, description: `Use ${field}.` });
 
 /** Healthy: all slots vote. Degraded: at least W. ReadOnly: at least R. Offline: fewer. Unknown: this node has no view. */
 export const SetState = Type.Enum(['Healthy', 'Degraded', 'ReadOnly', 'Offline', 'Unknown']);
-/** Failed: its node says that the drive takes no part, and for which reason. */
+/** Failed: the drive's node reports that it is not serving, and why. */
 export const SlotState = Type.Enum(['Serving', 'Unreachable', 'Failed']);
 
 /**
- * How far a drive is from holding all that its slot should. Whole: nothing to heal. Blank: a replacement that waits for its adoption. Dirty:
- * adopted and being filled; what it lacks is unknown. Healing: it gets what it missed while it was away, or damaged blocks again.
+ * Redundant: nothing to heal. Blank: a replacement awaiting adoption. Backfilling: adopted and being filled. Healing: catching up on missed
+ * writes, repairing damaged blocks, or not yet compared with its set.
  */
-export const HealState = Type.Enum(['Whole', 'Blank', 'Dirty', 'Healing']);
+export const Redundancy = Type.Enum(['Redundant', 'Blank', 'Backfilling', 'Healing']);
+/** The same states by their released names. */
+export const HealState = Type.Enum(['Whole', 'Blank', 'Dirty', 'Healing'], aliasOf('redundancy'));
 
 export const SlotView = Type.Object(
   {
     slot: Type.Integer(),
     nodeId: Type.Integer(),
-    /** The drive's place in its node's list. */
+    /** The drive's index on its node. */
     drive: Type.Integer(),
     state: SlotState,
     /** Empty while it serves. */
     reason: Type.String(),
-    /** Of this node's own slots; others know of theirs. */
+    /** Only for this node's own slots. */
+    redundancy: Type.Optional(Redundancy),
     heal: Type.Optional(HealState),
   },
   closed,
@@ -40,7 +46,7 @@ export const SetView = Type.Object(
     /** W and R. */
     writeQuorum: Type.Integer(),
     readQuorum: Type.Integer(),
-    /** Slots that take part, as this node sees it. */
+    /** Slots that are serving, as seen by this node. */
     voting: Type.Integer(),
     state: SetState,
     slots: Type.Array(SlotView),
@@ -55,7 +61,7 @@ export const PeerView = Type.Object({ nodeId: Type.Integer(), connected: Type.Bo
 export const SetsView = Type.Object(
   {
     sets: Type.Array(SetView),
-    /** Keys of which this node remembers that a slot elsewhere missed them. */
+    /** Keys whose writes the drives of other nodes missed, according to this node. */
     hintsHeld: Type.Optional(Type.Integer()),
     /** Links to the nodes that it has tried to reach. */
     peers: Type.Optional(Type.Array(PeerView)),
@@ -68,27 +74,29 @@ export const DriveHealView = Type.Object(
     index: Type.Integer(),
     setId: Type.Integer(),
     slot: Type.Integer(),
+    redundancy: Type.Optional(Redundancy),
     state: HealState,
-    /** What it waits for; empty if for nothing. */
+    /** What healing waits for, if anything. */
     reason: Type.String(),
-    /** Objects beyond repair, as bucket/key: too few sound shards are left. Nothing waits for them; delete them or write them anew. */
-    irreparable: Type.Array(Type.String()),
-    /** Shards and bytes written by healing since the process started, and tries that failed (made again later). */
+    /** Objects with too few intact shards, as bucket/key. They do not block healing; delete them or upload them again. */
+    unrecoverable: Type.Optional(Type.Array(Type.String())),
+    irreparable: Type.Array(Type.String(), aliasOf('unrecoverable')),
+    /** Shards and bytes written by healing since the process started, and failed attempts, which are retried. */
     objectsTotal: Type.Number(),
     bytesTotal: Type.Number(),
     failedTotal: Type.Number(),
-    /** Estimates of what is left of the pass under way. */
+    /** Estimates for the rest of the current pass. */
     objectsLeft: Type.Number(),
     bytesLeft: Type.Number(),
-    /** At the pace so far; null while nothing is left or no pace is known. */
+    /** At the rate so far; null if nothing is left or the rate is unknown. */
     secondsLeft: Type.Union([Type.Number(), Type.Null()]),
-    /** Keys that wait to be looked at: missed while the drive was away, and with a block that was found damaged. */
+    /** Queued keys: writes missed while the drive was unavailable, and keys with a damaged block. */
     hintsWaiting: Type.Number(),
     damagedWaiting: Type.Number(),
-    /** Fewest sound shards of any object met in the last pass, of all that the set has; null before the first pass. */
+    /** The fewest intact shards of any object in the last pass (null before the first), and the set size. */
     leastShards: Type.Union([Type.Integer(), Type.Null()]),
     allShards: Type.Integer(),
-    /** What the scrub read, found damaged, found different from other drives, and whole passes over the drive. */
+    /** What the scrub read, found damaged, found different from other drives, and its completed passes. */
     scrub: Type.Object(
       { objects: Type.Number(), bytes: Type.Number(), damaged: Type.Number(), differences: Type.Number(), passes: Type.Number() },
       closed,
@@ -97,13 +105,14 @@ export const DriveHealView = Type.Object(
   closed,
 );
 
-/** GET /v1/heal: what this node's drives lack, and how far their healing is. */
+/** GET /v1/heal: the healing progress of this node's drives. */
 export const HealView = Type.Object(
   {
-    /** Nothing of this node waits to be healed. */
-    whole: Type.Boolean(),
+    /** No drive of this node needs healing. */
+    fullyRedundant: Type.Optional(Type.Boolean()),
+    whole: Type.Boolean(aliasOf('fullyRedundant')),
     drives: Type.Array(DriveHealView),
-    /** Keys of which this node remembers that a slot elsewhere missed them. */
+    /** Keys whose writes the drives of other nodes missed, according to this node. */
     hintsHeld: Type.Integer(),
   },
   closed,
@@ -118,20 +127,20 @@ export const LifecycleView = Type.Object(
           /** The drive that leads the set. */
           index: Type.Integer(),
           setId: Type.Integer(),
-          /** The bucket that is being looked at; empty: none. */
+          /** The bucket being scanned, if any. */
           bucket: Type.String(),
-          /** Why the last pass left something undone; empty: it did not. */
+          /** Why the last pass was incomplete, if it was. */
           reason: Type.String(),
           passes: Type.Integer(),
           /** When the last pass ended. */
           endedAt: Type.Union([Type.String(), Type.Null()]),
           objects: Type.Integer(),
-          /** Older versions, removed for good. */
+          /** Noncurrent versions. */
           versions: Type.Integer(),
-          /** Delete markers that no older version needed. */
+          /** Expired delete markers. */
           markers: Type.Integer(),
           uploads: Type.Integer(),
-          /** Removals that failed, and are repeated. */
+          /** Removals that failed, and are retried. */
           failed: Type.Integer(),
         },
         closed,
@@ -145,45 +154,45 @@ export const DriveView = Type.Object(
   {
     index: Type.Integer(),
     path: Type.String(),
-    /** Healthy, Suspect, Failed; Rebuilding: it joins its set when its index is made anew; Unused without a slot. */
+    /** Rebuilding: it joins its set when its index is rebuilt. Unused: it has no slot. */
     state: Type.Enum(['Healthy', 'Suspect', 'Rebuilding', 'Failed', 'Unused']),
     reason: Type.String(),
-    /** What may cost data or service later: a place that does not keep its word, or one shared with another drive. It serves all the same. */
+    /** Risks that do not stop the drive from serving, such as storage that is not durable or is shared with another drive. */
     warnings: Type.Optional(Type.Array(Type.String())),
     setId: Type.Union([Type.Integer(), Type.Null()]),
     slot: Type.Union([Type.Integer(), Type.Null()]),
     capacityBytes: Type.Number(),
     usedBytes: Type.Number(),
-    /** It takes no new data until some is deleted. */
+    /** It rejects new data until some is deleted. */
     full: Type.Optional(Type.Boolean()),
     durabilityClass: Type.String(),
   },
   closed,
 );
 
-/** S3 over RDMA: what it goes over on this node, or why it does not. */
+/** S3 over RDMA: the devices of this node, or why it is unavailable. */
 export const RdmaView = Type.Object(
   {
     /** libfabric is there and in use. */
     loaded: Type.Boolean(),
     reason: Type.String(),
-    /** Cards that can be used, and other devices that were; endpoints: those towards clients that are open. */
+    /** Usable NICs and other devices that were used, with their open endpoints to clients. */
     devices: Type.Array(Type.Object({ name: Type.String(), provider: Type.String(), endpoints: Type.Integer() }, closed)),
-    /** Requests that could not use the client's memory since the start. Their bytes went over HTTP, or the client was told to send them there. */
+    /** Requests that could not use the client's memory since the start. They fell back to HTTP. */
     declined: Type.Array(Type.Object({ reason: Type.String(), requests: Type.Integer() }, closed)),
-    /** Network interfaces of its cards, with the size of their frames. */
+    /** The network interfaces of the NICs, with their MTU. */
     frames: Type.Array(Type.Object({ interface: Type.String(), mtuBytes: Type.Integer() }, closed)),
   },
   closed,
 );
 
-/** GET /v1/info: what this node is and runs on. */
+/** GET /v1/info: the node's identity, version and resources. */
 export const InfoView = Type.Object(
   {
     node: Type.Object({ id: Type.Integer(), name: Type.String() }, closed),
     version: Type.String(),
     engine: Type.Object({ kind: Type.String(), reason: Type.String() }, closed),
-    /** Absent from nodes of the first release. */
+    /** Absent on 0.1.0 nodes. */
     rdma: Type.Optional(RdmaView),
     cores: Type.Integer(),
     uptimeSeconds: Type.Number(),
@@ -197,13 +206,14 @@ export const InfoView = Type.Object(
 export const BucketView = Type.Object(
   {
     name: Type.String(),
-    /** Keys whose newest version is an object, and their sizes as clients see them. */
+    /** Current versions and their logical size. */
     objects: Type.Number(),
     bytes: Type.Number(),
-    /** Versions that are kept behind the newest ones. */
-    olderVersions: Type.Number(),
-    olderVersionBytes: Type.Number(),
-    /** Of uploads that are no object yet, and what is about to be removed. */
+    noncurrentVersions: Type.Optional(Type.Number()),
+    noncurrentVersionBytes: Type.Optional(Type.Number()),
+    olderVersions: Type.Number(aliasOf('noncurrentVersions')),
+    olderVersionBytes: Type.Number(aliasOf('noncurrentVersionBytes')),
+    /** Parts of incomplete multipart uploads, and parts awaiting removal. */
     uploadParts: Type.Number(),
     uploadBytes: Type.Number(),
     /** Its quota; null: no limit. */
@@ -213,17 +223,17 @@ export const BucketView = Type.Object(
   closed,
 );
 
-/** GET /v1/buckets: what each bucket uses in the whole cluster, at most half a minute ago. */
+/** GET /v1/buckets: cluster-wide usage by bucket, at most 30 s old. */
 export const BucketsView = Type.Object(
   {
     buckets: Type.Array(BucketView),
-    /** Erasure sets that are not in the numbers, as none of their drives could tell. */
+    /** Erasure sets that are not included, because none of their drives reported. */
     missingSets: Type.Integer(),
   },
   closed,
 );
 
-/** GET /v1/config: which configuration is in force, without any secret. */
+/** GET /v1/config: the applied configuration, without secrets. */
 export const ConfigView = Type.Object(
   {
     /** Hash of the configuration file that was applied last (node/config/hash.ts). */
@@ -231,11 +241,11 @@ export const ConfigView = Type.Object(
     epoch: Type.Integer(),
     /** Keys of the file that differ from what the process started with and wait for a restart. */
     restartKeys: Type.Array(Type.String()),
-    /** Why the newest file is not in force; empty when it is. */
+    /** Why the latest file was rejected; empty if it was applied. */
     refusal: Type.String(),
-    /** Keys that came after the first release (node/config/later-keys.ts): hash of their file, and those that this node does not know. */
+    /** Keys added after 0.1.0 (node/config/later-keys.ts): hash of their file, and those that this node does not know. */
     later: Type.Optional(Type.Object({ hash: Type.String(), ignored: Type.Array(Type.String()) }, closed)),
-    /** Ids of the master keys in force; the first one encrypts. Absent from nodes that know nothing of encryption. */
+    /** IDs of the applied master keys; the first one encrypts. Absent on nodes without support for encryption. */
     masterKeys: Type.Optional(Type.Array(Type.String())),
   },
   closed,
@@ -243,17 +253,17 @@ export const ConfigView = Type.Object(
 
 const Texts = Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } });
 
-/** What a host remembers of its cluster (node/config/host/record.ts). */
+/** A host's record of its cluster (node/config/host/record.ts). */
 const FormedView = Type.Object({ cluster: Type.String(), whole: Type.Boolean(), served: Type.Boolean(), settings: Texts });
 
 /**
- * GET /v1/host: what hosts without an operator ask each other before they form a cluster (node/main/host-cluster.ts). Open to further
- * keys: the one who asks may be older.
+ * GET /v1/host: what hosts without an operator ask each other before they form a cluster (node/main/host-cluster.ts). Unknown keys are
+ * allowed, because the caller may be older.
  */
 export const HostView = Type.Object({
   /** Its id: two hosts may have been given one file. */
   node: Type.Integer(),
-  /** Why this host cannot be part of a new cluster, but for waiting for others; empty if it can. */
+  /** Why this host cannot be part of a new cluster, other than waiting for other hosts; empty if it can. */
   problem: Type.String(),
   /** Absent before a cluster was formed. */
   formed: Type.Optional(FormedView),
@@ -264,10 +274,11 @@ export const HostView = Type.Object({
 /** POST /v1/drain */
 export const DrainView = Type.Object({ draining: Type.Boolean() }, closed);
 
-/** Every answer that is not a success. */
+/** Every error response. */
 export const ErrorView = Type.Object({ error: Type.String() }, closed);
 
 export type SetState = Type.Static<typeof SetState>;
+export type Redundancy = Type.Static<typeof Redundancy>;
 export type HealState = Type.Static<typeof HealState>;
 export type DriveHealView = Type.Static<typeof DriveHealView>;
 export type HealView = Type.Static<typeof HealView>;

@@ -1,8 +1,7 @@
 /**
- * TLS on the admin port, with the certificate that S3 clients see. The first byte of a connection tells TLS and plain HTTP apart.
+ * Serves TLS on the admin port with the S3 server certificate. The first byte of a connection distinguishes TLS from plain HTTP.
  *
- * Kubelets and Prometheus ask for health and metrics without TLS, also where it is required. What needs the admin token does not
- * (`isRefused`).
+ * Probes and metrics are available over plain HTTP even if TLS is required. Routes that need the admin token are not (`isRefused`).
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
@@ -10,14 +9,16 @@ import tls from 'node:tls';
 import type { S3Tls } from '../config/s3-tls.ts';
 import { later } from '../engine/clock.ts';
 
-/** A TLS handshake begins with it, and no request. */
+/** The first byte of a TLS handshake; no HTTP request begins with it. */
 const HANDSHAKE = 22;
 /** The callers are an operator and a scraper. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 type Listener = (this: Server, socket: Socket) => void;
 
-/** Has `server` take TLS too while there is a certificate. `current` is asked for each connection, so a renewed one is shown from then on. */
+/**
+ * Makes `server` accept TLS while there is a certificate. `current` is called for each connection, so rotation takes effect immediately.
+ */
 export function takeTls(server: Server, current: () => S3Tls | undefined): void {
   const plain = server.listeners('connection') as Listener[];
   const serve = (socket: Socket): void => {
@@ -33,14 +34,14 @@ export function takeTls(server: Server, current: () => S3Tls | undefined): void 
     shown = wanted;
     lookAtFirstByte(socket, (byte) => {
       if (byte !== HANDSHAKE) return serve(socket);
-      // HTTP servers end their side themselves. Over TLS, nobody would if the client leaves right after its handshake.
+      // HTTP servers close half-open connections themselves, but nothing would if a TLS client leaves right after its handshake.
       socket.allowHalfOpen = false;
       secured.emit('connection', socket);
     });
   });
 }
 
-/** Leaves the byte where it is. A connection that ends, breaks or stays silent before is nobody's. */
+/** Peeks at the byte. A connection that ends, fails or stays silent before it is destroyed. */
 function lookAtFirstByte(socket: Socket, take: (byte: number) => void): void {
   let isTaken = false;
   const end = (): void => void socket.destroy();

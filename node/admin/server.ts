@@ -1,8 +1,8 @@
 /**
- * The admin port: readiness and metrics for everyone, `/v1` for who holds the admin token.
+ * The admin server: readiness and metrics without authentication, `/v1` with the admin token.
  *
- * Plain data in, plain data out: every route reads NodeState and answers by a schema of schemas.ts. The liveness probe is
- * not here but on the S3 port, where the data plane answers it without JavaScript.
+ * Every route reads NodeState and responds with a schema of schemas.ts. The liveness probe is on the S3 port instead, where the data plane
+ * answers it without JavaScript.
  */
 import { timingSafeEqual } from 'node:crypto';
 import swagger from '@fastify/swagger';
@@ -13,7 +13,7 @@ import { addHealthRoutes, type TypedServer } from './routes/health.ts';
 import { addViewRoutes } from './routes/views.ts';
 import { isRefused, takeTls } from './secured-port.ts';
 
-/** An admin request has no body worth more. */
+/** No admin request needs a larger body. */
 const BODY_LIMIT_BYTES = 64 * 1024;
 /** Time for a request head and body; the callers are an operator and a scraper. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -57,7 +57,7 @@ export async function createAdminServer(state: NodeState, addMore?: (server: Typ
   return server;
 }
 
-/** Compares in constant time; lengths are no secret. */
+/** Compares in constant time; the length is not secret. */
 function isAllowed(header: string | undefined, token: string): boolean {
   const given = Buffer.from(/^Bearer (.+)$/i.exec(header ?? '')?.[1] ?? '');
   const expected = Buffer.from(token);

@@ -7,7 +7,7 @@
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus } from '../engine/addon.ts';
 import { type Quorums, quorums } from '../layout/quorum.ts';
-import { healState } from './heal.ts';
+import { healStates } from './heal.ts';
 import type { SetState, SetView, SlotView } from './schemas.ts';
 
 /** One view for each set of the layout. */
@@ -39,17 +39,18 @@ export function setState(voting: number, { write, read, size }: Pick<Quorums, 'w
   return voting >= read ? 'ReadOnly' : 'Offline';
 }
 
-type Seen = Pick<SlotView, 'state' | 'reason' | 'heal'>;
+type Seen = Pick<SlotView, 'state' | 'reason' | 'redundancy' | 'heal'>;
 
 function viewOwn(index: number, status: Pick<EngineStatus, 'drives'>): Seen {
   const drive = status.drives.find((candidate) => candidate.index === index);
   if (drive === undefined) return { state: 'Failed', reason: `drive ${index} is not open` };
   if (drive.state === 'Failed' || drive.state === 'Rebuilding') return { state: 'Failed', reason: drive.reason };
-  return { state: 'Serving', reason: '', heal: healState(drive) };
+  const { redundancy, released } = healStates(drive);
+  return { state: 'Serving', reason: '', redundancy, heal: released };
 }
 
 function viewPeer(node: number, status: Pick<EngineStatus, 'peers'>): Seen {
   const peer = status.peers.find((candidate) => candidate.node === node);
-  if (peer === undefined) return { state: 'Unreachable', reason: `no link to node ${node} was tried yet` };
+  if (peer === undefined) return { state: 'Unreachable', reason: `no connection to node ${node} has been attempted yet` };
   return peer.connected ? { state: 'Serving', reason: '' } : { state: 'Unreachable', reason: peer.reason };
 }

@@ -1,5 +1,5 @@
 /** What `openlake drive` prints: reports as text. */
-import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from '../engine/drive-facts.ts';
+import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from '../engine/addon.ts';
 import { formatBytes } from './bench-report.ts';
 
 /** Whose the drive at `path` is and how it is, or what else lies there. */

@@ -1,6 +1,6 @@
 /** What the commands have in common that need nothing but an S3 endpoint and its keys: some options, help, errors and exit codes. */
 
-import { Turns } from '../engine/turns.ts';
+import { Semaphore } from '../engine/semaphore.ts';
 import { messageOf } from '../text/message-of.ts';
 
 export const FLAG = { type: 'boolean', default: false } as const;
@@ -66,6 +66,6 @@ const AT_ONCE = 16;
 
 /** Asks about many things, a few at a time. */
 export async function askAll<One, Answer>(all: readonly One[], ask: (one: One) => Promise<Answer>): Promise<readonly Answer[]> {
-  const turns = new Turns(AT_ONCE);
+  const turns = new Semaphore(AT_ONCE);
   return await Promise.all(all.map((one) => turns.run(() => ask(one))));
 }

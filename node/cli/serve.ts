@@ -7,18 +7,11 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { joinEndpoint } from '../config/check.ts';
-import {
-  DEFAULT_BODY_TIMEOUT_MS,
-  DEFAULT_HEAD_TIMEOUT_MS,
-  DEFAULT_IDLE_TIMEOUT_MS,
-  DEFAULT_LOG_DELIVERY_SECONDS,
-  DEFAULT_MAX_CONNECTIONS,
-  DEFAULT_REGION,
-} from '../config/defaults.ts';
+import { DEFAULT_REGION } from '../config/defaults.ts';
 import { wallMs, within } from '../engine/clock.ts';
 import { type Engine, startEngine } from '../engine/engine.ts';
 import { createLog } from '../main/log.ts';
-import { s3Tables } from '../main/node-tables.ts';
+import { nodeTables } from '../main/node-tables.ts';
 import { checkPortIsFree } from '../main/ports.ts';
 import { s3Router } from '../s3/router.ts';
 import { messageOf } from '../text/message-of.ts';
@@ -41,24 +34,11 @@ async function serve(options: ServeOptions, keys: Keys): Promise<Engine> {
   });
   const engine = await startEngine({
     config: { folder: options.folder, bucket: options.bucket, readOnly: options.readOnly, listen },
-    tables: s3Tables({
-      version: 1,
-      region: DEFAULT_REGION,
-      address: options.address,
-      domains: [],
-      websiteDomains: [],
-      limits: {
-        connections: DEFAULT_MAX_CONNECTIONS,
-        headTimeoutMs: DEFAULT_HEAD_TIMEOUT_MS,
-        idleTimeoutMs: DEFAULT_IDLE_TIMEOUT_MS,
-        bodyTimeoutMs: DEFAULT_BODY_TIMEOUT_MS,
-        slowRequestMs: 0,
-        accessLog: 'off',
-        logDeliverySeconds: DEFAULT_LOG_DELIVERY_SECONDS,
-      },
-      accessLogPlace: { bucket: '', prefix: '' },
-      identities: [keys],
-      owner: OWNER,
+    tables: nodeTables({
+      cluster: { id: OWNER, region: DEFAULT_REGION },
+      node: { address: options.address },
+      credentials: [{ access_key: keys.accessKey, secret_key: keys.secretKey }],
+      log: { slow_request_ms: 0 },
     }),
     handler: (primitives) =>
       s3Router({ primitives, owner: { id: OWNER, displayName: 'openlake' }, region: DEFAULT_REGION }, ({ fault, operation }) => {

@@ -1,16 +1,15 @@
 /**
  * Defaults of the node's TOML, each with its reason.
  *
- * Units stand last in every name. A value that a user may leave out has its default here and nowhere else; the schema
- * refers to it, and the loader fills it in, so that the rest of the node only ever sees a complete configuration.
+ * The schema refers to them and the loader fills them in, so the rest of the node sees a complete configuration.
  */
 
-/** Ports of interfaces that clients, peers and operators reach; the same on every node, so that an address is enough. */
+/** The same on every node, so that an address is enough to reach one. */
 export const DEFAULT_S3_PORT = 9000;
 export const DEFAULT_PEER_PORT = 9001;
 export const DEFAULT_ADMIN_PORT = 9002;
 
-/** The region that S3 clients assume when nobody configured one. */
+/** The region that S3 clients assume when none is configured. */
 export const DEFAULT_REGION = 'us-east-1';
 
 /** Share of a set in placement. 100 leaves room to go down in percent and up by factors without fractions. */
@@ -26,37 +25,34 @@ export const MINIMUM_MEMORY_BYTES = 64 * 1024 * 1024;
 /** Connections per node, clients and peers together: half of the 8192 descriptors that common runtimes allow. */
 export const DEFAULT_MAX_CONNECTIONS = 4096;
 
-/** A request head has 10 s to arrive: longer than any healthy client needs, short enough to shed slow-head attacks. */
+/** Longer than any healthy client needs for its headers, and short enough to shed Slowloris attacks. */
 export const DEFAULT_HEAD_TIMEOUT_MS = 10_000;
 
-/** A kept-alive connection without a request. SDKs drop theirs after about a minute; we must not be first. */
+/** SDKs close idle connections after about a minute, and the server must not close them first. */
 export const DEFAULT_IDLE_TIMEOUT_MS = 75_000;
 
-/** A body that makes no progress for this long gives its buffers back. */
+/** A body that makes no progress for this long releases its buffers. */
 export const DEFAULT_BODY_TIMEOUT_MS = 60_000;
 
-/** One request to a peer. Above the slowest flush of a healthy drive, below the patience of an S3 client. */
+/** One request to a peer. Above the slowest flush of a healthy drive, below the timeout of an S3 client. */
 export const DEFAULT_PEER_TIMEOUT_MS = 5_000;
 
 /**
- * After SIGTERM a node says that it is unready and goes on for this long, so that those who follow readiness have sent their next
- * connections elsewhere before it takes none. Endpoints of a Kubernetes Service change within a second or two.
+ * After SIGTERM a node reports not ready and continues to serve for this long, so that load balancers route new connections
+ * elsewhere before it closes its port. Endpoints of a Kubernetes Service change within a second or two.
  */
 export const DEFAULT_DRAIN_DELAY_MS = 3_000;
 
 /** Time to finish running requests after that: within Kubernetes' default grace of 30 s, with time left to close. */
 export const DEFAULT_DRAIN_TIMEOUT_MS = 20_000;
 
-/** A request that takes a node so long gets a line in the log: a hundred times what a busy drive takes. Large bodies have more time. */
-export const DEFAULT_SLOW_REQUEST_MS = 1_000;
-export const DEFAULT_LOG_DELIVERY_SECONDS = 60;
-/** A bucket's name, and what names of its objects begin with. */
+/** A bucket name with an optional key prefix. */
 export const LOG_BUCKET_PATTERN = '^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/[!-~]{0,512})?$';
 
 /** The smallest drive that holds both superblocks, a log and some bulk. */
 export const MINIMUM_CAPACITY_BYTES = 64 * 1024 * 1024;
 
-/** Most slots of one set: quorums and repair cost grow with it, and 16 is where usable space stops to improve much. */
+/** Quorum size and repair cost grow with the set, and storage efficiency improves little beyond 16 drives. */
 export const MAXIMUM_SET_SIZE = 16;
 
 const OCTET = '(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])';

@@ -1,51 +1,42 @@
 /**
- * What a changed configuration means for a running node: which keys apply at once, which wait for a restart.
+ * Classifies the changes of a configuration: which keys a running node applies immediately, and which need a restart.
  *
  * A pure comparison. The node applies the live keys and reports the others on its admin API; the operator restarts nodes
  * for those only.
  */
-import type { NodeConfig } from './schema.ts';
+import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 
 export type ReloadDecision = {
   /** Keys to apply now, as dotted paths (`credentials`, `limits.idle_timeout_ms`). */
   readonly live: readonly string[];
   /** Keys that differ from what the process started with and wait for a restart. */
   readonly restart: readonly string[];
-  /** Keys that can never change on a node that holds data; the new file must be refused as a whole. */
+  /** Keys that can never change on a node that holds data; the entire file is rejected. */
   readonly refused: readonly string[];
 };
 
-/** The last that fits wins; everything else waits for a restart. */
-const classes: readonly { readonly prefix: string; readonly kind: keyof ReloadDecision }[] = [
-  { prefix: 'cluster.id', kind: 'refused' },
-  { prefix: 'cluster.region', kind: 'refused' },
-  { prefix: 'node.id', kind: 'refused' },
-  // Only says what a later start may do with blank drives.
-  { prefix: 'cluster.bootstrap', kind: 'live' },
-  { prefix: 'credentials', kind: 'live' },
-  { prefix: 'secrets', kind: 'live' },
-  { prefix: 's3', kind: 'live' },
-  { prefix: 'peer_tls', kind: 'live' },
-  { prefix: 's3_tls', kind: 'live' },
-  { prefix: 'encryption', kind: 'live' },
-  { prefix: 'nodes', kind: 'live' },
-  { prefix: 'log', kind: 'live' },
-  { prefix: 'limits', kind: 'live' },
-  // The data plane is told once.
-  { prefix: 'limits.peer_timeout_ms', kind: 'restart' },
-];
+type Schema = { readonly change?: Change; readonly items?: Schema; readonly properties?: Readonly<Record<string, Schema>> };
+type Change = 'live' | 'restart' | 'never';
 
-/** Compares the configuration in force with a newly read one. */
+/** When a change of `table` or `table.key` takes effect, by the annotations of the schema. */
+export function changeOf(path: string): Change {
+  const [name = '', key = ''] = path.split('.');
+  const entry = (NodeConfigSchema as Schema).properties?.[name];
+  const table = entry?.items ?? entry;
+  return table?.properties?.[key]?.change ?? table?.change ?? 'restart';
+}
+
+/** Compares the applied configuration with a newly read one. */
 export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDecision {
   const decision = { live: [] as string[], restart: [] as string[], refused: [] as string[] };
   for (const key of changedKeys(current, next)) {
-    const found = classes.findLast(({ prefix }) => key === prefix || key.startsWith(`${prefix}.`));
-    decision[found?.kind ?? 'restart'].push(key);
+    const change = changeOf(key);
+    decision[change === 'never' ? 'refused' : change].push(key);
   }
   return decision;
 }
 
-/** What is in force when `current` has taken the live keys of `next`: those that compareConfigs named, and no others. */
+/** `current` with the values that `next` has for the keys in `live`. */
 export function takeLiveKeys(current: NodeConfig, next: NodeConfig, live: readonly string[]): NodeConfig {
   const taken: Record<string, unknown> = { ...current };
   for (const path of live) {
@@ -59,7 +50,7 @@ export function takeLiveKeys(current: NodeConfig, next: NodeConfig, live: readon
   return taken as NodeConfig;
 }
 
-/** An absent value takes the key away. */
+/** An absent value removes the key. */
 function withEntry(
   table: Readonly<Record<string, unknown>>,
   { key, value }: { readonly key: string; readonly value: unknown },

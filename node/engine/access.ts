@@ -1,5 +1,5 @@
 /** Evaluates policies with the data plane's evaluator, so that a permission gets the same decision in both planes. */
-import type { AccessTerms, Decision, Permission } from './access-terms.ts';
+import type { AccessTerms, Decision, Permission } from './addon.ts';
 import { loadAddon } from './addon.ts';
 
 /** One decision for each permission. */

@@ -1,11 +1,9 @@
 /** The load generator of the data plane, typed. It needs no running engine. */
+
+import type { BenchConfig, BenchProgress, BenchReport, DriveBenchConfig, DriveBenchReport } from './addon.ts';
 import { loadAddon } from './addon.ts';
-import type { BenchConfig, BenchReport, DriveBenchConfig, DriveBenchReport } from './bench-figures.ts';
 
-export type { BenchConfig, BenchFigures, BenchReport, DriveBenchConfig, DriveBenchReport } from './bench-figures.ts';
-
-/** Totals of a run so far. */
-export type BenchProgress = { readonly operations: number; readonly bytes: number; readonly errors: number };
+export type { BenchConfig, BenchFigures, BenchReport, DriveBenchConfig, DriveBenchReport } from './addon.ts';
 
 /** Runs the load generator on threads of its own; rejects when it can't start. Failed operations are part of the report. */
 export async function runBench(config: BenchConfig, onProgress: (progress: BenchProgress) => void): Promise<BenchReport> {
@@ -17,7 +15,7 @@ export async function runDriveBench(config: DriveBenchConfig): Promise<DriveBenc
   return loadAddon().runDriveBench(config);
 }
 
-/** Starts the floor of HTTP measurements: a server that answers every request with `bodyBytes` from memory. Returns `address:port`. */
+/** Starts the baseline of HTTP measurements: a server that answers every request with `bodyBytes` from memory. Returns `address:port`. */
 export function startResponder(address: string, bodyBytes: number): string {
   return loadAddon().startResponder(address, bodyBytes);
 }

@@ -1,14 +1,14 @@
 /**
- * Calls under way: each has a number, and its promise waits here until the data plane says how it ended.
+ * In-flight calls to the data plane. Each has an ID, and its promise waits here for the completion.
  *
- * One promise map instead of one native promise each: ends come in batches, and a batch costs one crossing.
+ * A map of promises is cheaper than native promises: completions arrive in batches, and a batch costs one native call.
  */
 import type { RawCompletion } from './addon.ts';
 import { EngineError, type EngineErrorCode } from './errors.ts';
 
 type Waiting = { readonly resolve: (end: RawCompletion) => void; readonly reject: (error: unknown) => void };
 
-/** Numbers return after 2^32 calls; by then the first is long answered. */
+/** IDs wrap after 2^32 calls, long after the first has completed. */
 const NUMBERS = 2 ** 32;
 
 export class Calls {
@@ -30,21 +30,21 @@ export class Calls {
     });
   }
 
-  /** Ends calls; ends that nobody waits for are dropped. */
+  /** Settles calls. Unknown IDs are ignored. */
   settle(completions: readonly RawCompletion[]): void {
     for (const completion of completions) {
       const waiting = this.#waiting.get(completion.id);
       if (waiting === undefined) continue;
       this.#waiting.delete(completion.id);
       if (typeof completion.code === 'string') {
-        waiting.reject(new EngineError(completion.code as EngineErrorCode, completion.message ?? '', completion.marker ?? undefined));
+        waiting.reject(new EngineError(completion.code as EngineErrorCode, completion.message ?? '', completion.marker));
       } else {
         waiting.resolve(completion);
       }
     }
   }
 
-  /** Ends everything that still waits. */
+  /** Rejects all pending calls. */
   abandon(reason: string): void {
     for (const waiting of this.#waiting.values())
       waiting.reject(new EngineError('ServiceUnavailable', `${reason}: the outcome is unknown.`));

@@ -1,11 +1,11 @@
-/** Asks the data plane whether it can use certificates, before anything is done with them. It needs no running engine. */
+/** Has the data plane validate certificates before they are applied. Needs no running engine. */
 
 import type { PeerTls } from '../config/peer-tls.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
 import { messageOf } from '../text/message-of.ts';
 import { loadAddon, type NativeModule } from './addon.ts';
 
-/** Why a node at this address could not link to others by these certificates; undefined when it could. */
+/** Why a node at this address could not connect to others with these certificates; undefined when it could. */
 export function whyNoLinks(peerTls: PeerTls, at: { readonly node: number; readonly address: string }): string | undefined {
   return refusalOf((dataPlane) => dataPlane.tryPeerTls(peerTls, at.node, at.address));
 }
@@ -20,7 +20,7 @@ function refusalOf(attempt: (dataPlane: NativeModule) => void): string | undefin
   try {
     dataPlane = loadAddon();
   } catch {
-    // That is no fault of the certificates, and ends the start with its own message.
+    // The certificates are not at fault, and the start fails with its own message.
     return undefined;
   }
   try {

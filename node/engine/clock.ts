@@ -1,8 +1,4 @@
-/**
- * Time for the engine's side of JavaScript: the one place here that reads the clock and sets timers.
- *
- * Everything else is told the time or given a timer, so that tests can turn it by hand.
- */
+/** The only place in the node that reads clocks and sets timers. Other code receives them as arguments, so that tests can control time. */
 
 /** Milliseconds since 1970. */
 export function wallMs(): number {
@@ -31,7 +27,7 @@ export function later(delayMs: number, task: () => void): void {
   setTimeout(task, delayMs).unref();
 }
 
-/** The promise's result, or 'timeout' once `durationMs` have passed; the promise goes on unheard then. */
+/** The promise's result, or 'timeout' once `durationMs` have passed; the promise is not canceled. */
 export async function within<T>(durationMs: number, promise: Promise<T>): Promise<T | 'timeout'> {
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<'timeout'>((resolve) => {

@@ -1,18 +1,19 @@
-/** Looking at a drive that no node has open, typed. It needs no running engine; a drive in use is refused by its lock. */
-import { loadAddon } from './addon.ts';
-import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from './drive-facts.ts';
+/** Offline tools for a drive. They need no running engine; the drive's lock rejects them while it is in use. */
 
-/** What lies in a directory or on a device, whoever uses it. Rejects when it cannot be read. */
+import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from './addon.ts';
+import { loadAddon } from './addon.ts';
+
+/** Identifies the content of a directory or device, even while it is in use. Rejects if it cannot be read. */
 export async function identifyPlace(path: string): Promise<DrivePlace> {
   return loadAddon().identifyPlace(path);
 }
 
-/** Brings back the overwritten ends of a drive; resolves with what was wrong, or undefined. Rejects when no superblock is left, or when it is in use. */
+/** Restores overwritten superblocks; resolves with what was wrong, if anything. Rejects if none is left, or if the drive is in use. */
 export async function repairPlace(path: string): Promise<string | undefined> {
   return (await loadAddon().repairPlace(path)) ?? undefined;
 }
 
-/** Makes a place blank and resolves with what was there. Rejects for a drive of which `confirmed` is not the id, and when it is in use. */
+/** Erases a path and resolves with what was there. Rejects if it is in use, or is a drive whose ID is not `confirmed`. */
 export async function wipePlace(path: string, confirmed: string | undefined): Promise<DrivePlace> {
   return loadAddon().wipePlace(path, confirmed);
 }
@@ -22,17 +23,17 @@ export async function inspectDrive(path: string): Promise<DriveInspection> {
   return loadAddon().inspectDrive(path);
 }
 
-/** Compares everything on a drive with everything else: records, space, accounts, index. Rejects as inspectDrive. */
+/** Cross-checks a drive's records, space allocation, accounting and index. Rejects like inspectDrive. */
 export async function verifyDrive(path: string): Promise<DriveVerification> {
   return loadAddon().verifyDrive(path);
 }
 
-/** Makes a drive's index anew from its log. Rejects as inspectDrive. */
+/** Rebuilds a drive's index from its log. Rejects as inspectDrive. */
 export async function rebuildDriveIndex(path: string): Promise<DriveRebuilt> {
   return loadAddon().rebuildDriveIndex(path);
 }
 
-/** Lets the next start of the drive's node make the index anew, beside its work. Rejects as inspectDrive. */
+/** Schedules an index rebuild for the next start of the drive's node. Rejects like inspectDrive. */
 export async function orderDriveRebuild(path: string): Promise<void> {
   return loadAddon().orderDriveRebuild(path);
 }

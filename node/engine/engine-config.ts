@@ -1,7 +1,6 @@
 /**
- * The part of the node's configuration that the data plane works by. Pure.
- *
- * The data plane knows nothing of TOML: names, defaults and rules are settled before, and what it gets is flat.
+ * Converts the topology, secrets and sizing of a node's configuration for the data plane. Plain settings bypass this file: see
+ * node/config/settings.ts. Pure.
  */
 import { joinEndpoint } from '../config/check.ts';
 import { masterKeysOf } from '../config/master-keys.ts';
@@ -10,9 +9,9 @@ import type { S3Tls } from '../config/s3-tls.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineConfig, LayoutConfig, LiveConfig } from './addon.ts';
 
-/** What the configuration alone does not say. */
+/** Inputs that come from the node's environment. */
 type Surroundings = {
-  /** What stands in the files of `[peer_tls]`. */
+  /** The content of the files of `[peer_tls]`. */
   readonly peerTls?: PeerTls | undefined;
   /** The same of `[s3_tls]`. */
   readonly s3Tls?: S3Tls | undefined;
@@ -20,7 +19,7 @@ type Surroundings = {
   readonly listenS3Also?: string | undefined;
   /** Names in `network.rdma_devices`, and the devices behind those that are interfaces. */
   readonly rdmaDevices?: readonly string[];
-  /** How bulk between nodes goes by RDMA. */
+  /** RDMA between nodes. */
   readonly rdmaLinks?: EngineConfig['rdmaLinks'];
 };
 
@@ -38,17 +37,14 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
     engine: config.io.engine,
     rdma: config.network?.rdma ?? 'auto',
     rdmaDevices: rdmaDevices ?? config.network?.rdma_devices ?? [],
-    receiveWindowBytes: config.network?.receive_window_bytes ?? 0,
     rdmaLinks,
     cores: config.io.cores === 'auto' ? 0 : config.io.cores,
-    pin: config.io.pin,
     memoryBytes: config.io.memory_bytes,
-    deadlineMs: config.limits.peer_timeout_ms,
     drives: drivesInSlots(config),
   };
 }
 
-/** What is told at the start, and again when it changed. */
+/** The part that can be reloaded. */
 export function liveConfig(config: NodeConfig, { peerTls, s3Tls }: Pick<Surroundings, 'peerTls' | 's3Tls'>): LiveConfig {
   const masterKeys = masterKeysOf(config.encryption?.keys).map(({ id, secret }) => ({ id, secret: secret.toString('hex') }));
   return { peerSecrets: config.secrets.peer_secrets, peerTls, s3Tls, masterKeys, layout: layoutConfig(config) };

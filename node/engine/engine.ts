@@ -1,11 +1,12 @@
 /**
  * The running data plane: start, serve, drain, stop.
  *
- * JavaScript and the data cores meet in one function: the data plane calls `wake` when something has gathered, and one
- * `take` brings all of it: requests, ends of calls, notices. A heartbeat tells the data plane that this thread is awake.
+ * The data plane calls `wake` when it has events, and one `take` fetches all of them: requests, completions and notices.
+ * A heartbeat signals to the data plane that this thread is responsive.
  */
 
 import { messageOf } from '../text/message-of.ts';
+import type { FolderConfig } from './addon.ts';
 import {
   type AdminRequest,
   type EngineConfig,
@@ -18,17 +19,16 @@ import {
 } from './addon.ts';
 import { Calls } from './calls.ts';
 import { every } from './clock.ts';
-import type { FolderConfig } from './folder-config.ts';
 import { nativePrimitives, type Primitives } from './primitives.ts';
 import { type ControlReply, type ControlRequest, dispatchRequests, type RequestHandler } from './requests.ts';
-import { packTables, type Tables } from './tables.ts';
 
-/** The data plane calls the control plane silent after two missed beats. */
+/** The data plane considers the control plane unresponsive after two missed beats. */
 const HEARTBEAT_MS = 1000;
 
 export type EngineOptions = {
   readonly config: EngineConfig | FolderConfig;
-  readonly tables: Tables;
+  /** See node/main/node-tables.ts. */
+  readonly tables: object;
   /** Answers control requests; called once the S3 port is open. */
   readonly handler: (primitives: Primitives) => RequestHandler;
   readonly onNotice: (notice: Notice) => void;
@@ -41,7 +41,7 @@ export async function startEngine(options: EngineOptions): Promise<Engine> {
   const parts: { native?: NativeEngine; engine?: Engine } = {};
   const start = calls.run((id) => {
     const { config } = options;
-    const tables = packTables(options.tables);
+    const tables = JSON.stringify(options.tables);
     // The first wake comes after this function has returned: it is an event of its own.
     const wake = (): void => parts.engine?.take();
     parts.native =
@@ -91,30 +91,30 @@ export class Engine implements AsyncDisposable {
     this.#alive().open();
   }
 
-  /** Puts new tables, secrets, certificates and addresses in force, or throws and changes nothing. Requests under way keep the old ones. */
-  reload(tables: Tables, config: LiveConfig): void {
-    this.#alive().reload(packTables(tables), config);
+  /** Applies new settings, secrets, certificates and addresses atomically, or throws. In-flight requests keep the old ones. */
+  reload(tables: object, config: LiveConfig): void {
+    this.#alive().reload(JSON.stringify(tables), config);
   }
 
-  /** Tells the access log of it. */
+  /** Writes the request to the access log. */
   logAdminRequest(request: AdminRequest): void {
     this.#native?.logAdminRequest(request);
   }
 
-  /** The node is no longer ready: it serves on, but each reply ends its connection, so that clients go elsewhere. */
+  /** Marks the node not ready. It continues to serve, but closes each connection after its response, so that clients move elsewhere. */
   leave(): void {
     this.#native?.leave();
   }
 
-  /** Closes the S3 port; resolves when every connection is done. Clients have up to `patienceMs` to leave by themselves. */
-  async drain(patienceMs = 0): Promise<void> {
-    await this.#calls.run((id) => this.#alive().drain(id, patienceMs));
+  /** Closes the S3 port; resolves when every connection is done. Clients have up to `graceMs` to close theirs. */
+  async drain(graceMs = 0): Promise<void> {
+    await this.#calls.run((id) => this.#alive().drain(id, graceMs));
   }
 
   /** State and counters of all cores. */
   async status(): Promise<EngineStatus> {
     const end = await this.#calls.run((id) => this.#alive().status(id));
-    if (end.status === undefined || end.status === null) throw new Error('The data plane ended a call without its status');
+    if (end.status === undefined) throw new Error('The data plane ended a call without its status');
     return end.status;
   }
 
@@ -135,7 +135,7 @@ export class Engine implements AsyncDisposable {
     await this.stop();
   }
 
-  /** Lets go of the handle; calls under way are rejected with the reason. */
+  /** Releases the handle; in-flight calls are rejected with the reason. */
   release(reason: string): void {
     this.#heartbeat[Symbol.dispose]();
     this.#native?.release();
@@ -143,16 +143,16 @@ export class Engine implements AsyncDisposable {
     this.#calls.abandon(reason);
   }
 
-  /** Takes and hands out everything that has gathered in the data plane. */
+  /** Fetches and dispatches all events of the data plane. */
   take(): void {
     if (this.#native === undefined) return;
     let batch: RawBatch;
     try {
       batch = this.#native.take();
     } catch (error) {
-      // What was in it is lost: calls that never end, requests without an answer. Only a new process mends that.
+      // The batch is lost, so its calls and requests would never complete. Only a restart recovers from that.
       const reason = messageOf(error);
-      this.#options.onNotice({ kind: 'Fatal', message: `The control plane lost what the data plane had to say: ${reason}` });
+      this.#options.onNotice({ kind: 'Fatal', message: `The control plane lost events of the data plane: ${reason}` });
       return;
     }
     this.#calls.settle(batch.completions);

@@ -1,12 +1,10 @@
 /**
- * What a call into the data plane can end with, besides success.
- *
- * The data plane names S3's own codes, by the same table as for the requests that it answers itself
- * (`native/http/src/errors.rs`). So one fault reads the same whichever plane replies.
+ * The errors of calls to the data plane. They use S3's codes, from the same table as the requests that the data plane answers itself
+ * (`native/http/src/errors.rs`), so a fault reads the same in both planes.
  */
 
 export type EngineErrorCode =
-  /** The version is locked. Of a served folder: its rights, or that it is served read-only. */
+  /** The version is locked. For a served directory: file permissions, or read-only mode. */
   | 'AccessDenied'
   | 'BadDigest'
   | 'BadRequest'
@@ -24,7 +22,7 @@ export type EngineErrorCode =
   | 'InvalidRange'
   | 'InvalidRequest'
   | 'InvalidTag'
-  /** Of a served folder: names of files are shorter than keys. */
+  /** For a served directory: file names are shorter than keys. */
   | 'KeyTooLongError'
   | 'MalformedXML'
   | 'MetadataTooLarge'
@@ -34,25 +32,25 @@ export type EngineErrorCode =
   | 'NoSuchKey'
   | 'NoSuchUpload'
   | 'NoSuchVersion'
-  /** Of a served folder: what only a cluster can do. */
+  /** For a served directory: features that need a cluster. */
   | 'NotImplemented'
   | 'PreconditionFailed'
   /** The bucket may not hold more. */
   | 'QuotaExceeded'
-  /** Too few drives answered, or the core that ran the call has ended. The text says if the call may have taken effect. */
+  /** Too few drives answered, or the core that ran the call has ended. The message states whether the call may have taken effect. */
   | 'ServiceUnavailable'
   /** No memory for another body. */
   | 'SlowDown';
 
-/** A version that says that its object was deleted. */
+/** A delete marker and its version ID. */
 export type DeleteMarker = { readonly version: string; readonly lastModifiedMs: number };
 
 /** A failed call. */
 export class EngineError extends Error {
   readonly code: EngineErrorCode;
-  /** For clients; empty where the code's own text says it all. */
+  /** For clients; empty if the code's standard message is enough. */
   readonly text: string;
-  /** What is there in place of an object. */
+  /** The delete marker that was found instead of an object. */
   readonly marker: DeleteMarker | undefined;
 
   constructor(code: EngineErrorCode, text: string, marker?: DeleteMarker) {

@@ -4,9 +4,9 @@
  *
  *     row count u32 | prefix count u32 | next offset u32 | next length u32 (0xffffffff: there is no next page)
  *     each row, 45 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
- *                           checksum u8 (0: none, else its place among the algorithms below, from 1) | checksum is composite u8 |
- *                           storage class length u8 (0: STANDARD); it stands behind the key |
- *                           initiator length u16 (0: none); it stands behind the storage class
+ *                           checksum u8 (0: none, else its index among the algorithms below, from 1) | checksum is composite u8 |
+ *                           storage class length u8 (0: STANDARD); it follows the key |
+ *                           initiator length u16 (0: none); it follows the storage class
  *     each prefix, 8 bytes: offset u32 | length u32
  *     bytes of all names; offsets count from here
  */
@@ -25,7 +25,7 @@ export const CHECKSUM_ALGORITHMS = [
   'XXHASH64',
 ] as const;
 export type ChecksumAlgorithm = (typeof CHECKSUM_ALGORITHMS)[number];
-/** Of the checksum of an object in parts: over the parts' checksums, or over all bytes. */
+/** The checksum type of a multipart object: over the parts' checksums, or over all bytes. */
 export type ChecksumType = 'COMPOSITE' | 'FULL_OBJECT';
 /** Which checksum an object carries, or an upload was created with. */
 export type ChecksumKind = { readonly algorithm: ChecksumAlgorithm; readonly type: ChecksumType };

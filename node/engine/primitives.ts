@@ -4,11 +4,10 @@
  * Each is one operation of the store, complete or not at all, as the consistency protocol defines it. A failed call
  * rejects with EngineError. Bucket names and keys are passed as they are; nothing here validates names.
  */
-import type { NativeEngine, RawCompletion, RawCondition, RawHead, RawQuery } from './addon.ts';
-import type { Usage } from './bucket-usage.ts';
+import type { NativeEngine, RawCompletion, RawCondition, RawHead, RawQuery, Usage } from './addon.ts';
 import type { Calls } from './calls.ts';
-import { type ChecksumKind, type ChecksumType, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
-import { Turns } from './turns.ts';
+import { type ChecksumKind, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
+import { Semaphore } from './semaphore.ts';
 import { readVersionPage, type VersionPage } from './version-page.ts';
 
 export type ObjectHead = {
@@ -19,11 +18,11 @@ export type ObjectHead = {
   /** Lower-case header names and values that come back with the object. */
   readonly metadata: ReadonlyMap<string, string>;
   readonly tags: readonly Tag[];
-  /** What a reply calls this version; undefined where it does not name it, as in a bucket that never had any. */
+  /** The version ID; undefined if responses omit it, as in an unversioned bucket. */
   readonly version?: string | undefined;
 };
 export type Tag = { readonly key: string; readonly value: string };
-/** An object, a page of the parts that it was uploaded in, and their number; none for an object that was stored at once. */
+/** An object, a page of its parts, and their total number, which is 0 unless it is a multipart object. */
 export type ObjectParts = { readonly head: ObjectHead; readonly parts: readonly PartRow[]; readonly partsCount: number };
 /** The first `limit` parts with a number above `after`. */
 export type PartRange = { readonly after: number; readonly limit: number };
@@ -39,7 +38,7 @@ export type ObjectPlace = { readonly bucket: string; readonly key: string; reado
 export type Deletion = { readonly isMarker: boolean; readonly version?: string | undefined };
 /** `mode`: GOVERNANCE or COMPLIANCE; `until`: a date in any ISO 8601 form. */
 export type Retention = { readonly mode: string; readonly until: string };
-/** Whether a bucket keeps versions; undefined for one that never did. */
+/** Undefined if versioning was never enabled. */
 export type Versioning = 'Enabled' | 'Suspended' | undefined;
 
 export type ListQuery = {
@@ -121,16 +120,16 @@ export type Primitives = {
   objectParts(place: ObjectPlace, range: PartRange): Promise<ObjectParts>;
   /** Replaces all tags of an object; nothing else of it changes. Rejects with PreconditionFailed if it has other tags than `expected`. */
   replaceTags(place: ObjectPlace, tags: readonly Tag[], expected?: readonly Tag[]): Promise<ObjectHead>;
-  /** Without a condition this also succeeds where there was none. Where versions are kept, it makes a delete marker. */
+  /** Without a condition this also succeeds where there was none. In a versioned bucket it creates a delete marker. */
   deleteObject(bucket: string, key: string, options?: { readonly condition: Condition }): Promise<Deletion>;
-  /** Removes one version for good; also succeeds if there is none of this id. `bypassesGovernance`: the client asked for that, and may. */
+  /** Removes one version permanently; also succeeds if there is none of this id. `bypassesGovernance`: the client asked for that, and may. */
   deleteVersion(place: ObjectPlace & { readonly version: string }, options: { readonly bypassesGovernance: boolean }): Promise<Deletion>;
   /** All versions and delete markers, by key and then from the newest to the oldest. */
   listVersions(query: VersionQuery): Promise<VersionPage>;
   readVersioning(bucket: string): Promise<Versioning>;
-  /** In force on every node when this returns. */
+  /** Applied on every node when this returns. */
   writeVersioning(bucket: string, versioning: 'Enabled' | 'Suspended'): Promise<void>;
-  /** Has versions of a bucket be lockable, for ever. The text is that of the setting `object-lock` (native/object, bucket/object_lock.rs). */
+  /** Enables Object Lock irreversibly. The text is that of the setting `object-lock` (native/object, bucket/object_lock.rs). */
   writeObjectLock(bucket: string, text: string): Promise<void>;
   changeLegalHold(place: ObjectPlace, isOn: boolean): Promise<void>;
   /** Rejects with AccessDenied where the version's present retention does not allow it. Undefined removes that. */
@@ -138,28 +137,28 @@ export type Primitives = {
     place: ObjectPlace,
     change: { readonly retention: Retention | undefined; readonly bypassesGovernance: boolean },
   ): Promise<void>;
-  /** The bucket's id, which one that is made anew under its name does not have. */
+  /** The bucket's id, which differs if the bucket is deleted and created again. */
   headBucket(bucket: string): Promise<string>;
   /** Rejects with PreconditionFailed where the bucket exists. */
   createBucket(bucket: string): Promise<void>;
   /** False: not empty. */
   deleteBucket(bucket: string): Promise<boolean>;
   listBuckets(query: BucketQuery): Promise<BucketPage>;
-  /** What a bucket uses, or without a name each of them, at most half a minute ago. */
+  /** The usage of one bucket or of all, at most 30 s old. */
   usage(bucket?: string): Promise<Usage>;
-  /** What the bucket has under a name of its settings, like `tagging`; undefined for nothing. `inForce`: rejects unless every node applies it. */
-  readBucketSettings(bucket: string, name: string, options?: { readonly inForce: boolean }): Promise<BucketSettings | undefined>;
-  /** Replaces it, or removes it if there is no text. In force on every node when this returns. */
+  /** What the bucket has under a name of its settings, like `tagging`; undefined for nothing. `isApplied`: rejects unless every node applies it. */
+  readBucketSettings(bucket: string, name: string, options?: { readonly isApplied: boolean }): Promise<BucketSettings | undefined>;
+  /** Replaces it, or removes it if there is no text. Applied on every node when this returns. */
   writeBucketSettings(bucket: string, name: string, text: string | undefined, condition?: Condition): Promise<void>;
   /**
-   * The upload's id, 32 hex digits, and the headers that tell how its object will be encrypted. The object will carry what the headers of the
-   * request say, read by the same rules as those of a PUT.
+   * The upload's id, 32 hex digits, and its server-side encryption headers. The object's metadata comes from the headers of the
+   * request, by the same rules as those of a PUT.
    */
   createUpload(
     object: { readonly bucket: string; readonly key: string },
     options: { readonly headers: ReadonlyMap<string, string>; readonly checksum: ChecksumKind | undefined },
   ): Promise<{ readonly upload: string; readonly encryption: Readonly<Record<string, string>> }>;
-  /** Uploads under way, in order of key and id. */
+  /** Incomplete multipart uploads, in order of key and id. */
   listUploads(query: UploadQuery): Promise<UploadPage>;
   listParts(place: UploadPlace, range: PartRange): Promise<PartList>;
   completeUpload(
@@ -167,10 +166,8 @@ export type Primitives = {
     options: {
       readonly parts: readonly { readonly number: number; readonly etag: string }[];
       readonly condition: Condition;
-      /** What the whole must have; BadDigest otherwise. */
+      /** The expected checksum of the object; BadDigest otherwise. */
       readonly checksum?: Checksum | undefined;
-      /** The type that the upload must have been created with. */
-      readonly checksumType?: ChecksumType | undefined;
     },
   ): Promise<ObjectHead>;
   abortUpload(place: UploadPlace): Promise<void>;
@@ -195,14 +192,14 @@ function rawQuery({ bucket, prefix, delimiter, after, limit }: ListQuery): RawQu
 }
 
 /**
- * Pages of lists that are read at once. This thread makes a reply of each, some milliseconds of work, so more at once come no earlier. They
- * would only pile up: in memory, on the drives, and before everything else that this thread has to do.
+ * Concurrency limit for pages of listings. Each costs this thread a few milliseconds, so more concurrency would not raise throughput. It
+ * would only add queueing: in memory, on the drives, and ahead of this thread's other work.
  */
-const PAGES_AT_ONCE = 16;
+const CONCURRENT_PAGES = 16;
 
 /** Primitives over a started engine. */
 export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives {
-  const pages = new Turns(PAGES_AT_ONCE);
+  const pages = new Semaphore(CONCURRENT_PAGES);
   const page = (start: (id: number) => void): ReturnType<Calls['run']> => pages.run(() => calls.run(start));
   return {
     async listObjects(query) {
@@ -237,7 +234,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
     },
     async readVersioning(bucket) {
       const end = await calls.run((id) => native.readVersioning(id, bucket));
-      return (end.versioning ?? undefined) as Versioning;
+      return end.versioning;
     },
     async writeVersioning(bucket, versioning) {
       await calls.run((id) => native.writeVersioning(id, bucket, versioning === 'Enabled'));
@@ -277,8 +274,8 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       return present(end.usage, 'usage');
     },
     async readBucketSettings(bucket, name, options) {
-      const end = await calls.run((id) => native.readBucketSettings(id, bucket, name, options?.inForce ?? false));
-      return end.settings ?? undefined;
+      const end = await calls.run((id) => native.readBucketSettings(id, bucket, name, options?.isApplied ?? false));
+      return end.settings;
     },
     async writeBucketSettings(bucket, name, text, condition = { kind: 'none' }) {
       await calls.run((id) => native.writeBucketSettings(id, bucket, name, text, rawCondition(condition)));
@@ -302,14 +299,10 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
     async listParts({ bucket, key, upload }, { after, limit }) {
       const end = await page((id) => native.listParts(id, bucket, key, upload, after, limit));
       const checksum = readChecksumKind(end.checksumKind ?? []);
-      return { parts: readParts(end.parts), checksum, storageClass: end.storageClass ?? undefined };
+      return { parts: readParts(end.parts), checksum, storageClass: end.storageClass };
     },
-    async completeUpload({ bucket, key, upload }, { parts, condition, checksum, checksumType }) {
-      const terms = {
-        ...rawCondition(condition),
-        ...(checksum === undefined ? {} : { checksum: [checksum.header, checksum.value] }),
-        ...(checksumType === undefined ? {} : { checksumType }),
-      };
+    async completeUpload({ bucket, key, upload }, { parts, condition, checksum }) {
+      const terms = { ...rawCondition(condition), checksum: checksum && [checksum.header, checksum.value] };
       // The data plane takes no other fields.
       const named = parts.map(({ number, etag }) => ({ number, etag }));
       const end = await calls.run((id) => native.completeUpload(id, bucket, key, upload, named, terms));
@@ -342,28 +335,28 @@ function readParts(parts: RawCompletion['parts']): PartRow[] {
   }));
 }
 
-function readChecksum(pair: readonly string[] | null | undefined): { readonly checksum?: Checksum } {
+function readChecksum(pair: readonly string[] | undefined): { readonly checksum?: Checksum } {
   const [header, value] = pair ?? [];
   return header === undefined || value === undefined ? {} : { checksum: { header, value } };
 }
 
 function readHead({ size, etag, lastModifiedMs, metadata, tags, version }: RawHead): ObjectHead {
   const named = pairsOf(tags).map(([key, value]) => ({ key, value }));
-  return { size, etag, lastModifiedMs, metadata: new Map(pairsOf(metadata)), tags: named, version: version ?? undefined };
+  return { size, etag, lastModifiedMs, metadata: new Map(pairsOf(metadata)), tags: named, version: version };
 }
 
 function readDeletion({ deleted }: RawCompletion): Deletion {
   const { isMarker, version } = present(deleted, 'deletion');
-  return { isMarker, version: version ?? undefined };
+  return { isMarker, version: version };
 }
 
-/** Names and values that came by turns. */
+/** Pairs up alternating names and values. */
 function pairsOf(flat: readonly string[]): (readonly [string, string])[] {
   return flat.flatMap((name, index) => (index % 2 === 0 ? [[name, flat[index + 1] ?? ''] as const] : []));
 }
 
 /** A field that a successful call of this kind always has. */
-function present<T>(value: T | null | undefined, field: string): T {
-  if (value === undefined || value === null) throw new Error(`The data plane ended a call without its ${field}`);
+function present<T>(value: T | undefined, field: string): T {
+  if (value === undefined) throw new Error(`The data plane ended a call without its ${field}`);
   return value;
 }

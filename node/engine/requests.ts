@@ -1,29 +1,27 @@
 /**
- * Control requests on their way up: one batch in, each handed to the handler, each answered once.
+ * Dispatches batches of control requests to the handler and replies to each exactly once.
  *
- * Requests of a batch run side by side. A handler that throws is a fault of ours: the client gets a 500 without details,
- * the log gets the reason.
+ * The requests of a batch run concurrently. If the handler throws, the client gets a 500 without details and the reason is logged.
  */
-import type { AccessTerms } from './access-terms.ts';
-import type { RawRequest } from './addon.ts';
+import type { AccessTerms, RawRequest } from './addon.ts';
 
-/** An S3 request that its client may make, and that is not answered by the data plane. Its body was read whole and verified. */
+/** An authenticated request that the data plane does not answer itself. Its body has been read and verified. */
 export type ControlRequest = {
   readonly requestId: string;
   readonly method: string;
   /** Percent-decoded; undefined for the service itself. */
   readonly bucket: string | undefined;
   readonly key: string | undefined;
-  /** Percent-decoded; of a name that stands twice the first value counts. */
+  /** Percent-decoded; for a repeated name, the first value. */
   readonly query: ReadonlyMap<string, string>;
-  /** Lower-case names; values of a name that stands several times, with commas between them (RFC 9110, 5.2). */
+  /** Lower-case names; the values of a repeated name are joined with commas (RFC 9110, 5.2). */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: Buffer;
   /** Empty if the request was not signed. */
   readonly accessKey: string;
-  /** Who made it, in the words of rules: `root`, `user alice`, `role ci`, `anonymous`. */
+  /** The caller: `root`, `user alice`, `role ci`, `anonymous`. */
   readonly principal: string;
-  /** Set if the key is a temporary one: what somebody who has taken a role calls himself, otherwise empty. */
+  /** Set for temporary credentials: the role session name, or empty if no role was assumed. */
   readonly session?: string | undefined;
   /** Absent: the data plane has authorized all of the request, also every key that its body names. */
   readonly terms?: AccessTerms | undefined;
@@ -72,15 +70,15 @@ export function readRequest(raw: RawRequest): ControlRequest {
   return {
     requestId: raw.requestId,
     method: raw.method,
-    bucket: raw.bucket ?? undefined,
-    key: raw.key ?? undefined,
+    bucket: raw.bucket,
+    key: raw.key,
     query: firstValues(raw.query),
     headers: joinedValues(raw.headers),
     body: raw.body,
     accessKey: raw.accessKey,
     principal: raw.principal,
-    session: raw.session ?? undefined,
-    terms: raw.terms ?? undefined,
+    session: raw.session,
+    terms: raw.terms,
   };
 }
 
@@ -93,7 +91,7 @@ function joinedValues(flat: readonly string[]): Map<string, string> {
   return gather(flat, (known, value) => `${known},${value}`);
 }
 
-/** Names and values by turns, as a map; `merge` says what becomes of a name that stands again. */
+/** A map of alternating names and values; `merge` combines the values of a repeated name. */
 function gather(flat: readonly string[], merge: (known: string, value: string) => string): Map<string, string> {
   const values = new Map<string, string>();
   for (let index = 0; index + 1 < flat.length; index += 2) {

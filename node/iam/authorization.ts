@@ -1,6 +1,6 @@
 /** Who may call which operation: the owner all of them, everybody else what a policy allows, on the ARN of what the operation is about. */
 import { evaluate } from '../engine/access.ts';
-import type { Decision, Facts } from '../engine/access-terms.ts';
+import type { Decision, Facts } from '../engine/addon.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
 import { type Entity, findNamed, type Kind, ownerOfKey, type Tag } from '../identity/identities.ts';
 import { IamError } from './errors.ts';

@@ -2,7 +2,7 @@
  * What an operation of IAM's API is: one object that says everything of it. Its work is a pure function of the identities, which the router
  * (router.ts) reads and stores.
  */
-import type { AccessTerms } from '../engine/access-terms.ts';
+import type { AccessTerms } from '../engine/addon.ts';
 import type { Identities } from '../identity/identities.ts';
 import type { LastUse } from '../identity/key-uses.ts';
 import type { Session, TemporaryKeys } from '../identity/session-token.ts';

@@ -3,7 +3,7 @@
  * caller's identity policies must allow it too. An explicit deny in either wins.
  */
 import { isAllowed } from '../engine/access.ts';
-import type { AccessTerms } from '../engine/access-terms.ts';
+import type { AccessTerms } from '../engine/addon.ts';
 import { arnOf, rootArn } from '../identity/arns.ts';
 import type { Role } from '../identity/identities.ts';
 import { boundId } from '../identity/people.ts';

@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { ControlRequest } from '../engine/requests.ts';
-import { Turns } from '../engine/turns.ts';
+import { Semaphore } from '../engine/semaphore.ts';
 import { HiddenSettings, type Place, pack, type StorePrimitives, unless, unpack } from './store/hidden-settings.ts';
 
 /** Below cluster version 3, all entries are in one document. Afterwards it still answers for keys that have not been used since. */
@@ -29,7 +29,7 @@ export function readUse({ requestId, method, accessKey, query }: ControlRequest)
 
 export class KeyUses {
   readonly #settings: HiddenSettings;
-  readonly #writes = new Turns(CONCURRENT_WRITES);
+  readonly #writes = new Semaphore(CONCURRENT_WRITES);
   /** By bucket: the entries that wait for a write, and the last write, which the next one follows. */
   readonly #queued = new Map<string, Map<string, LastUse>>();
   readonly #lastWrites = new Map<string, Promise<void>>();

@@ -1,9 +1,9 @@
-/** The certificates of a running node: until when they are good. */
+/** Tracks changes and expiry of a running node's certificates. */
 import type { Sample } from '../metrics/definitions.ts';
-import type { GoodFiles } from './judge-files.ts';
 import type { Log } from './log.ts';
+import type { GoodFiles } from './validate-files.ts';
 
-/** What stands in the files of `[peer_tls]` and `[s3_tls]`. */
+/** The content of the files of `[peer_tls]` and `[s3_tls]`. */
 export type Certificates = Pick<GoodFiles, 'peerTls' | 's3Tls'>;
 
 /** The tables whose certificates differ. Files may have new content under their old names. */
@@ -12,13 +12,13 @@ export function changedCertificates(before: Certificates, next: Certificates): s
   return [...(isSame('peerTls') ? [] : ['peer_tls']), ...(isSame('s3Tls') ? [] : ['s3_tls'])];
 }
 
-/** Expired ones are used all the same: others refuse them, and renewed ones are taken when they come. */
+/** An expired certificate stays in use until it is renewed, although the other side rejects it. */
 export function warnOfExpired({ peerTls, s3Tls }: Certificates, { log, nowMs }: { readonly log: Log; readonly nowMs: number }): void {
   const warn = (endMs: number | undefined, event: string): void => {
     if (endMs !== undefined && endMs <= nowMs) log.warn(event, { until: new Date(endMs).toISOString() });
   };
-  warn(peerTls.notAfterMs, 'the certificate of this node has expired: other nodes refuse it until it is renewed');
-  warn(s3Tls.notAfterMs, 'the certificate for S3 clients has expired: they refuse it until it is renewed');
+  warn(peerTls.notAfterMs, 'the certificate of this node has expired: other nodes reject it until it is renewed');
+  warn(s3Tls.notAfterMs, 'the certificate for S3 clients has expired: they reject it until it is renewed');
 }
 
 /** When they expire, as metrics. */

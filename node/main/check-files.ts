@@ -1,4 +1,4 @@
-/** `--check`: says what configuration files mean, and where files of different hosts disagree, without starting anything. */
+/** `--check`: validates and describes configuration files, and compares those of different hosts, without starting a node. */
 import { describeProblem } from '../config/check.ts';
 import { compareSettings, describeDifference, hostSettings } from '../config/host/settings.ts';
 import { ConfigError, loadConfigFile, type ParseResult } from '../config/load.ts';
@@ -17,7 +17,7 @@ export function checkFiles(files: readonly string[]): { readonly text: string; r
   for (const file of files) {
     try {
       const loaded = loadConfigFile(file);
-      // Certificates lie on their own hosts, where the file is checked alone.
+      // Certificates are stored on their own hosts, so they are checked only with a single file.
       const certificates = files.length > 1 ? [] : [readPeerTls(loaded.config), readS3Tls(loaded.config)];
       for (const read of certificates) if (read.kind === 'invalid') problems.push(...read.problems.map(describeProblem));
       good.push([file, loaded]);
@@ -56,7 +56,7 @@ function disagreements(files: readonly (readonly [string, Loaded])[]): string[] 
     seen.set(config.node.id, file);
     const differences = compareSettings(settings, hostSettings(config)).map(describeDifference);
     return [
-      ...(same === undefined ? [] : [`${file} and ${same} are both of node ${config.node.id}`]),
+      ...(same === undefined ? [] : [`${file} and ${same} both configure node ${config.node.id}`]),
       ...(differences.length === 0 ? [] : [`${file} disagrees with ${first[0]}: ${differences.join(', ')}`]),
     ];
   });

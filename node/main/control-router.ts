@@ -1,4 +1,4 @@
-/** Which API a control request is for: S3, or IAM with STS. */
+/** Routes control requests to the S3 API, or to IAM and STS. */
 import type { KmsConfig, NodeConfig } from '../config/schema.ts';
 import { every, wallMs } from '../engine/clock.ts';
 import type { Primitives } from '../engine/primitives.ts';
@@ -19,7 +19,7 @@ import type { Log } from './log.ts';
 type Cluster = {
   readonly primitives: Primitives;
   readonly cluster: Pick<NodeConfig['cluster'], 'id' | 'name' | 'region'>;
-  /** The owner's keys as they are now. */
+  /** The root user's current access keys. */
   readonly credentials: () => NodeConfig['credentials'];
   /** The key management service as it is configured now. */
   readonly kms: () => KmsConfig | undefined;
@@ -28,7 +28,7 @@ type Cluster = {
   readonly log: Pick<Log, 'warn'>;
 };
 
-/** `observe` hears of every request. `iam` is for the admin port. */
+/** `observe` is called for every request. `iam` is for the admin port. */
 export function controlRouter(
   { primitives, cluster, credentials, kms, logNamespace, log }: Cluster,
   observe: (observation: Observation, request: ControlRequest) => void,
@@ -36,7 +36,7 @@ export function controlRouter(
   const identities = new IdentityStore(primitives);
   const owner = { id: cluster.id, displayName: cluster.name };
   const answerS3 = s3Router({ primitives, owner, region: cluster.region, identities, hasKeyService: () => kms() !== undefined }, observe);
-  const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, facts) => log.warn(event, facts) });
+  const keys = keyAnswers({ config: kms, nowMs: wallMs, warn: (event, fields) => log.warn(event, fields) });
   every(1_000, () => void keys.renewToken(), { background: true });
   const webTokens = new WebTokens(providerKeys(ownApiServer));
   every(1_000, () => webTokens.refreshAhead(identities.cached, wallMs()), { background: true });

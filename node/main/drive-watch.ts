@@ -23,11 +23,11 @@ export function driveWatch(log: Log): (drives: readonly DriveStatus[]) => void {
       if (before === summaryOf(drive)) continue;
       logged.set(drive.index, summaryOf(drive));
       const { index, path, set, slot, state, reason, durabilityClass: durability } = drive;
-      const facts = { drive: index, path, set, slot, state };
-      if (state === 'Failed') log.error(reason, facts);
-      else if (state !== 'Healthy') log.warn(reason, facts);
-      else if (before !== undefined) log.info('drive is healthy again', facts);
-      if (before === undefined && state !== 'Failed') log.info('drive open', { ...facts, durability });
+      const fields = { drive: index, path, set, slot, state };
+      if (state === 'Failed') log.error(reason, fields);
+      else if (state !== 'Healthy') log.warn(reason, fields);
+      else if (before !== undefined) log.info('drive is healthy again', fields);
+      if (before === undefined && state !== 'Failed') log.info('drive open', { ...fields, durability });
     }
   };
 }

@@ -1,9 +1,8 @@
 /**
- * What a node starts with: its files, or, if they cannot be used, the last ones that could.
+ * Reads the configuration that a node starts with: its files or, if they are invalid, the last valid ones.
  *
- * A running node that is given a broken configuration goes on with what it has. It should not depend on luck whether it is restarted
- * before somebody mends the file, and a mistake that reaches all nodes must not end them all. Two things come from the newest file
- * all the same, as far as they can be read there: whose node this is, and who may enter.
+ * A running node survives an invalid configuration, so a restart before the fix must not stop it either: a mistake that reaches all nodes
+ * must not take them all down. The node's identity and the credentials still come from the latest file, if those tables are valid.
  */
 import { check, describeProblem, type Problem } from '../config/check.ts';
 import { isHostFile, soundHostParts } from '../config/host/file.ts';
@@ -14,7 +13,7 @@ import { type NodeFiles, readNodeFiles } from '../config/node-files.ts';
 import { type NodeConfig, NodeConfigSchema } from '../config/schema.ts';
 import { parseToml } from '../config/toml.ts';
 import { messageOf } from '../text/message-of.ts';
-import { type GoodFiles, judgeFiles, type Verdict } from './judge-files.ts';
+import { type GoodFiles, type Validation, validateFiles } from './validate-files.ts';
 
 export type FirstFiles = GoodFiles & {
   /** The newest ones, to see a change; absent if they cannot be read. */
@@ -23,8 +22,8 @@ export type FirstFiles = GoodFiles & {
   readonly refusal: string;
 };
 
-/** A file that is being replaced is whole after a few looks. */
-const LOOKS = 5;
+/** A file that is being replaced is consistent after a few attempts. */
+const ATTEMPTS = 5;
 const TAKEN_OVER = ['credentials', 'secrets'] as const;
 
 type SoundParts = Partial<Pick<NodeConfig, (typeof TAKEN_OVER)[number]>> & {
@@ -35,35 +34,38 @@ type SoundParts = Partial<Pick<NodeConfig, (typeof TAKEN_OVER)[number]>> & {
 /** Throws ConfigError when there is nothing to start with. */
 export function readFirstFiles(file: string): FirstFiles {
   const record = loadHostRecord(file);
-  const { known, verdict } = readNewest(file, record);
-  if (verdict.kind === 'ok') return { ...verdict, known, refusal: '' };
+  const { known, validation } = readNewest(file, record);
+  if (validation.kind === 'ok') return { ...validation, known, refusal: '' };
   const kept = readKept(file, record);
-  if (kept.kind === 'invalid') throw new ConfigError(file, [...verdict.problems, ...kept.problems]);
+  if (kept.kind === 'invalid') throw new ConfigError(file, [...validation.problems, ...kept.problems]);
   const newest = known === undefined ? {} : soundParts(known.text);
   const others = differences(newest, kept.config);
-  if (others.length > 0) throw new ConfigError(file, [...verdict.problems, ...others]);
+  if (others.length > 0) throw new ConfigError(file, [...validation.problems, ...others]);
   const taken = Object.fromEntries(TAKEN_OVER.flatMap((key) => (newest[key] === undefined ? [] : [[key, newest[key]]])));
-  return { ...kept, config: { ...kept.config, ...taken }, known, refusal: verdict.problems.map(describeProblem).join('; ') };
+  return { ...kept, config: { ...kept.config, ...taken }, known, refusal: validation.problems.map(describeProblem).join('; ') };
 }
 
-function readNewest(file: string, record: HostRecord | undefined): { readonly known: NodeFiles | undefined; readonly verdict: Verdict } {
+function readNewest(
+  file: string,
+  record: HostRecord | undefined,
+): { readonly known: NodeFiles | undefined; readonly validation: Validation } {
   try {
-    for (let look = 0; look < LOOKS; look += 1) {
+    for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
       const known = readNodeFiles(file);
-      if (known !== undefined) return { known, verdict: judgeFiles(known, record) };
+      if (known !== undefined) return { known, validation: validateFiles(known, record) };
     }
-    throw new Error('it changes all the time');
+    throw new Error('it kept changing while it was read');
   } catch (error) {
     const problem = { path: '--config', value: file, expected: `a readable file (${messageOf(error)})` };
-    return { known: undefined, verdict: { kind: 'invalid', problems: [problem] } };
+    return { known: undefined, validation: { kind: 'invalid', problems: [problem] } };
   }
 }
 
-/** Without problems where none was ever kept: that is no mistake of anybody. */
-function readKept(file: string, record: HostRecord | undefined): Verdict {
+/** Reports no problem if no configuration was ever saved. */
+function readKept(file: string, record: HostRecord | undefined): Validation {
   try {
     const files = readLastGood(file);
-    return files === undefined ? { kind: 'invalid', problems: [] } : judgeFiles(files, record);
+    return files === undefined ? { kind: 'invalid', problems: [] } : validateFiles(files, record);
   } catch (error) {
     const place = lastGoodPath(file);
     return {
@@ -73,7 +75,7 @@ function readKept(file: string, record: HostRecord | undefined): Verdict {
   }
 }
 
-/** The tables of a configuration in which nothing is wrong, whatever is wrong with others. */
+/** The valid tables of an otherwise invalid configuration. */
 function soundParts(text: string): SoundParts {
   const parsed = parseToml(text);
   if (parsed.kind === 'invalid') return {};
@@ -84,15 +86,13 @@ function soundParts(text: string): SoundParts {
   return Object.fromEntries(Object.entries(value as Partial<NodeConfig>).filter(isSound));
 }
 
-/** Files of another node or cluster: to go on as the old one would be wrong. */
+/** A file for another node or cluster must not start the previous one. */
 function differences({ cluster, node }: SoundParts, kept: NodeConfig): Problem[] {
   const pairs = [
     ['cluster.id', cluster?.id, kept.cluster.id],
     ['node.id', node?.id, kept.node.id],
   ] as const;
   return pairs.flatMap(([path, value, before]) =>
-    value === undefined || value === before
-      ? []
-      : [{ path, value, expected: `${before}, as in the last configuration that could be used` }],
+    value === undefined || value === before ? [] : [{ path, value, expected: `${before}, as in the last valid configuration` }],
   );
 }

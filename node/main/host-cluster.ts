@@ -1,13 +1,13 @@
 /**
- * Decides what a start may do with blank disks in a cluster that no operator looks after.
+ * Decides whether blank disks are new or lost, in a cluster without an operator.
  *
- *     remembered as whole        later start: a blank disk is a lost one
- *     remembered as forming      the first start goes on; blank disks are new
- *     nothing remembered         another host remembers it, or disks hold it: as above, and remembered now
- *                                else new, once every host has answered that it knows of none, can take part, and has the same settings
+ *     recorded as `whole`        a later start: a blank disk is a lost one
+ *     recorded as forming        the first start continues; blank disks are new
+ *     no record                  if another host has a record, or the disks belong to a cluster: as above, and recorded now
+ *                                otherwise a new cluster, once every host reports no record, no problem and the same settings
  *
- * "Whole" is when all disks of all hosts served at once. So a disk that is blank after that was lost. Until then one is new, unless its own
- * host remembers that all of its disks served.
+ * `whole` means that all disks of all hosts have served at the same time. Until then a blank disk is new, unless its own
+ * host has recorded that all of its disks served.
  */
 import type { HostView } from '../admin/schemas.ts';
 import { describeProblem } from '../config/check.ts';
@@ -15,16 +15,16 @@ import { changedSettings, type HostRecord, readHostRecord, writeHostRecord } fro
 import { fixedSettings, hostSettings } from '../config/host/settings.ts';
 import type { DriveConfig, NodeConfig } from '../config/schema.ts';
 import { every, within } from '../engine/clock.ts';
-import { type Disk, lookAtDisk } from './disks.ts';
+import { type Disk, inspectDisk } from './disks.ts';
 import type { Log } from './log.ts';
-import { askHosts, wholeHosts } from './other-hosts.ts';
+import { askHosts, redundantHosts } from './other-hosts.ts';
 
 const ASK_EVERY_MS = 1_000;
 const LOOK_EVERY_MS = 2_000;
-/** Of the free bytes that disks on one filesystem share; the rest stays for others. */
+/** The share of a filesystem's free space that is divided among the disks on it. */
 const SHARED_PART = 0.9;
 
-/** What a configuration is opened with in place of what it says itself. */
+/** The values that override the configuration when the drives are opened. */
 export type Opening = Pick<NodeConfig, 'cluster' | 'drives'>;
 
 export class HostCluster {
@@ -41,27 +41,27 @@ export class HostCluster {
     this.#record = readHostRecord(file);
   }
 
-  /** What this host remembers of its cluster. */
+  /** This host's record of its cluster. */
   get record(): HostRecord | undefined {
     return this.#record;
   }
 
-  /** Whom or what the start waits for; empty if for nothing. */
+  /** What the start waits for, if anything. */
   get waiting(): string {
     return this.#waiting;
   }
 
-  /** What other hosts are told. */
+  /** The response of GET /v1/host. */
   view(config: NodeConfig): HostView {
     const formed = this.#record === undefined ? {} : { formed: this.#record };
     return { node: config.node.id, problem: this.#problem, ...formed, settings: hostSettings(config) };
   }
 
-  /** Waits until it is clear what blank disks are, as long as `isWanted`. `config` gives the configuration in force. */
+  /** Waits, while `isWanted`, until blank disks can be classified. `config` returns the applied configuration. */
   async settle(config: () => NodeConfig, isWanted: () => boolean): Promise<Opening> {
     let disks: readonly Disk[] = [];
     while (isWanted()) {
-      disks = await Promise.all(config().drives.map((drive) => lookAtDisk(drive.path ?? '')));
+      disks = await Promise.all(config().drives.map((drive) => inspectDisk(drive.path ?? '')));
       if (await this.#isClear(config(), disks)) break;
       await within(ASK_EVERY_MS, new Promise(() => undefined));
     }
@@ -73,25 +73,25 @@ export class HostCluster {
     };
   }
 
-  /** Tells what other hosts say that differs, until disposed: a node that cannot join says why. */
+  /** Logs disagreements with other hosts until disposed, which explains why a node cannot join. */
   watchOthers(config: () => NodeConfig): Disposable {
     const ask = async (): Promise<void> => {
       const answers = await askHosts(config());
-      this.#tell(answers.filter(({ view }) => view !== undefined).map(({ problem }) => problem));
+      this.#report(answers.filter(({ view }) => view !== undefined).map(({ problem }) => problem));
     };
     return every(LOOK_EVERY_MS, () => void ask(), { background: true });
   }
 
-  /** Remembers that all disks served once they do: first those of this host, then of all. */
-  watchWhole(config: () => NodeConfig): void {
+  /** Records when all disks have served: first those of this host, then those of all hosts. */
+  watchRedundancy(config: () => NodeConfig): void {
     const look = async (): Promise<void> => {
       const record = this.#record;
       if (record === undefined || record.whole) return looking[Symbol.dispose]();
-      const whole = await wholeHosts(config());
+      const whole = await redundantHosts(config());
       const next = { ...record, served: record.served || whole.has(config().node.id), whole: whole.size === config().nodes.length };
       if (this.#record !== record || (next.served === record.served && !next.whole)) return;
-      this.#remember(next);
-      if (next.whole) this.#log.info('all disks of all hosts serve: from now on a blank disk is a lost one');
+      this.#save(next);
+      if (next.whole) this.#log.info('all disks of all hosts are serving: from now on a blank disk is treated as lost');
     };
     const looking = every(LOOK_EVERY_MS, () => void look().catch((error: unknown) => this.#log.error(String(error))), { background: true });
   }
@@ -111,33 +111,33 @@ export class HostCluster {
     if (this.#record !== undefined) return true;
     const [cluster] = held;
     if (cluster !== undefined) {
-      if (held.size > 1) throw new Error(`The disks of this host are of different clusters: ${[...held].join(', ')}`);
+      if (held.size > 1) throw new Error(`The disks of this host belong to different clusters: ${[...held].join(', ')}`);
       return this.#adopt(config, { cluster, whole: true, served: true, settings: fixedSettings(hostSettings(config)) });
     }
     const problems = [this.#problem, ...answers.map(({ problem }) => problem)].filter((problem) => problem !== '');
-    this.#tell(problems);
+    this.#report(problems);
     if (problems.length > 0) return false;
-    this.#remember({ cluster: config.cluster.id, whole: false, served: false, settings: fixedSettings(hostSettings(config)) });
+    this.#save({ cluster: config.cluster.id, whole: false, served: false, settings: fixedSettings(hostSettings(config)) });
     this.#log.info('forming a new cluster', { hosts: config.nodes.length, cluster: config.cluster.id });
     return true;
   }
 
-  /** The cluster is an old one, of which this host knew nothing. */
+  /** Joins an existing cluster of which this host had no record. */
   #adopt(config: NodeConfig, record: HostRecord): true {
     const changed = changedSettings({ ...config, cluster: { ...config.cluster, id: record.cluster } }, record);
     if (changed.length > 0) throw new Error(changed.map(describeProblem).join('; '));
-    this.#remember(record);
-    this.#log.info('the cluster was formed before: blank disks of this host are lost ones', { cluster: record.cluster });
+    this.#save(record);
+    this.#log.info('the cluster already exists: blank disks of this host are treated as lost', { cluster: record.cluster });
     return true;
   }
 
-  #remember(record: HostRecord): void {
+  #save(record: HostRecord): void {
     writeHostRecord(this.#file, record);
     this.#record = record;
   }
 
-  /** Once for as long as it stays the same. */
-  #tell(problems: readonly string[]): void {
+  /** Logs only changes. */
+  #report(problems: readonly string[]): void {
     const text = problems.filter((problem) => problem !== '').join('; ');
     if (text !== '' && text !== this.#waiting) this.#log.warn('waiting for the hosts of the cluster', { reason: text });
     this.#waiting = text;
@@ -146,22 +146,22 @@ export class HostCluster {
 
 /** Why these disks cannot be part of a new cluster; empty if they can. */
 function newClusterProblem(config: NodeConfig, disks: readonly Disk[]): string {
-  const isSomeMount = disks.some((disk) => disk.kind !== 'away' && disk.isMount);
+  const isSomeMount = disks.some((disk) => disk.kind !== 'unavailable' && disk.isMount);
   const problems = disks.flatMap((disk, index) => {
     const folder = config.drives[index]?.path ?? '';
-    if (disk.kind === 'away') return [`a new cluster needs all disks: ${disk.reason}`];
-    if (isSomeMount && !disk.isMount) return [`${folder} is a plain folder, while others are mounts: is its disk mounted?`];
+    if (disk.kind === 'unavailable') return [`a new cluster needs all disks: ${disk.reason}`];
+    if (isSomeMount && !disk.isMount) return [`${folder} is a plain directory, while others are mount points: is its disk mounted?`];
     return [];
   });
   return problems.join('; ');
 }
 
-/** A blank filesystem of its own is a new disk; a blank folder may be what is left where one is not mounted. */
+/** A blank filesystem is a new disk; a blank directory may be the mount point of a missing one. */
 function openingOf(drive: DriveConfig, disks: readonly Disk[], index: number): DriveConfig {
   const disk = disks[index];
-  if (disk === undefined || disk.kind === 'away') return drive;
+  if (disk === undefined || disk.kind === 'unavailable') return drive;
   if (disk.isMount) return { ...drive, mount_check: 'strict', adopt_blank: true };
   if (disk.kind === 'ours' || drive.capacity_bytes !== undefined) return drive;
-  const sharing = disks.filter((other) => other.kind !== 'away' && other.filesystem === disk.filesystem).length;
+  const sharing = disks.filter((other) => other.kind !== 'unavailable' && other.filesystem === disk.filesystem).length;
   return sharing === 1 ? drive : { ...drive, capacity_bytes: Math.floor((disk.freeBytes * SHARED_PART) / sharing) };
 }

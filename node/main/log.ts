@@ -1,19 +1,17 @@
-/**
- * One line an event, to standard error: time, level, what happened, and facts as name=value.
- */
+/** The node's log: one line per event, with time, level, message and name=value fields. */
 
 const LEVELS = ['error', 'warn', 'info', 'debug', 'trace'] as const;
 
 export type LogLevel = (typeof LEVELS)[number];
-export type LogFacts = Readonly<Record<string, string | number | boolean | undefined>>;
+export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export type Log = {
   /** Lines above this level are dropped. */
   setLevel(level: LogLevel): void;
-  error(event: string, facts?: LogFacts): void;
-  warn(event: string, facts?: LogFacts): void;
-  info(event: string, facts?: LogFacts): void;
-  debug(event: string, facts?: LogFacts): void;
+  error(event: string, fields?: LogFields): void;
+  warn(event: string, fields?: LogFields): void;
+  info(event: string, fields?: LogFields): void;
+  debug(event: string, fields?: LogFields): void;
 };
 
 /** A log that hands finished lines to `write` and takes the time from `wallMs`. */
@@ -23,19 +21,19 @@ export function createLog(options: {
   readonly write: (line: string) => void;
 }): Log {
   let limit = LEVELS.indexOf(options.level);
-  const put = (level: LogLevel, event: string, facts: LogFacts = {}): void => {
+  const put = (level: LogLevel, event: string, fields: LogFields = {}): void => {
     if (LEVELS.indexOf(level) > limit) return;
-    const rest = Object.entries(facts).flatMap(([name, value]) => (value === undefined ? [] : [` ${name}=${show(value)}`]));
+    const rest = Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [` ${name}=${show(value)}`]));
     options.write(`${new Date(options.wallMs()).toISOString()} ${level.padEnd(5)} ${oneLine(event)}${rest.join('')}\n`);
   };
   return {
     setLevel: (level) => {
       limit = LEVELS.indexOf(level);
     },
-    error: (event, facts) => put('error', event, facts),
-    warn: (event, facts) => put('warn', event, facts),
-    info: (event, facts) => put('info', event, facts),
-    debug: (event, facts) => put('debug', event, facts),
+    error: (event, fields) => put('error', event, fields),
+    warn: (event, fields) => put('warn', event, fields),
+    info: (event, fields) => put('info', event, fields),
+    debug: (event, fields) => put('debug', event, fields),
   };
 }
 

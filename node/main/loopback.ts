@@ -1,9 +1,8 @@
 /**
- * S3 and the admin API at 127.0.0.1 as well, for those who come from the node's own machine: `kubectl port-forward` does, since it
- * dials localhost in the network of the pod, which is the host's.
+ * Also serves S3 and the admin API on 127.0.0.1, for `kubectl port-forward`, which dials localhost in the pod's (the host's) network.
  *
- * Only there: all addresses would open the ports on every network of the host, and be refused where another program has the port at
- * any one of them. Such a program at 127.0.0.1 keeps its port, and the node serves without.
+ * A wildcard address would expose the ports on every network of the host, and fail if another program has the port on any address. If
+ * another program has it on 127.0.0.1, the node runs without the loopback listener.
  */
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type Server } from 'node:net';
@@ -19,7 +18,7 @@ export type Loopback = {
   readonly admin: Server | undefined;
 };
 
-/** Opens what is free there; the log says what is not. */
+/** Opens the ports that are free, and logs the others. */
 export async function openLoopback(
   listen: { readonly s3: string; readonly admin: string },
   from: { readonly admin: HttpServer; readonly log: Log },
@@ -30,7 +29,7 @@ export async function openLoopback(
       if (loopback !== undefined) await checkPortIsFree(purpose, loopback);
       return loopback;
     } catch (error) {
-      from.log.warn('a port cannot be forwarded to this node', { reason: messageOf(error) });
+      from.log.warn('port forwarding to this node is unavailable', { reason: messageOf(error) });
       return undefined;
     }
   };

@@ -1,14 +1,14 @@
 /**
- * When a node restarts that lost a data core: its drives come back only with a new process.
+ * Decides when a node restarts after losing a data core, whose drives only a new process can reopen.
  *
- * At once, if it has run for a while. What kills a core soon after each start would take all other drives of the node along again and again,
- * so a young node first serves on with what it has.
+ * A node that has run for a while restarts immediately. A young one continues with its other drives first, so that a core that dies after
+ * every start does not put the entire node into a crash loop.
  */
 
-/** From then on the kubelet forgets how often a container ended before, and restarts it without a pause. */
+/** After this time the kubelet resets a container's restart backoff. */
 const STEADY_MS = 10 * 60_000;
 
-/** How long the node goes on, given how long it has run. */
+/** How long the node continues to serve, given its uptime. */
 export function restartDelayMs(ranMs: number): number {
   return Math.max(0, STEADY_MS - ranMs);
 }

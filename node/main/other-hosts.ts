@@ -1,4 +1,4 @@
-/** Asks the other hosts of a cluster without an operator what they know (GET /v1/host), and says what is wrong with their answers. */
+/** Queries the other hosts of a cluster without an operator (GET /v1/host), and reports disagreements. */
 import { askNode } from '../admin/ask-node.ts';
 import type { HostView } from '../admin/schemas.ts';
 import { HostView as HostViewSchema } from '../admin/schemas.ts';
@@ -22,8 +22,8 @@ export function askHosts(config: NodeConfig): Promise<HostAnswer[]> {
   return Promise.all(config.nodes.filter((node) => node.id !== config.node.id).map((node) => askHost(config, node)));
 }
 
-/** Ids of the hosts that say that they and all of their disks serve. */
-export async function wholeHosts(config: NodeConfig): Promise<ReadonlySet<number>> {
+/** The IDs of the hosts that are ready and fully redundant. Uses the route that older hosts have too. */
+export async function redundantHosts(config: NodeConfig): Promise<ReadonlySet<number>> {
   const replies = await Promise.all(
     config.nodes.map(async ({ id, address, admin_port: port }) => ({
       id,
@@ -36,7 +36,7 @@ export async function wholeHosts(config: NodeConfig): Promise<ReadonlySet<number
 async function askHost(config: NodeConfig, node: NodeConfig['nodes'][number]): Promise<HostAnswer> {
   const place = joinEndpoint(node.address, node.admin_port);
   const name = `node ${node.id} (${place})`;
-  // While credentials are changed step by step, another one may be the first there.
+  // During a credential rotation, the other host may list a different one first.
   const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
   for (const token of tokens) {
     const question = { address: node.address, port: node.admin_port, route: '/v1/host', token, timeoutMs: TIMEOUT_MS };
@@ -44,8 +44,8 @@ async function askHost(config: NodeConfig, node: NodeConfig['nodes'][number]): P
     if (reply.status === 401) continue;
     if (reply.status !== 200) return { name, problem: `${name} does not answer: ${reply.text}` };
     const view = readView(reply.text);
-    if (view === undefined) return { name, problem: `${name} answers what no host of this version does` };
-    if (view.node !== node.id) return { name, problem: `${name} says that it is node ${view.node}: its self_id is wrong` };
+    if (view === undefined) return { name, problem: `${name} returned an invalid response` };
+    if (view.node !== node.id) return { name, problem: `${name} identifies as node ${view.node}: its self_id is wrong` };
     const differences = compareSettings(hostSettings(config), view.settings).map(describeDifference);
     if (differences.length > 0) return { name, view, problem: `${name} disagrees with this host: ${differences.join(', ')}` };
     return { name, view, problem: view.problem === '' ? '' : `${name}: ${view.problem}` };

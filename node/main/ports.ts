@@ -1,8 +1,8 @@
 /**
- * Whether an address can be listened on, asked before the data plane does.
+ * Checks that a port is free before the data plane listens on it.
  *
- * The data cores share their ports among themselves, and the kernel would let a second process of the same user share them
- * too: half of the requests would go to another cluster. An exclusive listener in their place tells.
+ * The data cores share their ports with SO_REUSEPORT, so the kernel would let a second process of the same user share them too, and half of
+ * the requests would reach another cluster. An exclusive listener detects that.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:net';

@@ -1,7 +1,7 @@
 /**
- * Whether bulk between nodes goes by RDMA, and which addresses other nodes reach this one at: one for each card.
+ * Decides whether nodes use RDMA for bulk data, and on which addresses: one per NIC port.
  *
- * What goes by RDMA is not encrypted. So with TLS between nodes it has to be asked for by name.
+ * RDMA traffic is not encrypted, so with peer TLS it must be enabled explicitly.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,34 +9,34 @@ import { splitEndpoint } from '../config/check.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineConfig } from '../engine/addon.ts';
 
-/** An address of a card's port that can take part. */
-export type Card = { readonly device: string; readonly port: string; readonly interface: string; readonly address: string };
+/** A usable address of a NIC port. */
+export type Nic = { readonly device: string; readonly port: string; readonly interface: string; readonly address: string };
 
 /** Links by RDMA, if there are any, and the reason either way. */
 export type RdmaLinks = { readonly links?: EngineConfig['rdmaLinks']; readonly reason: string };
 
-/** What the configuration asks for, with these cards. Pure. */
-export function rdmaLinks(config: NodeConfig, cards: readonly Card[]): RdmaLinks {
+/** What the configuration asks for, with these NICs. Pure. */
+export function rdmaLinks(config: NodeConfig, nics: readonly Nic[]): RdmaLinks {
   const { rdma = 'auto', rdma_devices: devices, rdma_links: wanted = 'auto' } = config.network ?? {};
   if (rdma === 'off') return { reason: 'network.rdma is off' };
   if (wanted === 'off') return { reason: 'network.rdma_links is off' };
   if (wanted === 'auto' && config.peer_tls !== undefined)
-    return { reason: 'nodes speak TLS, which RDMA does not: network.rdma_links = "always" allows it beside TLS' };
-  const named = cards.filter((card) => devices?.some((name) => name === card.device || name === card.interface) ?? true);
+    return { reason: 'peer TLS is enabled and RDMA is not encrypted: network.rdma_links = "always" enables it anyway' };
+  const named = nics.filter((nic) => devices?.some((name) => name === nic.device || name === nic.interface) ?? true);
   // One address for each port. A port has several if there are VLANs over it.
   const allowed = [...Map.groupBy(named, ({ device, port }) => `${device}/${port}`).values()].flatMap((ofPort) => ofPort.slice(0, 1));
   const always = wanted === 'always';
   if (allowed.length > 0) {
-    const names = allowed.map((card) => `${card.device} (${card.address})`).join(', ');
-    return { links: { addresses: allowed.map((card) => card.address), always }, reason: `by ${names}` };
+    const names = allowed.map((nic) => `${nic.device} (${nic.address})`).join(', ');
+    return { links: { addresses: allowed.map((nic) => nic.address), always }, reason: `by ${names}` };
   }
   const own = splitEndpoint(config.listen.peer)?.address ?? '';
   if (wanted === 'auto' || /^(0\.0\.0\.0|::)$/.test(own)) return { reason: 'there is no RDMA device with an IPv4 address' };
-  return { links: { addresses: [own], always }, reason: `without a card, by ${own}` };
+  return { links: { addresses: [own], always }, reason: `without an RDMA NIC, by ${own}` };
 }
 
 /** All IPv4 addresses of ports that are up, which RoCE v2 shows in their table of GIDs. A pod sees devices that it may not use. */
-export function readCards(root = '/'): readonly Card[] {
+export function readNics(root = '/'): readonly Nic[] {
   const devices = join(root, 'sys/class/infiniband');
   const files = list(join(root, 'sys/class/infiniband_verbs')).filter((file) => existsSync(join(root, 'dev/infiniband', file)));
   const usable = files.map((file) => read(join(root, 'sys/class/infiniband_verbs', file, 'ibdev')));

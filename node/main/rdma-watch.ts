@@ -1,16 +1,16 @@
-/** Logs once what S3 over RDMA goes over, and each reason why clients could not use it when it comes up first. */
+/** Logs the RDMA library once, and the first occurrence of each reason why a client could not use RDMA. */
 import type { RdmaStatus } from '../engine/addon.ts';
 import type { Log } from './log.ts';
 
 /** Returns a function that takes the current status, and logs what is new. */
 export function rdmaWatch(log: Log): (rdma: RdmaStatus) => void {
-  let isTold = false;
+  let isLogged = false;
   const known = new Set<string>();
   return ({ loaded, reason: library, reasons }) => {
-    if (loaded && !isTold) log.info('S3 over RDMA is ready', { library });
-    isTold ||= loaded;
+    if (loaded && !isLogged) log.info('S3 over RDMA is ready', { library });
+    isLogged ||= loaded;
     for (const { name: reason } of reasons) {
-      if (!known.has(reason)) log.warn('a client asked for RDMA and did not get it', { reason });
+      if (!known.has(reason)) log.warn('an RDMA request was declined or failed', { reason });
       known.add(reason);
     }
   };

@@ -1,9 +1,9 @@
 /**
- * A storage node's life: start, join, serve, take changed configurations, end.
+ * The lifecycle of a storage node: start, join, serve, reload, shut down.
  *
  *     starting -> joining -> serving -> draining -> stopped
  *
- * main.ts drives it. The admin port answers from the beginning, so that whoever waits can read what for.
+ * main.ts drives it. The admin port opens first, so that it can report what the start is waiting for.
  */
 
 import type { Server } from 'node:net';
@@ -27,30 +27,30 @@ import { withDevices } from '../rdma/device-names.ts';
 import { messageOf } from '../text/message-of.ts';
 import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './certificates.ts';
 import { controlRouter } from './control-router.ts';
+import { cpuWatch } from './cpu-watch.ts';
 import { driveWatch } from './drive-watch.ts';
 import type { FirstFiles } from './first-files.ts';
 import type { HostCluster, Opening } from './host-cluster.ts';
 import { maintainIdentities } from './identity-maintenance.ts';
-import { type GoodFiles, judgeFiles } from './judge-files.ts';
 import type { Log } from './log.ts';
 import { openLoopback } from './loopback.ts';
 import { restartDelayMs } from './lost-core.ts';
 import { nodeTables } from './node-tables.ts';
 import { checkPortIsFree } from './ports.ts';
-import { processorWatch } from './processor-watch.ts';
-import { rdmaLinks, readCards } from './rdma-links.ts';
+import { rdmaLinks, readNics } from './rdma-links.ts';
 import { rdmaWatch } from './rdma-watch.ts';
+import { type GoodFiles, validateFiles } from './validate-files.ts';
 
-/** Time for the drives to write what they hold once no request comes in any more. */
+/** Time for the drives to flush after the last request. */
 const STOP_TIMEOUT_MS = 10_000;
-/** A drive that fell ill is in the log after this time. */
+/** How often the state of the drives is checked for the log. */
 const DRIVES_EVERY_MS = 2_000;
 
 const waitingFor = {
   starting: 'starting: opening drives',
   joining: 'joining',
   serving: '',
-  draining: 'draining: finishing requests before the process ends',
+  draining: 'draining: finishing requests before shutdown',
   stopped: 'stopped',
 } as const;
 
@@ -60,15 +60,15 @@ export type NodeOptions = {
   readonly log: Log;
   /** S3 and the admin API answer at 127.0.0.1 too. */
   readonly loopback: boolean;
-  /** Called with what was put in force, so that a restart finds it again. Rejects when that is impossible. */
+  /** Saves the applied files for the next start. Rejects if that fails. */
   readonly keep: (files: NodeFiles) => Promise<void>;
-  /** Called when the node cannot go on, with the reason. */
+  /** Called when the node cannot continue, with the reason. */
   readonly onFatal: (reason: string) => void;
-  /** Called when the node still serves, but only a new process brings back what it lost. */
-  readonly onWorn: () => void;
-  /** Called when the admin API asks for the end. */
+  /** Called when the node still serves, but needs a restart to recover a data core. */
+  readonly onRestartNeeded: () => void;
+  /** Called when the admin API requests a shutdown. */
   readonly onDrain: () => void;
-  /** Only in a cluster without an operator: says what blank disks are. */
+  /** Only in a cluster without an operator: classifies blank disks. */
   readonly hosts?: HostCluster | undefined;
 };
 
@@ -76,20 +76,19 @@ export class StorageNode {
   readonly #options: NodeOptions;
   readonly #startMs = monotonicMs();
   readonly #counters = new ControlCounters();
-  /** The configuration in force: what the process started with, and what was changed live since. */
+  /** The applied configuration: what the process started with, and what was changed live since. */
   #config: NodeConfig;
-  /** What it was made of; undefined while that is what was kept from an earlier run. */
+  /** Its source files; undefined while the last valid ones of an earlier run are in use. */
   #files: NodeFiles | undefined;
   #certificates: Certificates;
   #configState: ConfigState;
   #phase: keyof typeof waitingFor = 'starting';
-  #tablesVersion = 1;
   #engine: Engine | undefined;
   #iam: IamService | undefined;
   #admin: FastifyInstance | undefined;
   #adminLoopback: Server | undefined;
   #stopping: Promise<void> | undefined;
-  /** Resolves when the last configuration was kept, or could not be. */
+  /** Resolves when the last configuration was saved, or saving failed. */
   #kept: Promise<void> = Promise.resolve();
   #watch: Disposable | undefined;
   /** Ends the time in which an unready node still takes connections. */
@@ -122,7 +121,7 @@ export class StorageNode {
     if (this.#isEnding()) return;
     const config = this.#config;
     const [certificates, configState] = [this.#certificates, this.#configState];
-    const { links, reason } = rdmaLinks(config, readCards());
+    const { links, reason } = rdmaLinks(config, readNics());
     log.info(links === undefined ? 'links between nodes without RDMA' : 'links between nodes with RDMA', { reason });
     this.#engine = await startEngine({
       config: engineConfig(
@@ -135,7 +134,7 @@ export class StorageNode {
           rdmaLinks: links,
         },
       ),
-      tables: nodeTables(config, this.#tablesVersion),
+      tables: nodeTables(config),
       handler: (primitives) => {
         const { answer, iam } = controlRouter(
           {
@@ -155,13 +154,13 @@ export class StorageNode {
         this.#iam = iam;
         return answer;
       },
-      onNotice: (notice) => this.#hear(notice),
+      onNotice: (notice) => this.#onNotice(notice),
       onFault: (request, error) => log.error(messageOf(error), { request: request.requestId }),
     });
     if (this.#isEnding()) return;
     try {
       // What changed while the drives were opened.
-      if (this.#config !== config) this.#tellEngine(this.#config, this.#certificates);
+      if (this.#config !== config) this.#reloadEngine(this.#config, this.#certificates);
       if (this.#files !== undefined) this.#keep(this.#files);
     } catch (error) {
       [this.#config, this.#certificates, this.#configState] = [config, certificates, configState];
@@ -176,22 +175,22 @@ export class StorageNode {
     this.#engine.open();
     this.#phase = 'serving';
     log.info('ready', { s3: config.listen.s3, admin: config.listen.admin });
-    hosts?.watchWhole(() => this.#config);
+    hosts?.watchRedundancy(() => this.#config);
     if (this.#iam !== undefined) maintainIdentities(this.#iam.identities, () => this.#phase === 'serving', log);
   }
 
-  /** Takes what the data plane tells unasked. */
-  #hear({ kind, message }: Notice): void {
-    const { log, onFatal, onWorn } = this.#options;
-    if (kind === 'Fact') return log.info(message);
+  /** Handles an unsolicited message of the data plane. */
+  #onNotice({ kind, message }: Notice): void {
+    const { log, onFatal, onRestartNeeded } = this.#options;
+    if (kind === 'Log') return log.info(message);
     log.error(message);
     if (kind === 'Fatal') return onFatal(message);
     const waitMs = restartDelayMs(monotonicMs() - this.#startMs);
-    if (waitMs > 0) log.warn('the other cores serve on; the node restarts later', { seconds: Math.ceil(waitMs / 1000) });
-    later(waitMs, onWorn);
+    if (waitMs > 0) log.warn('the other cores continue to serve; the node restarts later', { seconds: Math.ceil(waitMs / 1000) });
+    later(waitMs, onRestartNeeded);
   }
 
-  /** The id of a cluster without an operator is that of its record, whatever its files would give today. */
+  /** The id of a cluster without an operator is that of its record, even if its files now imply another. */
   async #settleHosts(): Promise<Opening> {
     const { hosts } = this.#options;
     if (hosts === undefined) return this.#config;
@@ -203,35 +202,32 @@ export class StorageNode {
     return opening;
   }
 
-  /**
-   * Puts in force what new content of the files allows to change live: all of it, or nothing. Whatever is wrong with it, the node goes on
-   * with what it has, says why, and takes the next one that is right.
-   */
+  /** Applies the live changes in new files atomically. If they are invalid, the node keeps its configuration and reports why. */
   reload(files: NodeFiles): void {
     try {
-      const verdict = judgeFiles(files, this.#options.hosts?.record);
-      if (verdict.kind === 'invalid') this.refuse(verdict.problems.map(describeProblem).join('; '));
-      else this.#take(verdict);
+      const validation = validateFiles(files, this.#options.hosts?.record);
+      if (validation.kind === 'invalid') this.refuse(validation.problems.map(describeProblem).join('; '));
+      else this.#apply(validation);
     } catch (error) {
       this.refuse(messageOf(error));
     }
   }
 
-  /** Says why the newest files are not in force. */
+  /** Reports why the latest files were rejected. */
   refuse(reason: string): void {
     this.#configState = { ...this.#configState, refusal: reason };
-    this.#options.log.error('the changed configuration is not used', { reason });
+    this.#options.log.error('the changed configuration was rejected', { reason });
   }
 
-  /** Throws what is wrong, and has changed nothing then. */
-  #take(good: GoodFiles): void {
+  /** Throws without changing anything if the files cannot be applied. */
+  #apply(good: GoodFiles): void {
     const { files, config: next, later: laterKeys } = good;
     const { log } = this.#options;
     const decision = compareConfigs(this.#config, next);
-    if (decision.refused.length > 0) throw new Error(`these keys can never change: ${decision.refused.join(', ')}`);
+    if (decision.refused.length > 0) throw new Error(`these keys are immutable: ${decision.refused.join(', ')}`);
     const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
     const config = takeLiveKeys(this.#config, next, decision.live);
-    if (live.length > 0) this.#tellEngine(config, good);
+    if (live.length > 0) this.#reloadEngine(config, good);
     this.#config = config;
     this.#certificates = good;
     warnOfExpired(good, { log, nowMs: wallMs() });
@@ -243,25 +239,23 @@ export class StorageNode {
     if (this.#engine !== undefined) this.#keep(files);
   }
 
-  /** One after the other, as the disk has time. A node that cannot keep them serves all the same. */
+  /** Saves files sequentially, in the background. A failure does not stop the node. */
   #keep(files: NodeFiles): void {
-    const event = 'this configuration cannot be kept: should its files be broken at the next start, this node will not start';
+    const event = 'this configuration cannot be saved: if its files are invalid at the next start, this node will not start';
     this.#kept = this.#kept
       .then(() => this.#options.keep(files))
       .catch((error: unknown) => this.#options.log.warn(event, { reason: messageOf(error) }));
   }
 
-  /** The data plane takes all of it or throws. One that is still starting is told when it runs. */
-  #tellEngine(config: NodeConfig, { peerTls, s3Tls }: Certificates): void {
+  /** Atomic. A data plane that is still starting is updated once it runs. */
+  #reloadEngine(config: NodeConfig, { peerTls, s3Tls }: Certificates): void {
     if (this.#engine === undefined) return;
-    const tables = nodeTables(config, this.#tablesVersion + 1);
-    this.#engine.reload(tables, liveConfig(config, { s3Tls: s3Tls.tls, peerTls: peerTls.tls }));
-    this.#tablesVersion += 1;
+    this.#engine.reload(nodeTables(config), liveConfig(config, { s3Tls: s3Tls.tls, peerTls: peerTls.tls }));
   }
 
   /**
-   * Goes unready, lets clients that follow readiness leave (not in a hurry), lets requests finish, closes the drives. Bounded in time;
-   * nothing acknowledged is lost if time runs out.
+   * Reports not ready, waits for clients to move (unless `hurry`), finishes requests and closes the drives. Every step has a timeout; no
+   * acknowledged write is lost if one expires.
    */
   stop(options: { readonly hurry: boolean }): Promise<void> {
     if (options.hurry) this.#hurry.resolve();
@@ -300,7 +294,7 @@ export class StorageNode {
       timeoutMs,
       engine.drain(hasTime ? delayMs : 0).catch(() => undefined),
     );
-    if (drained === 'timeout') this.#options.log.warn('requests were still running when the time to drain was up');
+    if (drained === 'timeout') this.#options.log.warn('requests were still in flight when the drain timeout expired');
   }
 
   #isEnding(): boolean {
@@ -323,10 +317,10 @@ export class StorageNode {
     log.info('data plane runs', { engine, reason, cores, processors, boot });
     const watch = driveWatch(log);
     watch(status.drives);
-    const watchProcessors = this.#config.io.cores === 'auto' ? processorWatch(log, cores) : () => undefined;
+    const watchCpus = this.#config.io.cores === 'auto' ? cpuWatch(log, cores) : () => undefined;
     const watchRdma = rdmaWatch(log);
     const look = async (): Promise<void> => {
-      watchProcessors();
+      watchCpus();
       const now = await this.#engine?.status();
       if (now === undefined) return;
       watch(now.drives);

@@ -1,372 +1,211 @@
 /**
- * Every metric that a node exports: name, kind, labels, meaning. Prometheus conventions: base units, unit last, counters
- * end in _total.
+ * Every metric that a node exports. `npm run generate` writes them into docs/reference/metrics.md.
+ *
+ * Names follow the Prometheus conventions: base units, the unit last, `_total` for counters.
  */
 
 export type MetricDefinition = {
   readonly name: string;
-  readonly kind: 'counter' | 'gauge';
+  readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly labels: readonly string[];
   readonly help: string;
 };
 
+const define =
+  (kind: MetricDefinition['kind']) =>
+  (name: string, labels: readonly string[], help: string): MetricDefinition => ({ name, kind, labels, help });
+const [counter, gauge, histogram] = [define('counter'), define('gauge'), define('histogram')];
+
 export const metricDefinitions = {
-  info: {
-    name: 'openlake_info',
-    kind: 'gauge',
-    labels: ['version', 'engine', 'node'],
-    help: 'Always 1; labels name version, I/O engine and node.',
-  },
-  clock: {
-    name: 'openlake_clock_seconds',
-    kind: 'gauge',
-    labels: [],
-    help: 'The clock of the node as it answered, in seconds since 1970. Nodes refuse what comes from more than 5 s ahead.',
-  },
-  ready: { name: 'openlake_ready', kind: 'gauge', labels: [], help: '1 while the S3 port serves clients.' },
-  cores: { name: 'openlake_data_cores', kind: 'gauge', labels: ['state'], help: 'Data cores, configured and live.' },
-  residentBytes: { name: 'openlake_resident_memory_bytes', kind: 'gauge', labels: [], help: 'Resident memory of the process.' },
-  anonymousBytes: {
-    name: 'openlake_anonymous_memory_bytes',
-    kind: 'gauge',
-    labels: [],
-    help: 'Resident memory that no file backs: without the code of the process.',
-  },
-  memory: {
-    name: 'openlake_memory_bytes',
-    kind: 'gauge',
-    labels: ['part'],
-    help: 'Memory of the data plane by part: buffers in use, spare buffers, and of all drives the index, the cache and the rest.',
-  },
-  memoryLimit: { name: 'openlake_memory_limit_bytes', kind: 'gauge', labels: [], help: 'The budget of the data plane, `io.memory_bytes`.' },
-  heapBytes: { name: 'openlake_javascript_heap_bytes', kind: 'gauge', labels: [], help: 'Used heap of the control plane.' },
-  heapTotalBytes: {
-    name: 'openlake_javascript_heap_total_bytes',
-    kind: 'gauge',
-    labels: [],
-    help: 'Heap that the control plane has reserved, used or not.',
-  },
-  cpuSeconds: { name: 'openlake_cpu_seconds_total', kind: 'counter', labels: ['mode'], help: 'CPU time of the process, user and system.' },
-  connections: { name: 'openlake_s3_connections', kind: 'gauge', labels: [], help: 'Open connections on the S3 port.' },
-  connectionsTotal: { name: 'openlake_s3_connections_total', kind: 'counter', labels: [], help: 'Connections accepted on the S3 port.' },
-  requests: { name: 'openlake_s3_requests_total', kind: 'counter', labels: ['operation'], help: 'S3 requests by operation.' },
-  requestErrors: {
-    name: 'openlake_s3_request_errors_total',
-    kind: 'counter',
-    labels: ['operation'],
-    help: 'S3 requests answered with a status of 500 or more.',
-  },
-  requestSeconds: { name: 'openlake_s3_request_seconds_total', kind: 'counter', labels: ['operation'], help: 'Time spent on S3 requests.' },
-  requestBytes: { name: 'openlake_s3_request_bytes_total', kind: 'counter', labels: ['operation'], help: 'Bytes of request bodies.' },
-  responseBytes: { name: 'openlake_s3_response_bytes_total', kind: 'counter', labels: ['operation'], help: 'Bytes of response bodies.' },
-  requestLatency: {
-    name: 'openlake_s3_request_duration_seconds_bucket',
-    kind: 'counter',
-    labels: ['operation', 'le'],
-    help: 'S3 requests that took at most le seconds, from their head to the last byte of the reply; a histogram, for histogram_quantile.',
-  },
-  requestLatencyCount: {
-    name: 'openlake_s3_request_duration_seconds_count',
-    kind: 'counter',
-    labels: ['operation'],
-    help: 'S3 requests that were timed.',
-  },
-  requestLatencySum: {
-    name: 'openlake_s3_request_duration_seconds_sum',
-    kind: 'counter',
-    labels: ['operation'],
-    help: 'Total time of S3 requests.',
-  },
-  slowRequests: {
-    name: 'openlake_s3_slow_requests_total',
-    kind: 'counter',
-    labels: ['operation'],
-    help: 'S3 requests that had to wait for the node for longer than `log.slow_request_ms`; the log has some of them.',
-  },
-  rdmaRequests: {
-    name: 'openlake_rdma_requests_total',
-    kind: 'counter',
-    labels: ['outcome'],
-    help: 'S3 requests that named memory of the client: moved by RDMA, declined, or failed because the transfer broke off.',
-  },
-  rdmaTransfer: {
-    name: 'openlake_rdma_transfer_bytes_total',
-    kind: 'counter',
-    labels: ['direction'],
-    help: 'Bytes written into the memory of clients, and read from it.',
-  },
-  rdmaEndpoints: {
-    name: 'openlake_rdma_endpoints',
-    kind: 'gauge',
-    labels: ['device', 'provider'],
-    help: 'Open endpoints towards the memory of clients, by the network device that they use; 0 for a card that waits.',
-  },
-  controlRequests: {
-    name: 'openlake_control_requests_total',
-    kind: 'counter',
-    labels: ['operation', 'status'],
-    help: 'Requests answered by the control plane, by operation and status.',
-  },
-  controlSeconds: {
-    name: 'openlake_control_request_seconds_total',
-    kind: 'counter',
-    labels: ['operation'],
-    help: 'Total time of requests in the control plane.',
-  },
-  controlWaiting: {
-    name: 'openlake_control_requests_waiting',
-    kind: 'gauge',
-    labels: [],
-    help: 'Requests that wait for the control plane.',
-  },
-  controlRefused: {
-    name: 'openlake_control_requests_refused_total',
-    kind: 'counter',
-    labels: [],
-    help: 'Requests answered SlowDown because the control plane was full or silent.',
-  },
-  bucketObjects: {
-    name: 'openlake_bucket_objects',
-    kind: 'gauge',
-    labels: ['bucket', 'kind'],
-    help: 'Objects of a bucket in the whole cluster (current), and versions that are kept behind them (older). One node exports it.',
-  },
-  bucketBytes: {
-    name: 'openlake_bucket_bytes',
-    kind: 'gauge',
-    labels: ['bucket', 'kind'],
-    help: 'Their sizes as clients see them, and those of parts that no object is made of yet (upload).',
-  },
-  bucketQuotaObjects: {
-    name: 'openlake_bucket_quota_objects',
-    kind: 'gauge',
-    labels: ['bucket'],
-    help: 'Objects that a bucket may hold, older versions included; absent without such a quota.',
-  },
-  bucketQuotaBytes: {
-    name: 'openlake_bucket_quota_bytes',
-    kind: 'gauge',
-    labels: ['bucket'],
-    help: 'Bytes that a bucket may hold, all kinds included; absent without such a quota.',
-  },
-  driveState: {
-    name: 'openlake_drive_healthy',
-    kind: 'gauge',
-    labels: ['drive', 'set', 'slot'],
-    help: '1 while the drive serves without faults.',
-  },
-  driveRebuild: {
-    name: 'openlake_drive_rebuild_segments_left',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: 'Log segments that a drive still has to read before it serves, while it rebuilds its index.',
-  },
-  driveFull: {
-    name: 'openlake_drive_full',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: '1 while a drive takes no new data until some is deleted.',
-  },
-  driveBytes: { name: 'openlake_drive_bytes', kind: 'gauge', labels: ['drive', 'kind'], help: 'Capacity of a drive, and bytes used.' },
-  driveKeys: { name: 'openlake_drive_keys', kind: 'gauge', labels: ['drive'], help: 'Keys in the index of a drive.' },
-  driveMemory: {
-    name: 'openlake_drive_memory_bytes',
-    kind: 'gauge',
-    labels: ['drive', 'part'],
-    help: 'Memory of a drive by part: its index (rows, unwritten rows, filters, fences, blocks), cache, log, staging and backlog.',
-  },
-  driveMemoryLimit: {
-    name: 'openlake_drive_memory_limit_bytes',
-    kind: 'gauge',
-    labels: ['drive', 'pool'],
-    help: "Budget of a drive's index and of its cache.",
-  },
-  driveOperations: {
-    name: 'openlake_drive_operations_total',
-    kind: 'counter',
-    labels: ['drive', 'kind'],
-    help: 'Operations of a drive: reads, writes, flushes, batches, records, errors, cache hits and misses, corrupt blocks.',
-  },
-  driveTransfer: {
-    name: 'openlake_drive_transfer_bytes_total',
-    kind: 'counter',
-    labels: ['drive', 'direction'],
-    help: 'Bytes read from and written to a drive.',
-  },
-  driveLatency: {
-    name: 'openlake_drive_latency_seconds_bucket',
-    kind: 'counter',
-    labels: ['drive', 'operation', 'le'],
-    help: 'Device operations (reads, durable writes, flushes) that took at most le seconds; a histogram, for histogram_quantile.',
-  },
-  driveLatencyCount: {
-    name: 'openlake_drive_latency_seconds_count',
-    kind: 'counter',
-    labels: ['drive', 'operation'],
-    help: 'Device operations that were timed.',
-  },
-  driveLatencySum: {
-    name: 'openlake_drive_latency_seconds_sum',
-    kind: 'counter',
-    labels: ['drive', 'operation'],
-    help: 'Total time of device operations.',
-  },
-  driveWear: {
-    name: 'openlake_drive_wear_ratio',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: 'Share of the rated endurance that was used when the drive was opened, if the device tells.',
-  },
-  healState: {
-    name: 'openlake_drive_heal_state',
-    kind: 'gauge',
-    labels: ['drive', 'state'],
-    help: '1 for the state that a drive is in: whole, blank (waits for its adoption), dirty (being filled) or healing.',
-  },
-  healObjects: { name: 'openlake_heal_objects_total', kind: 'counter', labels: ['drive'], help: 'Shards written by healing.' },
-  healBytes: { name: 'openlake_heal_bytes_total', kind: 'counter', labels: ['drive'], help: 'Bytes of shards written by healing.' },
-  healFailures: {
-    name: 'openlake_heal_failures_total',
-    kind: 'counter',
-    labels: ['drive'],
-    help: 'Failed attempts to heal an object. They are repeated.',
-  },
-  healObjectsLeft: {
-    name: 'openlake_heal_left_objects',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: 'Estimate of the objects that the current pass still has to look at.',
-  },
-  healBytesLeft: { name: 'openlake_heal_left_bytes', kind: 'gauge', labels: ['drive'], help: 'Estimate of the bytes still to be healed.' },
-  healWaiting: {
-    name: 'openlake_heal_waiting_keys',
-    kind: 'gauge',
-    labels: ['drive', 'kind'],
-    help: 'Keys that wait to be healed: missed while the drive was away (hints), or with a block found damaged.',
-  },
-  healIrreparable: {
-    name: 'openlake_heal_irreparable_objects',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: 'Objects with too few sound shards left to reconstruct the one that the drive lacks. GET /v1/heal names them.',
-  },
-  healShards: {
-    name: 'openlake_heal_shards',
-    kind: 'gauge',
-    labels: ['drive', 'kind'],
-    help: 'Sound shards of the object that had the fewest in the last pass (least), and of a complete object (all).',
-  },
-  lifecycleRemoved: {
-    name: 'openlake_lifecycle_removed_total',
-    kind: 'counter',
-    labels: ['drive', 'kind'],
-    help: 'What lifecycle rules removed in the set that the drive leads: objects, older versions, delete markers, uploads.',
-  },
-  lifecycleFailures: {
-    name: 'openlake_lifecycle_failures_total',
-    kind: 'counter',
-    labels: ['drive'],
-    help: 'Removals by lifecycle rules that failed. They are repeated. GET /v1/lifecycle has the reason.',
-  },
-  lifecyclePasses: {
-    name: 'openlake_lifecycle_passes_total',
-    kind: 'counter',
-    labels: ['drive'],
-    help: 'Passes over the keys of a bucket that has lifecycle rules.',
-  },
-  lifecycleEnded: {
-    name: 'openlake_lifecycle_last_pass_timestamp_seconds',
-    kind: 'gauge',
-    labels: ['drive'],
-    help: 'When the last pass ended, in seconds since 1970; 0: there was none since the start.',
-  },
-  hintsHeld: {
-    name: 'openlake_hints_held',
-    kind: 'gauge',
-    labels: [],
-    help: 'Keys that drives of other nodes missed, as far as this node remembers.',
-  },
-  scrubObjects: { name: 'openlake_scrub_objects_total', kind: 'counter', labels: ['drive'], help: 'Shards whose blocks the scrub read.' },
-  scrubBytes: { name: 'openlake_scrub_bytes_total', kind: 'counter', labels: ['drive'], help: 'Bytes that the scrub read.' },
-  scrubDamaged: {
-    name: 'openlake_scrub_damaged_blocks_total',
-    kind: 'counter',
-    labels: ['drive'],
-    help: 'Damaged blocks found by the scrub.',
-  },
-  scrubDifferences: {
-    name: 'openlake_scrub_differences_total',
-    kind: 'counter',
-    labels: ['drive'],
-    help: 'Ranges of keys in which drives of a set differed.',
-  },
-  scrubPasses: { name: 'openlake_scrub_passes_total', kind: 'counter', labels: ['drive'], help: 'Whole passes of the scrub over a drive.' },
-  peerConnected: { name: 'openlake_peer_connected', kind: 'gauge', labels: ['peer'], help: '1 while a link to the node is up.' },
-  peerEncrypted: { name: 'openlake_peer_encrypted', kind: 'gauge', labels: ['peer'], help: '1 while the link to the node runs over TLS.' },
-  peerRoundTripSeconds: { name: 'openlake_peer_round_trip_seconds', kind: 'gauge', labels: ['peer'], help: 'Round trip to the node.' },
-  portWindow: {
-    name: 'openlake_port_window_bytes',
-    kind: 'gauge',
-    labels: [],
-    help: 'Bytes that other nodes may have under way to this one.',
-  },
-  portUnderWay: {
-    name: 'openlake_port_under_way_bytes',
-    kind: 'gauge',
-    labels: [],
-    help: 'Bytes that they have under way, as far as they took turns.',
-  },
-  portTurnBytes: {
-    name: 'openlake_port_turn_bytes_total',
-    kind: 'counter',
-    labels: ['urgency'],
-    help: 'Bytes that took turns, for reads, uploads and healing.',
-  },
-  portTurnsWaited: {
-    name: 'openlake_port_turns_waited_total',
-    kind: 'counter',
-    labels: ['urgency'],
-    help: 'Turns that had to wait, as the port was busy.',
-  },
-  portWaitSeconds: {
-    name: 'openlake_port_wait_seconds_total',
-    kind: 'counter',
-    labels: ['urgency'],
-    help: 'How long they waited in all.',
-  },
-  peerRdmaBytes: {
-    name: 'openlake_peer_rdma_bytes_total',
-    kind: 'counter',
-    labels: ['peer', 'direction'],
-    help: 'Bytes that went by RDMA, in requests to the node (sent), in its answers (received), and from it to clients of this one (delivered).',
-  },
-  peerRdmaFailures: {
-    name: 'openlake_peer_rdma_failures_total',
-    kind: 'counter',
-    labels: ['peer'],
-    help: 'How often bytes that should have gone by RDMA went over the link.',
-  },
-  s3CertificateEnd: {
-    name: 'openlake_s3_certificate_not_after_seconds',
-    kind: 'gauge',
-    labels: [],
-    help: 'When the certificate that S3 clients see expires, in seconds since 1970; absent without TLS.',
-  },
-  peerCertificateEnd: {
-    name: 'openlake_peer_certificate_not_after_seconds',
-    kind: 'gauge',
-    labels: [],
-    help: 'When the certificate that this node shows to others expires, in seconds since 1970; absent without TLS.',
-  },
-  configRefused: {
-    name: 'openlake_config_refused',
-    kind: 'gauge',
-    labels: [],
-    help: '1 while the newest configuration or certificates cannot be used, and the node goes on with the last that could; the log says why.',
-  },
-} as const satisfies Record<string, MetricDefinition>;
+  info: gauge('openlake_info', ['version', 'engine', 'node'], 'Always 1. The labels identify the version, the I/O engine and the node.'),
+  clock: gauge('openlake_clock_seconds', [], "The node's clock, in Unix time. Nodes reject timestamps more than 5 s ahead."),
+  ready: gauge('openlake_ready', [], '1 if the S3 port is serving clients.'),
+  cores: gauge('openlake_data_cores', ['state'], 'Data plane threads, by state: configured, live.'),
+  residentBytes: gauge('openlake_resident_memory_bytes', [], 'Resident memory of the process.'),
+  anonymousBytes: gauge('openlake_anonymous_memory_bytes', [], 'Anonymous resident memory of the process (RssAnon). Linux only.'),
+  memory: gauge(
+    'openlake_memory_bytes',
+    ['part'],
+    'Data plane memory, by part: buffers (in use), kept (pooled buffers), index, cache, drives (the rest).',
+  ),
+  memoryLimit: gauge('openlake_memory_limit_bytes', [], 'Memory budget of the data plane, `io.memory_bytes`.'),
+  heapBytes: gauge('openlake_javascript_heap_bytes', [], 'Used heap of the control plane.'),
+  heapTotalBytes: gauge('openlake_javascript_heap_total_bytes', [], 'Reserved heap of the control plane.'),
+  cpuSeconds: counter('openlake_cpu_seconds_total', ['mode'], 'CPU time of the process, by mode: user, system.'),
+  connections: gauge('openlake_s3_connections', [], 'Open connections on the S3 port.'),
+  connectionsTotal: counter('openlake_s3_connections_total', [], 'Connections accepted on the S3 port.'),
+  requests: counter('openlake_s3_requests_total', ['operation'], 'S3 requests.'),
+  requestErrors: counter('openlake_s3_request_errors_total', ['operation'], 'S3 requests that failed with a 5xx status.'),
+  requestSeconds: counter('openlake_s3_request_seconds_total', ['operation'], 'Time spent serving S3 requests.'),
+  requestBytes: counter('openlake_s3_request_bytes_total', ['operation'], 'Bytes received in request bodies (upload throughput).'),
+  responseBytes: counter('openlake_s3_response_bytes_total', ['operation'], 'Bytes sent in response bodies (download throughput).'),
+  requestLatency: histogram(
+    'openlake_s3_request_duration_seconds',
+    ['operation'],
+    'Latency of S3 requests, from the request headers to the last byte of the response.',
+  ),
+  slowRequests: counter(
+    'openlake_s3_slow_requests_total',
+    ['operation'],
+    'S3 requests that waited for the node longer than `log.slow_request_ms`. Some are logged.',
+  ),
+  hedgedReads: counter('openlake_hedged_reads_total', [], 'Reads sent to another drive because the first exceeded the hedge delay.'),
+  failedDriveReads: counter('openlake_failed_drive_reads_total', [], 'Reads for which a drive returned an error or was unreachable.'),
+  readRepairs: counter('openlake_read_repairs_total', [], 'Reads that first had to resolve a version whose commit was in doubt.'),
+  damagedBlocksRead: counter('openlake_damaged_blocks_read_total', [], 'Blocks that a read found unreadable or with a wrong checksum.'),
+  reconstructedBlocks: counter('openlake_reconstructed_blocks_total', [], 'Blocks that reads reconstructed from parity. Excludes healing.'),
+  rdmaRequests: counter(
+    'openlake_rdma_requests_total',
+    ['outcome'],
+    'S3 requests with a client memory region, by outcome: moved (by RDMA), declined, failed.',
+  ),
+  rdmaTransfer: counter('openlake_rdma_transfer_bytes_total', ['direction'], 'Bytes written to and read from client memory.'),
+  rdmaEndpoints: gauge('openlake_rdma_endpoints', ['device', 'provider'], 'Open RDMA endpoints to clients. 0 for an idle NIC.'),
+  controlRequests: counter('openlake_control_requests_total', ['operation', 'status'], 'Requests served by the control plane.'),
+  controlSeconds: counter('openlake_control_request_seconds_total', ['operation'], 'Time that requests spent in the control plane.'),
+  controlWaiting: gauge('openlake_control_requests_waiting', [], 'Requests waiting for the control plane.'),
+  controlRefused: counter(
+    'openlake_control_requests_refused_total',
+    [],
+    'Requests rejected with SlowDown because the control plane was overloaded or unresponsive.',
+  ),
+  bucketObjects: gauge(
+    'openlake_bucket_objects',
+    ['bucket', 'kind'],
+    'Objects in a bucket, by kind: current, older (noncurrent versions). Cluster-wide; one node exports it.',
+  ),
+  bucketBytes: gauge(
+    'openlake_bucket_bytes',
+    ['bucket', 'kind'],
+    'Logical size of a bucket, by kind: current, older (noncurrent versions), upload (incomplete uploads).',
+  ),
+  bucketQuotaObjects: gauge('openlake_bucket_quota_objects', ['bucket'], 'Object quota, including noncurrent versions. Absent if not set.'),
+  bucketQuotaBytes: gauge('openlake_bucket_quota_bytes', ['bucket'], 'Size quota, including all kinds of bytes. Absent if not set.'),
+  driveState: gauge('openlake_drive_healthy', ['drive', 'set', 'slot'], '1 if the drive is serving without faults.'),
+  driveRebuild: gauge('openlake_drive_rebuild_segments_left', ['drive'], 'Log segments that an index rebuild has yet to read.'),
+  driveFull: gauge('openlake_drive_full', ['drive'], '1 if the drive rejects new data until some is deleted.'),
+  driveBytes: gauge('openlake_drive_bytes', ['drive', 'kind'], 'Space of a drive, by kind: capacity, used.'),
+  driveKeys: gauge('openlake_drive_keys', ['drive'], 'Keys in the index of a drive.'),
+  driveMemory: gauge(
+    'openlake_drive_memory_bytes',
+    ['drive', 'part'],
+    'Memory of a drive, by part: the index (rows, unwritten, filters, fences, blocks), cache, log, staging, backlog.',
+  ),
+  driveMemoryLimit: gauge('openlake_drive_memory_limit_bytes', ['drive', 'pool'], 'Memory budget of a drive, by pool: index, cache.'),
+  driveOperations: counter(
+    'openlake_drive_operations_total',
+    ['drive', 'kind'],
+    'Drive events, by kind: reads, writes, flushes, batches, records, errors, cache_hits, corrupt_blocks and others.',
+  ),
+  driveTransfer: counter('openlake_drive_transfer_bytes_total', ['drive', 'direction'], 'Bytes read from and written to a drive.'),
+  driveLatency: histogram(
+    'openlake_drive_latency_seconds',
+    ['drive', 'operation'],
+    'Device latency, by operation: read, write (durable), flush.',
+  ),
+  driveWear: gauge(
+    'openlake_drive_wear_ratio',
+    ['drive'],
+    'Fraction of the rated endurance used when the drive was opened, if the device reports it.',
+  ),
+  redundancy: gauge(
+    'openlake_drive_redundancy_state',
+    ['drive', 'state'],
+    '1 for the current state of a drive: redundant, blank (awaiting adoption), backfilling or healing.',
+  ),
+  healObjects: counter('openlake_heal_objects_total', ['drive'], 'Shards written by healing.'),
+  healBytes: counter('openlake_heal_bytes_total', ['drive'], 'Bytes written by healing.'),
+  healFailures: counter('openlake_heal_failures_total', ['drive'], 'Failed attempts to heal an object. They are retried.'),
+  healObjectsLeft: gauge('openlake_heal_left_objects', ['drive'], 'Estimated objects remaining in the current healing pass.'),
+  healBytesLeft: gauge('openlake_heal_left_bytes', ['drive'], 'Estimated bytes remaining in the current healing pass.'),
+  healWaiting: gauge(
+    'openlake_heal_waiting_keys',
+    ['drive', 'kind'],
+    'Keys queued for healing, by kind: hints (writes missed while the drive was unavailable), damaged.',
+  ),
+  healUnrecoverable: gauge(
+    'openlake_heal_unrecoverable_objects',
+    ['drive'],
+    'Objects with too few intact shards to be reconstructed. GET /v1/heal lists them.',
+  ),
+  healShards: gauge(
+    'openlake_heal_shards',
+    ['drive', 'kind'],
+    'Intact shards of the least redundant object in the last pass (least), and of a fully redundant one (all).',
+  ),
+  lifecycleRemoved: counter(
+    'openlake_lifecycle_removed_total',
+    ['drive', 'kind'],
+    'Removals by lifecycle rules in the set that the drive leads, by kind: objects, versions, markers, uploads.',
+  ),
+  lifecycleFailures: counter(
+    'openlake_lifecycle_failures_total',
+    ['drive'],
+    'Failed removals by lifecycle rules. They are retried; GET /v1/lifecycle has the reason.',
+  ),
+  lifecyclePasses: counter('openlake_lifecycle_passes_total', ['drive'], 'Scans of buckets that have lifecycle rules.'),
+  lifecycleEnded: gauge(
+    'openlake_lifecycle_last_pass_timestamp_seconds',
+    ['drive'],
+    'End of the last lifecycle scan, in Unix time. 0 if none has run since the start.',
+  ),
+  hintsHeld: gauge('openlake_hints_held', [], 'Hints that this node holds: keys whose writes the drives of other nodes missed.'),
+  scrubObjects: counter('openlake_scrub_objects_total', ['drive'], 'Shards verified by the scrub.'),
+  scrubBytes: counter('openlake_scrub_bytes_total', ['drive'], 'Bytes read by the scrub.'),
+  scrubDamaged: counter('openlake_scrub_damaged_blocks_total', ['drive'], 'Damaged blocks found by the scrub.'),
+  scrubDifferences: counter('openlake_scrub_differences_total', ['drive'], 'Key ranges in which the drives of a set differed.'),
+  scrubPasses: counter('openlake_scrub_passes_total', ['drive'], 'Completed scrub passes over a drive.'),
+  peerConnected: gauge('openlake_peer_connected', ['peer'], '1 if the connection to the peer is up.'),
+  peerEncrypted: gauge('openlake_peer_encrypted', ['peer'], '1 if the connection to the peer uses mTLS.'),
+  peerRoundTripSeconds: gauge('openlake_peer_round_trip_seconds', ['peer'], 'Round-trip time to the peer.'),
+  receiveWindow: gauge('openlake_peer_receive_window_bytes', [], 'Receive window: bytes that peers may have in flight to this node.'),
+  inFlightBytes: gauge('openlake_peer_in_flight_bytes', [], 'Granted bytes in flight to this node.'),
+  grantedBytes: counter('openlake_peer_granted_bytes_total', ['urgency'], 'Bytes granted to peers, by urgency: read, upload, healing.'),
+  delayedGrants: counter('openlake_peer_delayed_grants_total', ['urgency'], 'Grants delayed because the receive window was full.'),
+  grantWaitSeconds: counter('openlake_peer_grant_wait_seconds_total', ['urgency'], 'Time that delayed grants waited.'),
+  peerRdmaBytes: counter(
+    'openlake_peer_rdma_bytes_total',
+    ['peer', 'direction'],
+    "Bytes transferred by RDMA: sent (requests), received (responses), delivered (from the peer to this node's clients).",
+  ),
+  peerRdmaFailures: counter('openlake_peer_rdma_failures_total', ['peer'], 'RDMA transfers that fell back to TCP.'),
+  s3CertificateEnd: gauge(
+    'openlake_s3_certificate_not_after_seconds',
+    [],
+    'Expiry of the S3 server certificate, in Unix time. Absent without TLS.',
+  ),
+  peerCertificateEnd: gauge(
+    'openlake_peer_certificate_not_after_seconds',
+    [],
+    "Expiry of the node's mTLS certificate, in Unix time. Absent without mTLS.",
+  ),
+  configRefused: gauge(
+    'openlake_config_refused',
+    [],
+    '1 if the latest configuration or certificates were rejected and the node uses the last valid ones.',
+  ),
+};
 
 export type MetricKey = keyof typeof metricDefinitions;
 
-/** One value of a metric. */
-export type Sample = { readonly metric: MetricKey; readonly labels: Readonly<Record<string, string>>; readonly value: number };
+/** The name that a metric was released with, and the label values that differ under that name. */
+export type MetricAlias = { readonly name: string; readonly values?: Readonly<Record<string, string>> };
+
+/** Renamed metrics are exported under both names, so that existing dashboards and alerts keep working. */
+export const metricAliases: { readonly [Key in MetricKey]?: MetricAlias } = {
+  redundancy: { name: 'openlake_drive_heal_state', values: { redundant: 'whole', backfilling: 'dirty' } },
+  healUnrecoverable: { name: 'openlake_heal_irreparable_objects' },
+  receiveWindow: { name: 'openlake_port_window_bytes' },
+  inFlightBytes: { name: 'openlake_port_under_way_bytes' },
+  grantedBytes: { name: 'openlake_port_turn_bytes_total' },
+  delayedGrants: { name: 'openlake_port_turns_waited_total' },
+  grantWaitSeconds: { name: 'openlake_port_wait_seconds_total' },
+};
+
+/** One value of a metric. `series` selects a part of a histogram. */
+export type Sample = {
+  readonly metric: MetricKey;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
+  readonly series?: 'bucket' | 'sum' | 'count';
+};

@@ -1,35 +1,30 @@
 /**
- * The node's metrics in Prometheus' text form.
+ * Renders samples in the Prometheus text format.
  *
- * All values are totals and states that live elsewhere; each scrape reads them once and renders them. So nothing on the
- * path of a request touches a metric object.
+ * The values are counted elsewhere and read once per scrape, so no request touches a metric object. prom-client's Histogram accepts only
+ * single observations; its aggregator accepts finished series of any type.
  */
-import { Counter, Gauge, Registry } from 'prom-client';
-import { type MetricDefinition, type MetricKey, metricDefinitions, type Sample } from './definitions.ts';
+import { AggregatorRegistry } from 'prom-client';
+import { type MetricAlias, type MetricDefinition, type MetricKey, metricAliases, metricDefinitions, type Sample } from './definitions.ts';
 
-/** Renders samples; `contentType` belongs to the text. */
-export type MetricsRenderer = {
-  readonly contentType: string;
-  render(samples: readonly Sample[]): Promise<string>;
-};
+/** The response to a scrape: every defined metric and its alias, with the samples that there are. */
+export async function renderMetrics(samples: readonly Sample[]): Promise<{ readonly contentType: string; readonly text: string }> {
+  const byMetric = Map.groupBy(samples, ({ metric }) => metric);
+  const families = (Object.entries(metricDefinitions) as [MetricKey, MetricDefinition][]).flatMap(([key, definition]) => {
+    const [own = [], alias] = [byMetric.get(key), metricAliases[key]];
+    const aliased = alias && family({ ...definition, name: alias.name, help: `Alias of ${definition.name}.` }, own, alias.values);
+    return [family(definition, own), ...(aliased ? [aliased] : [])];
+  });
+  const registry = AggregatorRegistry.aggregate([families]);
+  return { contentType: registry.contentType, text: await registry.metrics() };
+}
 
-/** A registry of its own with every metric of definitions.ts. */
-export function createMetrics(): MetricsRenderer {
-  const registry = new Registry();
-  const metrics = new Map<MetricKey, Counter | Gauge>();
-  for (const [key, definition] of Object.entries(metricDefinitions) as [MetricKey, MetricDefinition][]) {
-    const options = { name: definition.name, help: definition.help, labelNames: [...definition.labels], registers: [registry] };
-    metrics.set(key, definition.kind === 'counter' ? new Counter(options) : new Gauge(options));
-  }
-  return {
-    contentType: registry.contentType,
-    async render(samples) {
-      registry.resetMetrics();
-      for (const sample of samples) metrics.get(sample.metric)?.inc(sample.labels, sample.value);
-      // A reset leaves a zero in each metric without labels, which would be a claim where nothing is known.
-      const known = new Set(samples.map((sample) => sample.metric));
-      for (const [key, metric] of metrics) if (metricDefinitions[key].labels.length === 0 && !known.has(key)) metric.remove();
-      return await registry.metrics();
-    },
-  };
+/** A metric in the JSON form of prom-client. */
+function family({ name, kind, help }: MetricDefinition, samples: readonly Sample[], renamed: MetricAlias['values'] = {}): object {
+  const values = samples.map(({ labels, value, series }) => ({
+    metricName: series === undefined ? name : `${name}_${series}`,
+    labels: Object.fromEntries(Object.entries(labels).map(([label, text]) => [label, renamed[text] ?? text])),
+    value,
+  }));
+  return { name, help, type: kind, aggregator: 'sum', values };
 }

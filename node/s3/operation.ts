@@ -2,7 +2,7 @@
  * What an S3 operation is: one object that says everything of it. Each file in `operations/` exports one, or a table of several that
  * are alike, and `operations.ts` lists them.
  */
-import type { Facts } from '../engine/access-terms.ts';
+import type { Facts } from '../engine/addon.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
 import type { S3Service } from './service.ts';
 

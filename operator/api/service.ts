@@ -20,6 +20,7 @@ export const Network = Type.Object(
     adminPort: Port(9002, 'Port of the admin API, probes and metrics.'),
     rdma: Type.Enum(['Auto', 'Off', 'Required'], {
       default: 'Auto',
+      nodeKey: 'network.rdma',
       description:
         'S3 over RDMA, to and from memory that clients register. `Auto`: enabled if libfabric is installed, as in the image. ' +
         '`Required`: a node does not start without an RDMA NIC, and does not fall back to TCP. `Off`: disabled.',
@@ -30,6 +31,7 @@ export const Network = Type.Object(
         {
           minItems: 1,
           maxItems: 64,
+          nodeKey: 'network.rdma_devices',
           description: 'RDMA devices or network interfaces to use, such as `mlx5_0`. Defaults to any that has a route to the client.',
         },
       ),
@@ -38,6 +40,7 @@ export const Network = Type.Object(
       Type.Array(Type.String({ pattern: CIDR_PATTERN, maxLength: 43, expected: 'a CIDR range such as 10.2.0.0/16' }), {
         minItems: 1,
         maxItems: 64,
+        nodeKey: 'network.rdma_client_networks',
         description: 'CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.',
       }),
     ),
@@ -46,11 +49,13 @@ export const Network = Type.Object(
         pattern: SIZE_PATTERN,
         maxLength: 20,
         expected: 'a size such as 16Mi or 1GB',
+        nodeKey: 'network.receive_window_bytes',
         description: 'Maximum bytes in flight to a node from its peers, such as `16Mi`. Defaults to enough to saturate its link.',
       }),
     ),
     rdmaLinks: Type.Enum(['Auto', 'Off', 'Always'], {
       default: 'Auto',
+      nodeKey: 'network.rdma_links',
       description:
         'Whether large messages between nodes use RDMA, which is not encrypted. `Auto`: if nodes have an RDMA device and mTLS is ' +
         'disabled. `Always`: also with mTLS. `Off`: never.',
@@ -78,11 +83,13 @@ export const Service = Type.Object(
     domains: Type.Optional(
       Type.Array(Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', maxLength: 253, expected: 'a lower-case DNS name' }), {
         maxItems: 16,
+        nodeKey: 's3.domains',
         description: 'Domains for virtual-hosted-style requests, such as `BUCKET.s3.example.com`. If unset, only path-style works.',
       }),
     ),
     accessLog: Type.Enum(['Off', 'Changes', 'All'], {
       default: 'Off',
+      nodeKey: 'log.access_log',
       description:
         'Which S3 requests are logged as JSON to the output of the pod that served them: `Off`, `All`, or `Changes` (changes of ' +
         'buckets, bucket settings, users and access keys).',
@@ -92,6 +99,7 @@ export const Service = Type.Object(
         pattern: LOG_BUCKET_PATTERN,
         maxLength: 576,
         expected: 'BUCKET or BUCKET/PREFIX',
+        nodeKey: 'log.access_log_bucket',
         description: 'Bucket that also receives the access log: `BUCKET` or `BUCKET/PREFIX`. If unset, the log is not delivered.',
       }),
     ),
@@ -99,12 +107,14 @@ export const Service = Type.Object(
       Type.Integer({
         minimum: 1,
         maximum: 86_400,
+        nodeKey: 'log.delivery_seconds',
         description: 'Interval at which nodes deliver buffered log records to buckets, including server access logs. Defaults to 60.',
       }),
     ),
     websiteDomains: Type.Optional(
       Type.Array(Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', maxLength: 253, expected: 'a lower-case DNS name' }), {
         maxItems: 16,
+        nodeKey: 's3.website_domains',
         description: 'Domains for static website hosting, such as `http://BUCKET.web.example.com:9000/`. If unset, it is disabled.',
       }),
     ),

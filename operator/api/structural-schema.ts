@@ -3,7 +3,7 @@
 export type Json = { [key: string]: unknown };
 
 export function structural(schema: object): Json {
-  const { expected: _expected, sensitive: _sensitive, required, ...source } = schema as Json;
+  const { expected: _expected, sensitive: _sensitive, nodeKey: _nodeKey, required, ...source } = schema as Json;
   if (Array.isArray(source['anyOf'])) return intOrString(source);
   const result: Json = source['enum'] === undefined ? {} : { type: 'string' };
   for (const [key, value] of Object.entries(source)) {

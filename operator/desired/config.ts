@@ -1,7 +1,7 @@
 /**
  * The configuration (TOML) of each node, from the resource, the members and the layout.
  *
- * It is all that a node knows of its cluster. Nodes know nothing of Kubernetes.
+ * It is a node's only source of information about its cluster: nodes do not use the Kubernetes API.
  */
 import { createHash } from 'node:crypto';
 import { joinEndpoint } from '../../node/config/check.ts';
@@ -24,6 +24,7 @@ import { parseBytes } from '../api/quantity.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import { namesOf, splitConfig } from './config-compatibility.ts';
 import { decodeSets } from './layout.ts';
+import { nodeKeysOf } from './node-keys.ts';
 import { type PeerTlsSettings, peerTlsFiles, peerTlsTable } from './peer-tls.ts';
 import type { Platform } from './platform.ts';
 import type { LastTemplate } from './revision.ts';
@@ -34,7 +35,7 @@ export type ClusterSecrets = {
   readonly peerSecrets: readonly string[];
   readonly adminToken: string;
   readonly credentials: readonly { readonly accessKey: string; readonly secretKey: string }[];
-  /** Of encryption at rest, as `ID:KEY`. The first one is for new objects. */
+  /** For encryption at rest, as `ID:KEY`. The first one encrypts new objects. */
   readonly masterKeys?: readonly string[] | undefined;
   /** If absent, SSE-KMS is refused. */
   readonly kms?: KmsConfig | undefined;
@@ -117,6 +118,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
   const pool = spec.pools.find((candidate) => candidate.name === member.pool);
   if (pool === undefined) throw new Error(`Cannot configure node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
   const { s3Port, peerPort, adminPort } = portsOf(spec.network, input.portOffsets?.[member.nodeName]);
+  const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
     layout: { epoch: input.layout.epoch, hash: input.layout.hash },
@@ -126,7 +128,8 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       peer: joinEndpoint(member.address, peerPort),
       admin: joinEndpoint(member.address, adminPort),
     },
-    ...s3Table(spec.service),
+    // Nodes of 0.1.0 reject an `[s3]` table without `domains`.
+    ...(s3 && { s3: { domains: [], ...s3 } }),
     secrets: { peer_secrets: [...input.secrets.peerSecrets], admin_token: input.secrets.adminToken },
     ...(input.secrets.peerTls === undefined ? {} : { peer_tls: peerTlsTable(input.secrets.peerTls) }),
     ...(input.secrets.s3Tls === undefined ? {} : { s3_tls: s3TlsTable(input.secrets.s3Tls) }),
@@ -143,6 +146,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       cores: spec.io.cores === 'Auto' ? 'auto' : spec.io.cores,
       pin: false,
       memory_bytes: parseBytes(spec.io.memory),
+      ...io,
     },
     limits: {
       max_connections: DEFAULT_MAX_CONNECTIONS,
@@ -152,51 +156,16 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       peer_timeout_ms: DEFAULT_PEER_TIMEOUT_MS,
       drain_delay_ms: DEFAULT_DRAIN_DELAY_MS,
       drain_timeout_ms: DEFAULT_DRAIN_TIMEOUT_MS,
+      ...limits,
     },
-    log: { level: 'info', ...logKeys(spec.service, metadata.namespace) },
-    ...networkTable(spec.network),
+    log: { level: 'info', ...log, ...(spec.service.accessLogBucket === undefined ? {} : { access_log_namespace: metadata.namespace }) },
+    ...otherTables,
   };
 }
 
 function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeConfig, 'encryption'> {
   const encryption = { ...(masterKeys.length === 0 ? {} : { keys: [...masterKeys] }), ...(kms === undefined ? {} : { kms }) };
   return Object.keys(encryption).length === 0 ? {} : { encryption };
-}
-
-/** Only what differs from the defaults, as nodes of 0.1.0 know none of it. */
-function logKeys(
-  { accessLog, accessLogBucket, logDeliverySeconds }: ClusterSpec['service'],
-  namespace: string,
-): Omit<NodeConfig['log'], 'level'> {
-  return {
-    ...(accessLog === 'Off' ? {} : { access_log: lower(accessLog) }),
-    ...(accessLogBucket === undefined ? {} : { access_log_bucket: accessLogBucket, access_log_namespace: namespace }),
-    ...(logDeliverySeconds === undefined ? {} : { delivery_seconds: logDeliverySeconds }),
-  };
-}
-
-/** Nodes of 0.1.0 take no such table without `domains`. */
-function s3Table({ domains, websiteDomains }: ClusterSpec['service']): Pick<NodeConfig, 's3'> {
-  if (domains === undefined && websiteDomains === undefined) return {};
-  return { s3: { domains: [...(domains ?? [])], ...(websiteDomains === undefined ? {} : { website_domains: [...websiteDomains] }) } };
-}
-
-/** Only what differs from the defaults, as nodes of 0.1.0 know none of it. */
-function networkTable({
-  rdma,
-  rdmaDevices,
-  rdmaClientNetworks,
-  rdmaLinks,
-  receiveWindow,
-}: ClusterSpec['network']): Pick<NodeConfig, 'network'> {
-  const network = {
-    ...(rdma === 'Auto' ? {} : { rdma: lower(rdma) }),
-    ...(rdmaDevices === undefined ? {} : { rdma_devices: [...rdmaDevices] }),
-    ...(rdmaClientNetworks === undefined ? {} : { rdma_client_networks: [...rdmaClientNetworks] }),
-    ...(rdmaLinks === 'Auto' ? {} : { rdma_links: lower(rdmaLinks) }),
-    ...(receiveWindow === undefined ? {} : { receive_window_bytes: parseBytes(receiveWindow) }),
-  };
-  return Object.keys(network).length === 0 ? {} : { network };
 }
 
 function driveConfigs(pool: PoolSpec): DriveConfig[] {

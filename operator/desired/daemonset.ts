@@ -145,7 +145,7 @@ const ownVariables = [
   { name: 'STATE_DIRECTORY', value: STATE_MOUNT },
   // `kubectl port-forward` connects to loopback.
   { name: 'LISTEN_ON_LOOPBACK', value: 'true' },
-  // The kubelet gives small pods on large machines a score that gets them killed first (node/main/memory-shortage.ts). Best effort.
+  // The kubelet gives small pods on large machines a score that gets them killed first (node/main/oom-score.ts). Best effort.
   { name: OOM_SCORE_VARIABLE, value: '0' },
 ] as const;
 
@@ -193,7 +193,7 @@ function containerSecurity({ cluster, rdmaResources = {} }: DesiredInput, pool: 
  * What root needs in the pod. Other users can't have capabilities.
  *
  * - DAC_OVERRIDE: directories of drives may belong to another user.
- * - SYS_RESOURCE: to lower the OOM score (node/main/memory-shortage.ts). Only if the resource sets a score: a container does not start with a
+ * - SYS_RESOURCE: to lower the OOM score (node/main/oom-score.ts). Only if the resource sets a score: a container does not start with a
  *   capability that its runtime lacks, and runtimes in sandboxes often lack this one.
  * - IPC_LOCK: many Linux kernels count io_uring's rings, one per core, and memory registered for RDMA against the low memlock limit.
  */

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apis } from '../../node/iam/operations.ts';
-import { metricDefinitions } from '../../node/metrics/definitions.ts';
 import { s3ErrorTable } from '../../node/s3/errors.ts';
 import { operations } from '../../node/s3/operations.ts';
 import { clientsPage } from '../clients/page.ts';
 import { formatPage } from './format-page.ts';
+import { referencePages } from './reference-pages.ts';
 import { readSource, sourceFiles } from './sources.ts';
 import { drawingOf, drawnFiles, numberedMessages, wirePage } from './wire-page.ts';
 
@@ -19,9 +19,8 @@ function firstCells(page: string): readonly string[] {
     .slice(1);
 }
 
-test('docs/reference/metrics.md lists exactly the metrics that nodes export', () => {
-  const names = Object.values(metricDefinitions).map((metric) => metric.name);
-  assert.deepEqual(firstCells('docs/reference/metrics.md').toSorted(), names.toSorted());
+test('the reference pages on configuration and metrics are as generated', () => {
+  for (const [path, text] of referencePages()) assert.equal(readSource(path), text, 'run: npm run generate');
 });
 
 test('docs/reference/errors.md lists exactly the error codes with their statuses and messages', () => {

@@ -6,7 +6,7 @@ import { readSource, sourceFiles } from './sources.ts';
 /** At this length a file holds more than one concept. */
 const MAXIMUM_LINES = 400;
 
-const code = sourceFiles(/\.(ts|mjs|rs)$/).filter((path) => !path.includes('/fixtures/'));
+const code = sourceFiles(/\.(ts|mjs|rs)$/).filter((path) => !/\/fixtures\/|\.generated\.ts$/.test(path));
 
 function violations(files: readonly string[], pattern: RegExp): readonly string[] {
   return files.flatMap((path) =>

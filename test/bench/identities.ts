@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { textTable } from '../../node/cli/text-table.ts';
-import { Turns } from '../../node/engine/turns.ts';
+import { Semaphore } from '../../node/engine/semaphore.ts';
 import { fourNodes } from '../cluster/four-nodes.ts';
 import { addEmployee, iamCaller, policyOf, textIn } from '../cluster/iam-requests.ts';
 import { processorTimeUs } from './processor-time.ts';
@@ -69,7 +69,7 @@ async function measureAll(users: number): Promise<Readonly<Record<string, number
   };
 }
 
-const turns = new Turns(64);
+const turns = new Semaphore(64);
 const columns: Readonly<Record<string, number>>[] = [];
 let hired = 1;
 for (const users of sizes) {

@@ -23,7 +23,7 @@ const NAME = 'nodes.example.com';
 /** Of all changes, drawn anew for each run; more if nodes saw few. */
 const CHANGES = 45;
 /** What a node logs then, and how often it has to. */
-const REFUSED = 'the changed configuration is not used';
+const REFUSED = 'the changed configuration was rejected';
 const FEWEST_REFUSED = 10;
 /** Long enough for a node to see a change in its folder; it looks at certificates once a second. */
 const LOOK_MS = 150;
@@ -193,7 +193,7 @@ test('whatever stands in the files of a running cluster, it serves on and takes 
   assert.ok(requests > 100, `${requests} requests`);
   for (const node of running) {
     assert.ok(hasRefusedEnough(node), `seed ${seed}: hardly anything was refused\n${node.log}`);
-    assert.doesNotMatch(node.log, /a fault in the control plane/);
+    assert.doesNotMatch(node.log, /unexpected error in the control plane/);
   }
 });
 

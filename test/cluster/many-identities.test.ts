@@ -1,7 +1,7 @@
 /** Identities under load on real nodes: concurrent changes through all of them, a job whose pods start at once, and a writer that is killed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Turns } from '../../node/engine/turns.ts';
+import { Semaphore } from '../../node/engine/semaphore.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { issuerServer } from '../node/identity/issuer-server.ts';
 import { openlake } from './cluster.ts';
@@ -41,7 +41,7 @@ test('many identities', async (context) => {
   };
 
   await context.test('concurrent changes through all nodes succeed without retries, and `openlake user` shows them', async () => {
-    const turns = new Turns(32);
+    const turns = new Semaphore(32);
     const add = (number: number): Promise<Keys> => turns.run(() => addEmployee(admins[number % admins.length] ?? admin, `user-${number}`));
     employees = await Promise.all(Array.from({ length: USERS }, (_, number) => add(number)));
     const env = { AWS_ENDPOINT_URL: `http://${last.listen.s3}`, AWS_REGION: last.cluster.region };

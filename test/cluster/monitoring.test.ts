@@ -3,6 +3,7 @@
  * operator. Whether an alert fires when it should, test/kube/alerts.test.ts looks at.
  */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -12,6 +13,8 @@ import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource, isDone, startOperator } from '../operator/main/running-operator.ts';
 import { eventually } from '../support/wait.ts';
 import { startCluster } from './cluster.ts';
+import { fourNodes } from './four-nodes.ts';
+import { rawClient } from './signed-request.ts';
 
 const files = join(import.meta.dirname, '../../helm/operator/files');
 const read = (name: string): unknown => parse(readFileSync(join(files, name), 'utf8'));
@@ -92,4 +95,41 @@ test('every metric and label that alerts and dashboard name is exported', async 
       `${expr}: labels of the legend that the result lacks`,
     );
   }
+});
+
+test('reads reconstruct blocks only on a degraded set, and the metrics show it', async () => {
+  await using cluster = await fourNodes();
+  const { config, nodes } = cluster;
+  using client = rawClient(cluster.envOf(cluster.root));
+  const counter = async (name: string): Promise<number> => {
+    const text = await (await fetch(`http://${config.listen.admin}/metrics`)).text();
+    return Number(new RegExp(`^openlake_${name}_total (\\S+)$`, 'm').exec(text)?.[1]);
+  };
+  // Large enough to be erasure-coded, and enough keys for every drive to hold data blocks of some.
+  const body = randomBytes(700_000);
+  const paths = Array.from({ length: 16 }, (_, number) => `/reads/${number}`);
+  const readAll = async (): Promise<void> => {
+    for (const path of paths) assert.ok((await client.send('GET', path)).body.equals(body), path);
+  };
+  assert.equal((await client.send('PUT', '/reads')).status, 200);
+  for (const path of paths) assert.equal((await client.send('PUT', path, { body })).status, 200);
+
+  // On a busy machine a healthy drive is sometimes late, or a write is still completing. So one undisturbed round has to suffice.
+  const names = ['hedged_reads', 'failed_drive_reads', 'read_repairs', 'damaged_blocks_read', 'reconstructed_blocks'];
+  const counters = (): Promise<number[]> => Promise.all(names.map(counter));
+  await eventually(async () => {
+    const before = await counters();
+    await readAll();
+    return (await counters()).every((value, index) => value === before[index]);
+  });
+
+  const hedged = await counter('hedged_reads');
+  nodes[1]?.signal('SIGSTOP');
+  await readAll();
+  assert.ok((await counter('hedged_reads')) > hedged, 'reads that hedge against the stopped node');
+
+  await nodes[1]?.end('SIGKILL');
+  const reconstructed = await counter('reconstructed_blocks');
+  await readAll();
+  assert.ok((await counter('reconstructed_blocks')) > reconstructed, 'blocks of the lost node that are reconstructed');
 });

@@ -183,7 +183,7 @@ test('a certificate that cannot be used is not taken, by a running node and by o
   await stop(2);
   const again = start(2);
   await again.ready();
-  assert.match(again.log, /error the configuration cannot be used: this node serves with the last one that could/);
+  assert.match(again.log, /error the configuration is invalid: this node uses the last valid one/);
   assert.match(JSON.stringify(await again.admin('/v1/config')), text);
   certify(2);
   await until(async () => !text.test(JSON.stringify(await again.admin('/v1/config'))), 'the mended certificate to be taken');

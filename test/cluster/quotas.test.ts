@@ -79,7 +79,8 @@ test('everyone is told the same of a bucket, and nobody gets past its quota', as
   await first.send(new UploadPartCommand({ Bucket, Key: 'film', UploadId, PartNumber: 1, Body: Buffer.alloc(5000) }));
   for (const config of configs) await uses(config, 19, 218_000);
   const view = (await nodes[2]?.admin('/v1/buckets')) as BucketsView;
-  const expected = { objects: 19, bytes: 218_000, olderVersions: 0, olderVersionBytes: 0, uploadParts: 1, uploadBytes: 5000 };
+  const noncurrent = { noncurrentVersions: 0, noncurrentVersionBytes: 0, olderVersions: 0, olderVersionBytes: 0 };
+  const expected = { objects: 19, bytes: 218_000, ...noncurrent, uploadParts: 1, uploadBytes: 5000 };
   assert.deepEqual(view, { buckets: [{ name: Bucket, ...expected, maxObjects: null, maxBytes: null }], missingSets: 0 });
 
   const limited = await command(two, Bucket, '--max-bytes', '0.3MB', '--max-objects', '21');

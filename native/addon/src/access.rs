@@ -2,43 +2,50 @@
 
 use napi::{Error, Result};
 use napi_derive::napi;
-use openlake_http::{AccessTerms, Decision, Permission};
 
-/// `AccessTerms` in JavaScript.
+/// The caller of a request and the policies that apply to them, in their stored format.
 #[napi(object)]
-pub struct TermsObject {
+pub struct AccessTerms {
+    /// `root`, `user NAME`, `role NAME` or `anonymous`.
     pub principal: String,
+    /// Names the caller in errors; absent if they are anonymous.
     pub arn: Option<String>,
-    /// Key, value, key, value, ...
+    /// Condition keys: key, value, key, value, ...
     pub facts: Vec<String>,
     pub identity: Option<String>,
     pub session: Option<String>,
-    pub resource: Option<ResourcePoliciesObject>,
+    pub resource: Option<ResourcePolicies>,
+    /// The actions that the request performs on the bucket or object in its URL.
     pub actions: Option<Vec<String>>,
+    /// A condition depends on the request's body or the object's tags, so `actions` must be evaluated again with those.
     pub is_provisional: Option<bool>,
 }
 
+/// The bucket settings of these names. A role has only `policy`, its trust policy.
 #[napi(object)]
 #[derive(Default)]
-pub struct ResourcePoliciesObject {
+pub struct ResourcePolicies {
     pub policy: Option<String>,
     pub acl: Option<String>,
     pub public_access: Option<String>,
 }
 
+/// One action on one ARN.
 #[napi(object)]
-pub struct PermissionObject {
+pub struct Permission {
     pub action: String,
     pub resource: String,
-    /// Key, value, key, value, ...
+    /// Condition keys in addition to the request's: key, value, key, value, ...
     pub facts: Option<Vec<String>>,
 }
 
 #[napi(object)]
-pub struct DecisionObject {
-    /// `allow`, `explicit-deny` or `implicit-deny`.
+pub struct Decision {
+    #[napi(ts_type = "'allow' | 'explicit-deny' | 'implicit-deny'")]
     pub outcome: String,
+    /// The end of AWS's message, like "with an explicit deny in a session policy". Empty for `allow`.
     pub reason: String,
+    /// A condition uses `s3:ExistingObjectTag/`.
     pub reads_object_tags: bool,
 }
 
@@ -46,10 +53,10 @@ fn pairs(flat: &[String]) -> Vec<(String, String)> {
     flat.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect()
 }
 
-impl From<TermsObject> for AccessTerms {
-    fn from(terms: TermsObject) -> AccessTerms {
+impl From<AccessTerms> for openlake_http::AccessTerms {
+    fn from(terms: AccessTerms) -> Self {
         let resource = terms.resource.unwrap_or_default();
-        AccessTerms {
+        Self {
             principal: terms.principal,
             arn: terms.arn,
             facts: pairs(&terms.facts),
@@ -62,16 +69,16 @@ impl From<TermsObject> for AccessTerms {
     }
 }
 
-/// The same on its way up.
-pub fn terms_object(terms: AccessTerms) -> TermsObject {
+/// Converts the terms of a request that is forwarded to the control plane.
+pub fn terms_object(terms: openlake_http::AccessTerms) -> AccessTerms {
     let [policy, acl, public_access] = terms.resource.map(Some);
-    TermsObject {
+    AccessTerms {
         principal: terms.principal,
         arn: terms.arn,
         facts: terms.facts.into_iter().flat_map(|(key, value)| [key, value]).collect(),
         identity: terms.identity,
         session: terms.session,
-        resource: Some(ResourcePoliciesObject {
+        resource: Some(ResourcePolicies {
             policy,
             acl,
             public_access,
@@ -83,20 +90,20 @@ pub fn terms_object(terms: AccessTerms) -> TermsObject {
 
 /// One decision for each permission. Throws if a policy cannot be decoded.
 #[napi(catch_unwind)]
-pub fn evaluate(terms: TermsObject, permissions: Vec<PermissionObject>) -> Result<Vec<DecisionObject>> {
-    let permission = |object: PermissionObject| Permission {
+pub fn evaluate(terms: AccessTerms, permissions: Vec<Permission>) -> Result<Vec<Decision>> {
+    let permission = |object: Permission| openlake_http::Permission {
         action: object.action,
         resource: object.resource,
         facts: pairs(&object.facts.unwrap_or_default()),
     };
-    let permissions: Vec<Permission> = permissions.into_iter().map(permission).collect();
-    let evaluated = AccessTerms::from(terms).evaluate(&permissions);
+    let permissions: Vec<_> = permissions.into_iter().map(permission).collect();
+    let evaluated = openlake_http::AccessTerms::from(terms).evaluate(&permissions);
     let evaluations = evaluated.map_err(|error| Error::from_reason(error.to_string()))?;
-    let decisions = evaluations.iter().zip(&permissions).map(|(evaluation, permission)| DecisionObject {
+    let decisions = evaluations.iter().zip(&permissions).map(|(evaluation, permission)| Decision {
         outcome: match evaluation.decision {
-            Decision::Allow => "allow",
-            Decision::ExplicitDeny(_) => "explicit-deny",
-            Decision::ImplicitDeny(_) => "implicit-deny",
+            openlake_http::Decision::Allow => "allow",
+            openlake_http::Decision::ExplicitDeny(_) => "explicit-deny",
+            openlake_http::Decision::ImplicitDeny(_) => "implicit-deny",
         }
         .to_owned(),
         reason: evaluation.decision.reason(&permission.action),

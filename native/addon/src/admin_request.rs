@@ -1,38 +1,38 @@
-//! An operation of IAM that came by the admin port, on its way to the access log.
+//! Access log entries for IAM operations on the admin port.
 
 use napi_derive::napi;
 use openlake_http::{SlowRequest, Times};
 use std::time::Duration;
 
-/// What the log tells of it.
+/// An IAM operation on the admin port, for the access log.
 #[napi(object)]
-pub struct AdminRequestObject {
+pub struct AdminRequest {
     pub request_id: String,
     /// An IP address.
     pub client: String,
     pub operation: String,
-    /// A line with name and value for each thing that it was about.
+    /// The subjects of the operation, one line with name and value each.
     pub about: String,
     pub status: u32,
-    /// Empty: it was carried out.
+    /// Empty on success.
     pub error: String,
     pub milliseconds: f64,
 }
 
-/// The request, and what it was about.
-pub fn admin_request(told: AdminRequestObject) -> (SlowRequest, String) {
+/// The log entry and its subjects.
+pub fn admin_request(entry: AdminRequest) -> (SlowRequest, String) {
     let request = SlowRequest {
-        operation: told.operation,
+        operation: entry.operation,
         object: String::new(),
-        status: u16::try_from(told.status).unwrap_or(500),
-        error: told.error,
+        status: u16::try_from(entry.status).unwrap_or(500),
+        error: entry.error,
         body_bytes: 0,
-        client: told.client.parse().ok(),
+        client: entry.client.parse().ok(),
         times: Times {
-            total: Duration::try_from_secs_f64(told.milliseconds / 1000.0).unwrap_or_default(),
+            total: Duration::try_from_secs_f64(entry.milliseconds / 1000.0).unwrap_or_default(),
             ..Times::default()
         },
-        request_id: told.request_id,
+        request_id: entry.request_id,
     };
-    (request, told.about)
+    (request, entry.about)
 }

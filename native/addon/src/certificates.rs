@@ -1,23 +1,22 @@
-//! Certificates as JavaScript sends them, made ready for use or refused with the reason.
+//! Parses and validates the TLS configuration that JavaScript sends.
 
-use crate::tables::decode_tables;
 use napi::Error;
 use napi_derive::napi;
 use openlake_http::{ClientTls, Tables};
 use openlake_peer::{PeerTls, TlsOptions};
 
-/// TLS between nodes; texts are PEM.
+/// mTLS between nodes. Certificates and key are PEM.
 #[napi(object)]
 pub struct PeerTlsConfig {
     pub required: bool,
     pub certificate: String,
     pub key: String,
     pub authority: String,
-    /// Absent: certificates name addresses.
+    /// The DNS name in node certificates. Absent: they are issued for IP addresses.
     pub name: Option<String>,
 }
 
-/// TLS with S3 clients; texts are PEM.
+/// TLS for S3 clients. Certificate and key are PEM.
 #[napi(object)]
 pub struct S3TlsConfig {
     pub required: bool,
@@ -56,17 +55,17 @@ fn plan_client_tls(config: Option<S3TlsConfig>) -> Result<Option<ClientTls>, Str
     ClientTls::new(&options).map(Some).map_err(|error| format!("s3Tls: {error}"))
 }
 
-/// What the control plane tells of the S3 port.
-pub fn read_tables(buffer: &[u8], tls: Option<S3TlsConfig>) -> Result<Tables, String> {
-    let (_version, tables) = decode_tables(buffer)?;
+/// Parses the settings of the S3 server.
+pub fn read_tables(settings: &str, tls: Option<S3TlsConfig>) -> Result<Tables, String> {
+    let tables = serde_json::from_str(settings).map_err(|error| format!("settings: {error}"))?;
     Ok(Tables {
         tls: plan_client_tls(tls)?,
         ..tables
     })
 }
 
-/// Throws if node `node` at `address` could not link to other nodes with these certificates.
-// The macro makes an exception of an error only where the type's name is `Result` itself.
+/// Throws if node `node` at `address` could not connect to other nodes with these certificates.
+// The macro turns an error into an exception only if the return type is literally named `Result`.
 #[napi(catch_unwind)]
 pub fn try_peer_tls(peer_tls: PeerTlsConfig, node: u32, address: String) -> napi::Result<()> {
     let expected = |_| Error::from_reason(format!("address = \"{address}\": expected an IP address"));

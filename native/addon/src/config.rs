@@ -8,22 +8,21 @@ use crate::hex::{from_hex, hex16};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
-use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, Rdma, RdmaLinks, choose_cores};
+use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, NodeSettings, Rdma, RdmaLinks, choose_cores};
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::Duration;
 
-/// The argument of `startEngine`. `node/engine/addon.ts` has the same types.
+/// The argument of `startEngine`.
 #[napi(object)]
 pub struct EngineConfig {
     /// 32 hex digits.
     pub cluster: String,
     pub node: u32,
     pub bootstrap: bool,
-    /// One or two, in hex.
+    /// One or two, in hex. The first one signs.
     pub peer_secrets: Vec<String>,
-    /// The first one is for new objects.
+    /// The first one encrypts new objects.
     pub master_keys: Vec<MasterKeyConfig>,
     /// Absent: links without TLS.
     pub peer_tls: Option<PeerTlsConfig>,
@@ -34,21 +33,17 @@ pub struct EngineConfig {
     /// A second address for S3.
     pub listen_s3_also: Option<String>,
     pub listen_peer: String,
-    /// auto, uring or poll.
+    #[napi(ts_type = "'auto' | 'uring' | 'poll'")]
     pub engine: String,
-    /// auto, off or required.
+    #[napi(ts_type = "'auto' | 'off' | 'required'")]
     pub rdma: String,
-    /// Names of devices or interfaces; none: any.
+    /// Names of devices or interfaces. Empty: any.
     pub rdma_devices: Vec<String>,
-    /// 0: as many bytes as keep the port busy.
-    pub receive_window_bytes: f64,
-    /// Absent: bulk between nodes goes over their links alone.
+    /// Absent: nodes use only TCP between each other.
     pub rdma_links: Option<RdmaLinksConfig>,
-    /// 0: chosen by the processors and drives of the node.
+    /// 0: derived from the numbers of CPUs and drives.
     pub cores: u32,
-    pub pin: bool,
     pub memory_bytes: f64,
-    pub deadline_ms: u32,
     pub drives: Vec<DriveConfig>,
     pub layout: LayoutConfig,
 }
@@ -56,9 +51,9 @@ pub struct EngineConfig {
 /// RDMA between nodes.
 #[napi(object)]
 pub struct RdmaLinksConfig {
-    /// Where others reach this node, one for each network card.
+    /// This node's RDMA addresses, one per NIC.
     pub addresses: Vec<String>,
-    /// Also beside links with TLS, and without a card.
+    /// Use RDMA even with peer TLS, and without an RDMA NIC.
     pub always: bool,
 }
 
@@ -69,11 +64,11 @@ pub struct DriveConfig {
     pub path: String,
     pub set: u32,
     pub slot: u32,
-    /// Otherwise a plain folder is accepted too.
+    /// If false, a plain directory is accepted too.
     pub must_be_mount: bool,
     /// A blank drive may replace the one that was in the slot before, and is backfilled; otherwise it is refused.
     pub adopt_blank: bool,
-    /// 0: the whole device.
+    /// 0: the entire device.
     pub capacity_bytes: f64,
 }
 
@@ -81,10 +76,10 @@ pub struct DriveConfig {
 #[napi(object)]
 pub struct LayoutConfig {
     pub epoch: u32,
-    /// The first 32 hex digits count.
+    /// Only the first 32 hex digits are used.
     pub hash: String,
     pub sets: Vec<SetConfig>,
-    pub nodes: Vec<NodeConfig>,
+    pub nodes: Vec<PeerConfig>,
 }
 
 /// An erasure set.
@@ -106,13 +101,13 @@ pub struct SlotConfig {
 
 /// The address at which other nodes reach a node.
 #[napi(object)]
-pub struct NodeConfig {
+pub struct PeerConfig {
     pub id: u32,
     pub address: String,
 }
 
 /// The plan of a node.
-pub fn plan_engine(config: EngineConfig) -> Result<NodePlan, String> {
+pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodePlan, String> {
     let cluster = hex16("cluster", &config.cluster)?;
     let engine = IoEngine::new(&config.engine)?;
     let cores = match config.cores as usize {
@@ -167,10 +162,8 @@ pub fn plan_engine(config: EngineConfig) -> Result<NodePlan, String> {
         rdma,
         rdma_links: plan_rdma_links(config.rdma_links)?,
         cores,
-        pin: config.pin,
-        deadline: Duration::from_millis(config.deadline_ms.into()),
+        settings,
         peer_budget_bytes: memory.core_peers,
-        receive_window_bytes: (config.receive_window_bytes > 0.0).then_some(config.receive_window_bytes as u64),
         body_budget_bytes: memory.core_bodies,
         kept_buffer_bytes: memory.core_kept_buffers as usize,
         drives: drives.collect::<Result<_, String>>()?,

@@ -1,28 +1,28 @@
-//! Objects that cross the border to JavaScript, and their conversions. `node/engine/addon.ts` has the same types.
+//! The requests, call results and arguments that are exchanged with JavaScript, and their conversions.
 
-use crate::access::{TermsObject, terms_object};
+use crate::access::{AccessTerms, terms_object};
 use crate::hex::{hex16, to_hex};
 use crate::primitives::ListQuery;
-use crate::queue::{Asked, Batch, Completed, Deleted, Found, Payload};
-use crate::status::StatusObject;
-use crate::usage::{UsageObject, usage_object};
+use crate::queue::{Asked, Batch, Completed, Found, Notice, Payload, RawDeletion};
+use crate::status::EngineStatus;
+use crate::usage::{Usage, usage_object};
 use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
 use openlake_checksum::{Algorithm, base64};
 use openlake_http::ControlReply;
-use openlake_object::{BucketQuery, Condition, PartInfo, PartRange};
+use openlake_object::{BucketQuery, CompletePart, Condition, PartInfo, PartRange};
 
 /// All events since the last `take`.
 #[napi(object)]
-pub struct BatchObject {
-    pub requests: Vec<RequestObject>,
-    pub completions: Vec<CompletionObject>,
-    pub notices: Vec<NoticeObject>,
+pub struct RawBatch {
+    pub requests: Vec<RawRequest>,
+    pub completions: Vec<RawCompletion>,
+    pub notices: Vec<Notice>,
 }
 
 /// A request for the control plane.
 #[napi(object)]
-pub struct RequestObject {
+pub struct RawRequest {
     pub id: f64,
     pub request_id: String,
     pub method: String,
@@ -36,100 +36,83 @@ pub struct RequestObject {
     pub access_key: String,
     pub principal: String,
     pub session: Option<String>,
-    pub terms: Option<TermsObject>,
+    pub terms: Option<AccessTerms>,
 }
 
 /// The result of a call. If it failed, `code` and `message` are set, otherwise the fields of one result.
 #[napi(object)]
 #[derive(Default)]
-pub struct CompletionObject {
+pub struct RawCompletion {
     pub id: u32,
     pub code: Option<String>,
     pub message: Option<String>,
-    /// With a failure: what is there in place of an object.
-    pub marker: Option<MarkerObject>,
+    /// On failure: the delete marker that was found instead of an object.
+    pub marker: Option<RawMarker>,
     pub flag: Option<bool>,
     pub cluster_version: Option<u8>,
     /// In decimal digits.
     pub bucket_id: Option<String>,
     pub page: Option<Buffer>,
-    pub head: Option<HeadObject>,
-    pub deleted: Option<DeletedObject>,
-    /// Enabled or Suspended.
+    pub head: Option<RawHead>,
+    pub deleted: Option<RawDeletion>,
+    #[napi(ts_type = "'Enabled' | 'Suspended'")]
     pub versioning: Option<String>,
     /// 32 hex digits.
     pub upload: Option<String>,
-    pub settings: Option<SettingsObject>,
-    pub buckets: Option<Vec<BucketObject>>,
-    /// Names and values of the headers that tell how an upload's object will be encrypted.
+    pub settings: Option<RawSettings>,
+    pub buckets: Option<Vec<RawBucket>>,
+    /// The server-side encryption headers of a multipart upload: name, value, name, value, ...
     pub encryption: Option<Vec<String>>,
     pub parts_count: Option<u32>,
-    pub parts: Option<Vec<PartObject>>,
+    pub parts: Option<Vec<RawPart>>,
     /// Algorithm and type of the checksum that an upload was created with, as S3 names them.
     pub checksum_kind: Option<Vec<String>>,
-    /// That of an upload; none: STANDARD.
+    /// The storage class of a multipart upload. Absent: STANDARD.
     pub storage_class: Option<String>,
-    pub status: Option<StatusObject>,
-    pub usage: Option<UsageObject>,
+    pub status: Option<EngineStatus>,
+    pub usage: Option<Usage>,
 }
 
 /// A delete marker.
 #[napi(object)]
-pub struct MarkerObject {
+pub struct RawMarker {
     pub version: String,
     pub last_modified_ms: f64,
 }
 
-/// What a deletion did.
+/// An object's metadata.
 #[napi(object)]
-pub struct DeletedObject {
-    /// It made a delete marker, or removed one.
-    pub is_marker: bool,
-    /// The delete marker that was made.
-    pub version: Option<String>,
-}
-
-/// A message that no call asked for.
-#[napi(object)]
-pub struct NoticeObject {
-    /// Fact, CoreLost or Fatal.
-    pub kind: String,
-    pub message: String,
-}
-
-/// An object without its bytes.
-#[napi(object)]
-pub struct HeadObject {
+pub struct RawHead {
     pub size: f64,
-    /// Without quotes; `-N` at its end if it was uploaded in parts.
+    /// Without quotes. Multipart objects have the suffix `-N`.
     pub etag: String,
     pub last_modified_ms: f64,
     /// Name, value, name, value, ...
     pub metadata: Vec<String>,
     /// Key, value, key, value, ...
     pub tags: Vec<String>,
-    /// What a reply calls its version, if it names it.
+    /// The version ID, if responses include it.
     pub version: Option<String>,
 }
 
 /// A bucket.
 #[napi(object)]
-pub struct BucketObject {
+pub struct RawBucket {
     pub name: String,
     pub created_ms: f64,
 }
 
 /// A setting of a bucket.
 #[napi(object)]
-pub struct SettingsObject {
+pub struct RawSettings {
     pub text: String,
     /// 32 hex digits.
     pub etag: String,
 }
 
-/// A part of an upload. Clients name one by number and ETag alone.
+/// A part of an upload. Requests have only its number and ETag.
 #[napi(object)]
-pub struct PartObject {
+pub struct RawPart {
     pub number: u32,
     /// 32 hex digits.
     pub etag: String,
@@ -141,7 +124,7 @@ pub struct PartObject {
 
 /// What to list; [`openlake_object::Store::list`] explains it.
 #[napi(object)]
-pub struct QueryObject {
+pub struct RawQuery {
     pub bucket: String,
     pub prefix: Buffer,
     pub delimiter: Buffer,
@@ -151,7 +134,7 @@ pub struct QueryObject {
 
 /// The condition of CompleteMultipartUpload or a deletion: at most one of the first four fields.
 #[napi(object)]
-pub struct ConditionObject {
+pub struct RawCondition {
     pub absent: bool,
     /// There must be an object.
     pub exists: Option<bool>,
@@ -164,24 +147,17 @@ pub struct ConditionObject {
 }
 
 /// Converts a batch.
-pub fn batch_object(batch: Batch) -> BatchObject {
-    BatchObject {
+pub fn batch_object(batch: Batch) -> RawBatch {
+    RawBatch {
         requests: batch.requests.into_iter().map(request_object).collect(),
         completions: batch.completions.into_iter().map(completion_object).collect(),
-        notices: batch
-            .notices
-            .into_iter()
-            .map(|notice| NoticeObject {
-                kind: format!("{:?}", notice.kind),
-                message: notice.message,
-            })
-            .collect(),
+        notices: batch.notices,
     }
 }
 
-fn request_object(asked: Asked) -> RequestObject {
+fn request_object(asked: Asked) -> RawRequest {
     let request = asked.request;
-    RequestObject {
+    RawRequest {
         id: asked.id as f64,
         request_id: request.request_id,
         method: request.method,
@@ -197,70 +173,70 @@ fn request_object(asked: Asked) -> RequestObject {
     }
 }
 
-fn completion_object(completed: Completed) -> CompletionObject {
-    let empty = CompletionObject {
+fn completion_object(completed: Completed) -> RawCompletion {
+    let empty = RawCompletion {
         id: completed.id,
-        ..CompletionObject::default()
+        ..RawCompletion::default()
     };
     match completed.outcome {
-        Err(failure) => CompletionObject {
+        Err(failure) => RawCompletion {
             code: Some(failure.code.to_owned()),
             message: Some(failure.message),
-            marker: failure.marker.map(|marker| MarkerObject {
+            marker: failure.marker.map(|marker| RawMarker {
                 version: marker.version,
                 last_modified_ms: marker.last_modified_ms as f64,
             }),
             ..empty
         },
         Ok(Payload::Nothing) => empty,
-        Ok(Payload::Flag(flag)) => CompletionObject { flag: Some(flag), ..empty },
-        Ok(Payload::ClusterVersion(version)) => CompletionObject {
+        Ok(Payload::Flag(flag)) => RawCompletion { flag: Some(flag), ..empty },
+        Ok(Payload::ClusterVersion(version)) => RawCompletion {
             cluster_version: Some(version),
             ..empty
         },
-        Ok(Payload::BucketId(id)) => CompletionObject {
+        Ok(Payload::BucketId(id)) => RawCompletion {
             bucket_id: Some(id.to_string()),
             ..empty
         },
-        Ok(Payload::Page(page)) => CompletionObject {
+        Ok(Payload::Page(page)) => RawCompletion {
             page: Some(page.into()),
             ..empty
         },
-        Ok(Payload::Head(found)) => CompletionObject {
+        Ok(Payload::Head(found)) => RawCompletion {
             head: Some(head_object(found)),
             ..empty
         },
-        Ok(Payload::Deleted(Deleted { is_marker, version })) => CompletionObject {
-            deleted: Some(DeletedObject { is_marker, version }),
+        Ok(Payload::Deleted(deletion)) => RawCompletion {
+            deleted: Some(deletion),
             ..empty
         },
-        Ok(Payload::Versioning(state)) => CompletionObject {
+        Ok(Payload::Versioning(state)) => RawCompletion {
             versioning: state.map(str::to_owned),
             ..empty
         },
-        Ok(Payload::Upload(id, encryption)) => CompletionObject {
+        Ok(Payload::Upload(id, encryption)) => RawCompletion {
             upload: Some(to_hex(&id)),
-            encryption: Some(encryption.into_iter().flat_map(|(name, value)| [name, value]).collect()),
+            encryption: Some(flatten(encryption)),
             ..empty
         },
-        Ok(Payload::Settings(settings)) => CompletionObject {
-            settings: Some(SettingsObject {
+        Ok(Payload::Settings(settings)) => RawCompletion {
+            settings: Some(RawSettings {
                 etag: to_hex(&settings.etag),
                 text: settings.text,
             }),
             ..empty
         },
         Ok(Payload::Buckets(buckets)) => {
-            let convert = |(name, created_ms)| BucketObject {
+            let convert = |(name, created_ms)| RawBucket {
                 name,
                 created_ms: created_ms as f64,
             };
-            CompletionObject {
+            RawCompletion {
                 buckets: Some(buckets.into_iter().map(convert).collect()),
                 ..empty
             }
         }
-        Ok(Payload::Parts(list)) => CompletionObject {
+        Ok(Payload::Parts(list)) => RawCompletion {
             parts: Some(list.parts.into_iter().map(part_object).collect()),
             storage_class: list.storage_class,
             checksum_kind: list.checksum.map(|kind| {
@@ -269,26 +245,26 @@ fn completion_object(completed: Completed) -> CompletionObject {
             }),
             ..empty
         },
-        Ok(Payload::ObjectParts(found, parts, count)) => CompletionObject {
+        Ok(Payload::ObjectParts(found, parts, count)) => RawCompletion {
             parts_count: Some(count as u32),
             head: Some(head_object(found)),
             parts: Some(parts.into_iter().map(part_object).collect()),
             ..empty
         },
-        Ok(Payload::Usage(buckets, missing_sets)) => CompletionObject {
+        Ok(Payload::Usage(buckets, missing_sets)) => RawCompletion {
             usage: Some(usage_object((buckets, missing_sets))),
             ..empty
         },
-        Ok(Payload::Status(status)) => CompletionObject {
+        Ok(Payload::Status(status)) => RawCompletion {
             status: Some(*status),
             ..empty
         },
     }
 }
 
-fn part_object(part: PartInfo) -> PartObject {
+fn part_object(part: PartInfo) -> RawPart {
     let pair = |(algorithm, value): (Algorithm, Vec<u8>)| vec![algorithm.header_name().to_owned(), base64::encode(&value)];
-    PartObject {
+    RawPart {
         number: part.number.into(),
         etag: to_hex(&part.etag),
         size: Some(part.size as f64),
@@ -297,13 +273,13 @@ fn part_object(part: PartInfo) -> PartObject {
     }
 }
 
-fn head_object(Found { info, version }: Found) -> HeadObject {
+fn head_object(Found { info, version }: Found) -> RawHead {
     let suffix = if info.etag_parts == 0 {
         String::new()
     } else {
         format!("-{}", info.etag_parts)
     };
-    HeadObject {
+    RawHead {
         size: info.size as f64,
         etag: to_hex(&info.etag) + &suffix,
         last_modified_ms: info.last_modified_ms as f64,
@@ -327,8 +303,16 @@ pub fn control_reply(status: u32, headers: Vec<String>, body: Vec<u8>, operation
     }
 }
 
+/// Converts a part of CompleteMultipartUpload.
+pub fn complete_part(part: &RawPart) -> Result<CompletePart, String> {
+    Ok(CompletePart {
+        number: u16::try_from(part.number).map_err(|_| format!("part number {}: expected at most 65535", part.number))?,
+        etag: hex16("etag", &part.etag)?,
+    })
+}
+
 /// Converts what to list.
-pub fn list_query(query: QueryObject) -> ListQuery {
+pub fn list_query(query: RawQuery) -> ListQuery {
     ListQuery {
         bucket: query.bucket,
         prefix: Vec::from(query.prefix).into(),
@@ -339,7 +323,7 @@ pub fn list_query(query: QueryObject) -> ListQuery {
 }
 
 /// Converts a condition. An invalid ETag becomes one that no object has.
-pub fn condition(object: &ConditionObject) -> Condition {
+pub fn condition(object: &RawCondition) -> Condition {
     let parse = |etag: &String| {
         let (hex, parts) = etag.split_once('-').unwrap_or((etag, "0"));
         let etag = hex16("etag", hex).unwrap_or([0; 16]);
@@ -358,7 +342,7 @@ fn flatten(pairs: Vec<(String, String)>) -> Vec<String> {
     pairs.into_iter().flat_map(|(name, value)| [name, value]).collect()
 }
 
-/// Names and values that come by turns.
+/// Pairs up alternating names and values.
 pub fn pairs(texts: Vec<String>) -> Vec<(String, String)> {
     let mut texts = texts.into_iter();
     std::iter::from_fn(|| Some((texts.next()?, texts.next()?))).collect()

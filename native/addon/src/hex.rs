@@ -1,4 +1,4 @@
-//! Hex digits, the form in which ids, digests and secrets cross to JavaScript.
+//! Hex encoding of the IDs, digests and secrets that are exchanged with JavaScript.
 
 /// Lower-case hex digits.
 pub fn to_hex(bytes: &[u8]) -> String {

@@ -1,7 +1,8 @@
-//! All functions of the data plane that JavaScript can call. There is no logic here, only conversions.
+//! The Node-API interface of the data plane. It converts and calls, and has no logic. `npm run generate` turns the `#[napi]` items of this
+//! crate into `node/engine/addon.generated.ts`.
 //!
-//! JavaScript starts an [`Engine`]. Calls have a number and return at once. Their results come back in batches: the engine calls `wake`, and
-//! JavaScript calls `take`. Requests for the control plane and notices come in the same way. Errors are texts; no panic reaches JavaScript.
+//! JavaScript starts a [`NativeEngine`]. Calls carry an ID and return immediately. Their results arrive in batches: the engine calls `wake`,
+//! and JavaScript calls `take`. Control requests and notices arrive the same way. Errors are strings; no panic reaches JavaScript.
 
 // In a test build the export macros do nothing, so everything that only JavaScript calls would count as unused.
 #![cfg_attr(test, allow(dead_code))]
@@ -18,36 +19,33 @@ mod places;
 mod primitives;
 mod queue;
 mod status;
-mod tables;
 mod tools;
 mod usage;
 mod version_page;
 mod versions;
 
-use admin_request::{AdminRequestObject, admin_request};
+use admin_request::{AdminRequest, admin_request};
 use certificates::read_tables;
 use config::folder::{FolderConfig, plan_folder};
 use config::live::{LiveConfig, plan_live};
 use config::{EngineConfig, plan_engine};
-use convert::{BatchObject, ConditionObject, PartObject, QueryObject};
-use hex::hex16;
+use convert::{RawBatch, RawCondition, RawPart, RawQuery};
 use napi::bindgen_prelude::{Buffer, Function};
 use napi::threadsafe_function::ThreadsafeFunctionCallMode;
 use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_http::Tables;
-use openlake_node::{Node, NodePlan, Serving};
-use openlake_object::CompletePart;
+use openlake_node::{Node, NodePlan, NodeSettings, Serving};
 use places::{object_place, read_version, upload_place};
 use primitives::{CompleteTerms, Outcome};
 use queue::{Completion, Payload, Queue};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
-use versions::LockChangeObject;
+use versions::RawLockChange;
 
-/// A request allocates some hundred small pieces of memory, and many requests run at once. The allocator of the C library needs an eighth of
-/// a request's time for that. JavaScript has an allocator of its own.
+/// A request makes a few hundred small allocations, and many requests run concurrently. With the C library's allocator, that takes an eighth
+/// of a request's CPU time. JavaScript has an allocator of its own.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -56,7 +54,7 @@ type Checked<T> = std::result::Result<T, String>;
 
 /// A running engine. After `release` every call is refused.
 #[napi]
-pub struct Engine {
+pub struct NativeEngine {
     running: Option<Running>,
 }
 
@@ -66,20 +64,30 @@ struct Running {
     queue: Arc<Queue>,
 }
 
-/// Starts all cores. The call ends when all of them serve, or fails with the reason.
+/// Starts all cores; the call completes when all of them serve. `settings` is JSON, for `Tables` and `NodeSettings`.
 #[napi]
-pub fn start_engine(call: u32, mut config: EngineConfig, tables: Buffer, wake: Function<'_, (), ()>) -> Result<Engine> {
-    let tables = read_tables(&tables, config.s3_tls.take());
-    start(call, plan_engine(config), tables, wake)
+pub fn start_engine(call: u32, mut config: EngineConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
+    let tables = read_tables(&settings, config.s3_tls.take());
+    start(
+        call,
+        node_settings(&settings).and_then(|settings| plan_engine(config, settings)),
+        tables,
+        wake,
+    )
 }
 
-/// The same over a folder of this machine instead of drives.
+/// Like `startEngine`, but serves a local directory instead of drives.
 #[napi]
-pub fn serve_folder(call: u32, config: FolderConfig, tables: Buffer, wake: Function<'_, (), ()>) -> Result<Engine> {
-    start(call, plan_folder(config), read_tables(&tables, None), wake)
+pub fn serve_folder(call: u32, config: FolderConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
+    let plan = node_settings(&settings).and_then(|settings| plan_folder(config, settings));
+    start(call, plan, read_tables(&settings, None), wake)
 }
 
-fn start(call: u32, plan: Checked<NodePlan>, tables: Checked<Tables>, wake: Function<'_, (), ()>) -> Result<Engine> {
+fn node_settings(settings: &str) -> Checked<NodeSettings> {
+    serde_json::from_str(settings).map_err(|error| format!("settings: {error}"))
+}
+
+fn start(call: u32, plan: Checked<NodePlan>, tables: Checked<Tables>, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
     let tables = tables.map_err(Error::from_reason)?;
     let plan = plan.map_err(Error::from_reason)?;
     let wake = wake
@@ -93,19 +101,19 @@ fn start(call: u32, plan: Checked<NodePlan>, tables: Checked<Tables>, wake: Func
     }));
     let start = Completion::new(call, &queue);
     let node = openlake_node::start(plan, tables, queue.clone(), start.into_done());
-    Ok(Engine {
+    Ok(NativeEngine {
         running: Some(Running { node, queue }),
     })
 }
 
 #[napi]
-impl Engine {
+impl NativeEngine {
     /// All events since the last call.
     #[napi]
-    pub fn take(&self) -> Result<BatchObject> {
+    pub fn take(&self) -> Result<RawBatch> {
         Ok(convert::batch_object(self.running()?.queue.take()))
     }
-    /// Tells the data plane that JavaScript is alive.
+    /// Signals that the control plane is responsive.
     #[napi]
     pub fn heartbeat(&self) -> Result<()> {
         self.node()?.heartbeat();
@@ -118,18 +126,18 @@ impl Engine {
             .reply(id as u64, convert::control_reply(status, headers, body.into(), operation));
         Ok(())
     }
-    /// Tells the access log of an operation of IAM that came by the admin port.
+    /// Writes an IAM operation of the admin port to the access log.
     #[napi]
-    pub fn log_admin_request(&self, told: AdminRequestObject) -> Result<()> {
-        let (request, about) = admin_request(told);
+    pub fn log_admin_request(&self, entry: AdminRequest) -> Result<()> {
+        let (request, about) = admin_request(entry);
         self.node()?
             .run_on_any(move |serving| async move { serving.server.log_admin_request(&request, &about) });
         Ok(())
     }
-    /// Replaces tables, secrets, certificates and addresses. If one of them is invalid, nothing changes.
+    /// Replaces settings, secrets, certificates and addresses. If one of them is invalid, nothing changes.
     #[napi(catch_unwind)]
-    pub fn reload(&self, tables: Buffer, config: LiveConfig) -> Result<()> {
-        plan_live(&tables, config).map_err(Error::from_reason)?.apply(self.node()?);
+    pub fn reload(&self, settings: String, config: LiveConfig) -> Result<()> {
+        plan_live(&settings, config).map_err(Error::from_reason)?.apply(self.node()?);
         Ok(())
     }
     /// Begins to serve S3.
@@ -145,22 +153,22 @@ impl Engine {
         let (cluster, bootstrap) = (plan.cluster, plan.bootstrap);
         self.run(call, move |serving| primitives::join(serving, cluster, bootstrap))
     }
-    /// How far `join` has come, and what it waits for.
+    /// The progress of `join`, and what it waits for.
     #[napi]
     pub fn join_status(&self) -> Result<String> {
         Ok(self.node()?.join_status())
     }
-    /// The node is not ready any more. It goes on serving S3, but each reply ends its connection.
+    /// Marks the node not ready. It continues to serve S3, but closes each connection after its response.
     #[napi]
     pub fn leave(&self) -> Result<()> {
         self.node()?.leave();
         Ok(())
     }
-    /// Closes the S3 port; ends after the last connection. Clients have up to `patience_ms` to close theirs.
+    /// Closes the S3 port; ends after the last connection. Clients have up to `grace_ms` to close theirs.
     #[napi]
-    pub fn drain(&self, call: u32, patience_ms: u32) -> Result<()> {
-        let patience = Duration::from_millis(patience_ms.into());
-        openlake_node::drain(self.node()?, patience, self.completion(call)?.into_done());
+    pub fn drain(&self, call: u32, grace_ms: u32) -> Result<()> {
+        let grace = Duration::from_millis(grace_ms.into());
+        openlake_node::drain(self.node()?, grace, self.completion(call)?.into_done());
         Ok(())
     }
     /// Closes links and drives and ends all cores.
@@ -184,29 +192,29 @@ impl Engine {
     }
     /// A page of keys.
     #[napi]
-    pub fn list_objects(&self, call: u32, query: QueryObject) -> Result<()> {
+    pub fn list_objects(&self, call: u32, query: RawQuery) -> Result<()> {
         let query = convert::list_query(query);
         self.run(call, move |serving| primitives::list_objects(serving, query))
     }
-    /// A page of unfinished uploads.
+    /// A page of incomplete multipart uploads.
     #[napi]
-    pub fn list_uploads(&self, call: u32, query: QueryObject) -> Result<()> {
+    pub fn list_uploads(&self, call: u32, query: RawQuery) -> Result<()> {
         let query = convert::list_query(query);
         self.run(call, move |serving| primitives::list_uploads(serving, query))
     }
-    /// A page of versions. `version`: the last one of the key `after` that was listed; nothing: all of them were.
+    /// A page of versions. `version`: the last listed version of the key `after`; absent if all were listed.
     #[napi]
-    pub fn list_versions(&self, call: u32, query: QueryObject, version: Option<String>) -> Result<()> {
+    pub fn list_versions(&self, call: u32, query: RawQuery, version: Option<String>) -> Result<()> {
         let (query, version) = (convert::list_query(query), version.as_deref().map(read_version).transpose()?);
         self.run(call, move |serving| versions::list_versions(serving, query, version))
     }
-    /// An object's head. No version: the newest one.
+    /// An object's metadata. Without `version`: of the current version.
     #[napi]
     pub fn head_object(&self, call: u32, bucket: String, key: String, version: Option<String>) -> Result<()> {
         let place = object_place(bucket, key, version)?;
         self.run(call, move |serving| primitives::head_object(serving, place))
     }
-    /// An object's head, and the parts that it was uploaded in.
+    /// An object's metadata and parts.
     #[napi]
     pub fn object_parts(&self, call: u32, bucket: String, key: String, version: Option<String>, after: u16, limit: u16) -> Result<()> {
         let place = object_place(bucket, key, version)?;
@@ -221,43 +229,43 @@ impl Engine {
         bucket: String,
         key: String,
         version: Option<String>,
-        change: primitives::TagChange,
+        change: primitives::RawTagChange,
     ) -> Result<()> {
         let place = object_place(bucket, key, version)?;
         self.run(call, move |serving| primitives::replace_tags(serving, place, change))
     }
     /// Deletes an object.
     #[napi]
-    pub fn delete_object(&self, call: u32, bucket: String, key: String, condition: ConditionObject) -> Result<()> {
+    pub fn delete_object(&self, call: u32, bucket: String, key: String, condition: RawCondition) -> Result<()> {
         let condition = convert::condition(&condition);
         self.run(call, move |serving| {
             primitives::delete_object(serving, bucket, key.into(), condition)
         })
     }
-    /// Removes one version of an object for good.
+    /// Removes one version of an object permanently.
     #[napi]
     pub fn delete_version(&self, call: u32, bucket: String, key: String, version: String, bypasses_governance: bool) -> Result<()> {
         let place = object_place(bucket, key, Some(version))?;
         self.run(call, move |serving| versions::delete_version(serving, place, bypasses_governance))
     }
-    /// Whether a bucket keeps versions: Enabled, Suspended, or nothing where it never did.
+    /// The versioning state of a bucket; absent if versioning was never enabled.
     #[napi]
     pub fn read_versioning(&self, call: u32, bucket: String) -> Result<()> {
         self.run(call, move |serving| versions::read_versioning(serving, bucket))
     }
-    /// Has a bucket keep versions from now on, or no further ones.
+    /// Enables or suspends versioning.
     #[napi]
     pub fn write_versioning(&self, call: u32, bucket: String, is_enabled: bool) -> Result<()> {
         self.run(call, move |serving| versions::write_versioning(serving, bucket, is_enabled))
     }
-    /// Has versions of a bucket be lockable, for ever.
+    /// Enables Object Lock, which is irreversible.
     #[napi]
     pub fn write_object_lock(&self, call: u32, bucket: String, text: String) -> Result<()> {
         self.run(call, move |serving| versions::write_object_lock(serving, bucket, text))
     }
-    /// Changes what protects a version from being deleted.
+    /// Changes a version's retention or legal hold.
     #[napi]
-    pub fn change_lock(&self, call: u32, bucket: String, key: String, version: Option<String>, change: LockChangeObject) -> Result<()> {
+    pub fn change_lock(&self, call: u32, bucket: String, key: String, version: Option<String>, change: RawLockChange) -> Result<()> {
         let place = object_place(bucket, key, version)?;
         self.run(call, move |serving| versions::change_lock(serving, place, change))
     }
@@ -287,16 +295,16 @@ impl Engine {
         let query = convert::bucket_query(prefix, after, limit, is_hidden);
         self.run(call, move |serving| primitives::list_buckets(serving, query))
     }
-    /// What a bucket uses; without a name, all of them.
+    /// The usage of one bucket, or of all.
     #[napi]
     pub fn usage(&self, call: u32, bucket: Option<String>) -> Result<()> {
         self.run(call, move |serving| primitives::usage(serving, bucket))
     }
     /// A setting of a bucket by its name.
     #[napi]
-    pub fn read_bucket_settings(&self, call: u32, bucket: String, name: String, in_force: bool) -> Result<()> {
+    pub fn read_bucket_settings(&self, call: u32, bucket: String, name: String, is_applied: bool) -> Result<()> {
         self.run(call, move |serving| {
-            primitives::read_bucket_settings(serving, bucket, name, in_force)
+            primitives::read_bucket_settings(serving, bucket, name, is_applied)
         })
     }
     /// Replaces a setting of a bucket, or removes it if there is no text.
@@ -307,14 +315,14 @@ impl Engine {
         bucket: String,
         name: String,
         text: Option<String>,
-        condition: ConditionObject,
+        condition: RawCondition,
     ) -> Result<()> {
         let condition = convert::condition(&condition);
         self.run(call, move |serving| {
             primitives::write_bucket_settings(serving, bucket, name, text, condition)
         })
     }
-    /// Begins an upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as headers.
+    /// Creates a multipart upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as headers.
     #[napi]
     pub fn create_upload(&self, call: u32, bucket: String, key: String, headers: Vec<String>, checksum: Vec<String>) -> Result<()> {
         let (headers, checksum) = (convert::pairs(headers), convert::pairs(checksum));
@@ -329,7 +337,7 @@ impl Engine {
         let range = convert::part_range(after, limit);
         self.run(call, move |serving| primitives::list_parts(serving, place, range))
     }
-    /// Turns an upload into an object.
+    /// Completes a multipart upload.
     #[napi]
     pub fn complete_upload(
         &self,
@@ -337,18 +345,15 @@ impl Engine {
         bucket: String,
         key: String,
         upload: String,
-        parts: Vec<PartObject>,
-        condition: ConditionObject,
+        parts: Vec<RawPart>,
+        condition: RawCondition,
     ) -> Result<()> {
         let place = upload_place(bucket, key, &upload)?;
-        let parts = parts.iter().map(|part| {
-            let number = u16::try_from(part.number).map_err(|_| format!("part number {}: expected at most 65535", part.number))?;
-            Ok(CompletePart {
-                number,
-                etag: hex16("etag", &part.etag)?,
-            })
-        });
-        let parts: Vec<CompletePart> = parts.collect::<std::result::Result<_, String>>().map_err(Error::from_reason)?;
+        let parts = parts
+            .iter()
+            .map(convert::complete_part)
+            .collect::<Checked<_>>()
+            .map_err(Error::from_reason)?;
         let terms = CompleteTerms {
             condition: convert::condition(&condition),
             checksum: condition

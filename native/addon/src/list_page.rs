@@ -1,12 +1,12 @@
-//! Packs a page of a list into one buffer, as a thousand single objects would cost JavaScript's thread too much. `node/engine/list-page.ts`
+//! Packs a page of a listing into one buffer: 1,000 separate objects would cost the JavaScript thread too much. `node/engine/list-page.ts`
 //! reads it.
 //!
 //! ```text
 //! row count u32 | prefix count u32 | next offset u32 | next length u32 (0xffffffff: there is no next page)
 //! each row, 45 bytes:   key offset u32 | key length u16 | etag parts u16 | size u64 | last modified ms u64 | etag 16 bytes |
-//!                       checksum u8 (0: none, else its place in `Algorithm::ALL`, from 1) | checksum is composite u8 |
-//!                       storage class length u8 (0: STANDARD); it stands behind the key |
-//!                       initiator length u16 (0: none); it stands behind the storage class
+//!                       checksum u8 (0: none, else its index in `Algorithm::ALL`, from 1) | checksum is composite u8 |
+//!                       storage class length u8 (0: STANDARD); it follows the key |
+//!                       initiator length u16 (0: none); it follows the storage class
 //! each prefix, 8 bytes: offset u32 | length u32
 //! bytes of all names; offsets count from here
 //! ```

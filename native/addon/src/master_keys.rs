@@ -12,7 +12,7 @@ pub struct MasterKeyConfig {
     pub secret: String,
 }
 
-/// The first key is for new objects. An error names the key, and shows nothing of it.
+/// The first key encrypts new objects. An error names the key by its ID and never shows the secret.
 pub fn plan_master_keys(keys: &[MasterKeyConfig]) -> Result<Vec<MasterKey>, String> {
     let planned = keys.iter().map(|MasterKeyConfig { id, secret }| {
         let bytes = from_hex(secret).and_then(|bytes| bytes.try_into().ok());

@@ -1,4 +1,4 @@
-//! Which object, version or upload a call names.
+//! Parses the object, version or multipart upload that a call refers to.
 
 use crate::hex::hex16;
 use crate::primitives::{ObjectPlace, UploadPlace};

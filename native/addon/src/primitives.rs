@@ -1,7 +1,7 @@
-//! The operations of the store that the control plane calls. Each finds its bucket by name.
+//! The store operations that the control plane calls. Each looks up its bucket by name.
 
 use crate::list_page::pack_page;
-use crate::queue::{Deleted, Failure, Found, Payload};
+use crate::queue::{Failure, Found, Payload, RawDeletion};
 use bytes::Bytes;
 use openlake_node::Serving;
 use openlake_object::{
@@ -35,17 +35,16 @@ pub async fn join(serving: Serving, cluster: [u8; 16], bootstrap: bool) -> Outco
         .join(cluster, bootstrap)
         .await
         .map(|()| Payload::Nothing)
-        .map_err(failure)
+        .map_err(Failure::from)
 }
 
 /// One packed page of keys.
 pub async fn list_objects(serving: Serving, query: ListQuery) -> Outcome {
-    let bucket = serving.storage.bucket(&query.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&query.bucket).await?;
     let page = serving
         .storage
         .list(bucket, &query.prefix, &query.delimiter, &query.after, query.limit)
-        .await
-        .map_err(failure)?;
+        .await?;
     Ok(Payload::Page(pack_page(&page)))
 }
 
@@ -53,18 +52,18 @@ pub async fn list_objects(serving: Serving, query: ListQuery) -> Outcome {
 pub struct ObjectPlace {
     pub bucket: String,
     pub key: Bytes,
-    /// `None`: the newest one.
+    /// `None`: the current version.
     pub version: Option<VersionId>,
 }
 
-/// An object without its bytes.
+/// An object's metadata.
 pub async fn head_object(serving: Serving, place: ObjectPlace) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     let found = serving.storage.head(bucket, &place.key, place.version).await;
-    found.map(|info| Payload::Head(found_in(bucket, info))).map_err(failure)
+    found.map(|info| Payload::Head(found_in(bucket, info))).map_err(Failure::from)
 }
 
-/// With the version as replies name it: not at all in a bucket that never had any.
+/// Adds the version ID for responses, unless the bucket is unversioned.
 fn found_in(bucket: BucketView, info: ObjectInfo) -> Found {
     let version = (bucket.versioning != Versioning::Off).then(|| info.version_id.to_string());
     Found { info, version }
@@ -72,18 +71,18 @@ fn found_in(bucket: BucketView, info: ObjectInfo) -> Found {
 
 /// Deletes an object. Without a condition this succeeds too if there is none.
 pub async fn delete_object(serving: Serving, bucket: String, key: Bytes, condition: Condition) -> Outcome {
-    let bucket = serving.storage.bucket(&bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&bucket).await?;
     let target = PutTarget { bucket, key, condition };
-    let deleted = serving.storage.delete(target).await.map(|marker| Deleted {
+    let deleted = serving.storage.delete(target).await.map(|marker| RawDeletion {
         is_marker: marker.is_some(),
         version: marker.map(|marker| marker.to_string()),
     });
-    deleted.map(Payload::Deleted).map_err(failure)
+    deleted.map(Payload::Deleted).map_err(Failure::from)
 }
 
 /// Fails if the bucket does not exist.
 pub async fn head_bucket(serving: Serving, bucket: String) -> Outcome {
-    let view = serving.storage.bucket(&bucket).await.map_err(failure)?;
+    let view = serving.storage.bucket(&bucket).await?;
     Ok(Payload::BucketId(view.id))
 }
 
@@ -94,35 +93,36 @@ pub async fn create_bucket(serving: Serving, bucket: String) -> Outcome {
         .create_bucket(&bucket)
         .await
         .map(|_view| Payload::Nothing)
-        .map_err(failure)
+        .map_err(Failure::from)
 }
 
 /// Deletes a bucket; false if it is not empty.
 pub async fn delete_bucket(serving: Serving, bucket: String) -> Outcome {
-    serving.storage.delete_bucket(&bucket).await.map(Payload::Flag).map_err(failure)
+    serving
+        .storage
+        .delete_bucket(&bucket)
+        .await
+        .map(Payload::Flag)
+        .map_err(Failure::from)
 }
 
 /// A page of buckets.
 pub async fn list_buckets(serving: Serving, query: BucketQuery) -> Outcome {
-    let buckets = serving.storage.list_buckets(&query).await.map_err(failure)?;
+    let buckets = serving.storage.list_buckets(&query).await?;
     Ok(Payload::Buckets(
         buckets.into_iter().map(|(name, _view, created_ms)| (name, created_ms)).collect(),
     ))
 }
 
-/// What a bucket uses, or all of them.
+/// The usage of one bucket, or of all.
 pub async fn usage(serving: Serving, bucket: Option<String>) -> Outcome {
-    let (buckets, missing_sets) = serving.storage.report(bucket.as_deref()).await.map_err(failure)?;
+    let (buckets, missing_sets) = serving.storage.report(bucket.as_deref()).await?;
     Ok(Payload::Usage(buckets, missing_sets))
 }
 
 /// A setting of a bucket, or nothing where it has none of this name.
-pub async fn read_bucket_settings(serving: Serving, bucket: String, name: String, in_force: bool) -> Outcome {
-    let settings = serving
-        .storage
-        .read_bucket_settings(&bucket, &name, in_force)
-        .await
-        .map_err(failure)?;
+pub async fn read_bucket_settings(serving: Serving, bucket: String, name: String, is_applied: bool) -> Outcome {
+    let settings = serving.storage.read_bucket_settings(&bucket, &name, is_applied).await?;
     Ok(settings.map_or(Payload::Nothing, Payload::Settings))
 }
 
@@ -131,20 +131,20 @@ pub async fn write_bucket_settings(serving: Serving, bucket: String, name: Strin
     let written = serving
         .storage
         .write_bucket_settings(&bucket, &name, text.map(Bytes::from), condition);
-    written.await.map(|()| Payload::Nothing).map_err(failure)
+    written.await.map(|()| Payload::Nothing).map_err(Failure::from)
 }
 
 /// Both lists are key, value, key, value, ...
 #[napi_derive::napi(object)]
-pub struct TagChange {
+pub struct RawTagChange {
     pub tags: Vec<String>,
     /// If given, the change fails with PreconditionFailed unless the object has exactly these.
     pub expected: Option<Vec<String>>,
 }
 
 /// Replaces the tags of an object.
-pub async fn replace_tags(serving: Serving, place: ObjectPlace, TagChange { tags, expected }: TagChange) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+pub async fn replace_tags(serving: Serving, place: ObjectPlace, RawTagChange { tags, expected }: RawTagChange) -> Outcome {
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     let change = |metadata: &mut Metadata| {
         let current = metadata.tags().flat_map(|(key, value)| [key, value]);
         if expected.as_ref().is_some_and(|expected| !current.eq(expected)) {
@@ -154,19 +154,19 @@ pub async fn replace_tags(serving: Serving, place: ObjectPlace, TagChange { tags
         Ok(())
     };
     let changed = serving.storage.change_metadata(bucket, &place.key, place.version, &change).await;
-    changed.map(|info| Payload::Head(found_in(bucket, info))).map_err(failure)
+    changed.map(|info| Payload::Head(found_in(bucket, info))).map_err(Failure::from)
 }
 
-/// An object without its bytes, and the parts that it was uploaded in.
+/// An object's metadata and parts.
 pub async fn object_parts(serving: Serving, place: ObjectPlace, range: PartRange) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     let found = serving.storage.object_parts(bucket, &place.key, place.version, range).await;
     found
         .map(|(info, parts, count)| Payload::ObjectParts(found_in(bucket, info), parts, count))
-        .map_err(failure)
+        .map_err(Failure::from)
 }
 
-/// Begins a multipart upload whose object will carry what `headers` say. `checksum`: what the upload is to compute, as further metadata.
+/// Creates a multipart upload with the metadata in `headers`. `checksum`: the requested algorithm and type, as further metadata.
 pub async fn create_upload(
     serving: Serving,
     name: String,
@@ -174,102 +174,87 @@ pub async fn create_upload(
     headers: Vec<(String, String)>,
     checksum: Vec<(String, String)>,
 ) -> Outcome {
-    let bucket = serving.storage.bucket(&name).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&name).await?;
     let refuse = |(code, message)| Failure::new(code, message);
     let mut metadata = openlake_http::read_attributes(&headers).map_err(refuse)?;
     let encryption = openlake_http::read_encryption(&headers).map_err(refuse)?;
     let asked = openlake_http::read_lock(&headers).map_err(refuse)?;
     if asked != AskedLock::default() {
-        let mut lock = serving.storage.lock_of_new(&name, bucket, asked).await.map_err(failure)?;
+        let mut lock = serving.storage.lock_of_new(&name, bucket, asked).await?;
         // The bucket's default retention counts from when the upload is completed.
         lock.retain(|(name, _)| asked.retention.is_some() || name == LEGAL_HOLD);
         metadata.pairs.extend(lock);
     }
     metadata.pairs.extend(checksum);
     let initiator = headers.iter().find(|(name, _)| name == INITIATOR);
-    // The upload's record has no room for it beside metadata of the maximum size.
+    // The upload's record has no room for it in addition to metadata of the maximum size.
     let has_room = |(name, value): &&(String, String)| metadata.encode().len() + name.len() + value.len() <= METADATA_BYTES;
     let initiator = initiator.filter(has_room).cloned();
     metadata.pairs.extend(initiator);
-    let sealing = serving
-        .storage
-        .encryption_of_new((&name, bucket), &key, encryption)
-        .await
-        .map_err(failure)?;
+    let sealing = serving.storage.encryption_of_new((&name, bucket), &key, encryption).await?;
     metadata.pairs.extend(sealing.into_iter().flat_map(|sealing| sealing.pairs));
-    let told = |name: &str| Some((name.to_owned(), metadata.get(name)?.to_owned()));
-    let encryption = ENCRYPTION_REPLY_HEADERS.into_iter().filter_map(told).collect();
+    let header = |name: &str| Some((name.to_owned(), metadata.get(name)?.to_owned()));
+    let encryption = ENCRYPTION_REPLY_HEADERS.into_iter().filter_map(header).collect();
     let upload = serving.storage.create_upload(bucket, &key, metadata).await;
-    upload.map(|upload| Payload::Upload(upload, encryption)).map_err(failure)
+    upload.map(|upload| Payload::Upload(upload, encryption)).map_err(Failure::from)
 }
 
 /// One packed page of unfinished uploads.
 pub async fn list_uploads(serving: Serving, query: ListQuery) -> Outcome {
-    let bucket = serving.storage.bucket(&query.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&query.bucket).await?;
     let page = serving
         .storage
         .list_uploads(bucket, &query.prefix, &query.delimiter, &query.after, query.limit)
-        .await
-        .map_err(failure)?;
+        .await?;
     Ok(Payload::Page(pack_page(&page)))
 }
 
 /// Parts of an open upload.
 pub async fn list_parts(serving: Serving, place: UploadPlace, range: PartRange) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     serving
         .storage
         .list_parts(bucket, &place.key, place.upload, range)
         .await
         .map(Payload::Parts)
-        .map_err(failure)
+        .map_err(Failure::from)
 }
 
-/// What CompleteMultipartUpload demands: of the object that is there, and the checksum (header name, value) of the new one.
+/// The preconditions of CompleteMultipartUpload: on the existing object, and the checksum (header name, value) of the new one.
 pub struct CompleteTerms {
     pub condition: Condition,
     pub checksum: Option<(String, String)>,
 }
 
-/// Turns an upload into an object.
+/// Completes a multipart upload.
 pub async fn complete_upload(serving: Serving, place: UploadPlace, parts: Vec<CompletePart>, terms: CompleteTerms) -> Outcome {
     let target = PutTarget {
-        bucket: serving.storage.bucket(&place.bucket).await.map_err(failure)?,
+        bucket: serving.storage.bucket(&place.bucket).await?,
         key: place.key,
         condition: terms.condition,
     };
     let lock = serving.storage.lock_of_new(&place.bucket, target.bucket, AskedLock::default());
-    let lock = lock.await.map_err(failure)?;
+    let lock = lock.await?;
     let expected = terms.checksum.as_ref().map(|(name, value)| (name.as_str(), value.as_str()));
     let done = serving
         .storage
         .complete_upload_expecting(target, place.upload, &parts, expected, &lock)
         .await;
-    // As in S3, a version that was written is named only if it got an id of its own.
+    // As in S3, the response omits the version ID `null`.
     let found = |info: ObjectInfo| Found {
         version: (info.version_id != VersionId::Null).then(|| info.version_id.to_string()),
         info,
     };
-    done.map(|info| Payload::Head(found(info))).map_err(failure)
+    done.map(|info| Payload::Head(found(info))).map_err(Failure::from)
 }
 
 /// Aborts an upload.
 pub async fn abort_upload(serving: Serving, place: UploadPlace) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     serving
         .storage
         .abort_upload(bucket, &place.key, place.upload)
         .await
         .map(|()| Payload::Nothing)
-        .map_err(failure)
-}
-
-/// A store's error as the control plane gets it.
-pub fn failure(error: StoreError) -> Failure {
-    let marker = match &error {
-        StoreError::Deleted(marker) | StoreError::IsDeleteMarker(marker) => Some(marker.clone()),
-        _ => None,
-    };
-    let (code, message) = openlake_http::describe(error);
-    Failure { code, message, marker }
+        .map_err(Failure::from)
 }

@@ -1,16 +1,17 @@
 //! The queue from the data plane to JavaScript: requests, results of calls, and notices.
 //!
-//! JavaScript is woken when something comes into the empty queue, and then takes all that is there. So a busy node pays for one switch to
-//! its thread, not for one per event. The queue stays short: `openlake_node` limits requests, there is one result for each call that JavaScript
+//! JavaScript is woken when the queue becomes non-empty, and then drains it. So a busy node pays for one thread switch per batch,
+//! not per event. The queue stays short: `openlake_node` limits requests, there is one result for each call that JavaScript
 //! makes, and notices are rare.
 
-use crate::status::StatusObject;
+use crate::status::EngineStatus;
+use napi_derive::napi;
 use openlake_http::{ControlRequest, unknown_outcome};
 use openlake_node::{ControlPlane, Done, NoticeKind};
-use openlake_object::{BucketReport, BucketSettings, DeleteMarker, ObjectInfo, PartInfo, PartList};
+use openlake_object::{BucketReport, BucketSettings, DeleteMarker, ObjectInfo, PartInfo, PartList, StoreError};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Tells JavaScript that there is something to take.
+/// Notifies JavaScript that the queue is not empty.
 pub type Wake = Box<dyn Fn() + Send + Sync>;
 
 /// A request for the control plane. Its reply must name the id.
@@ -30,32 +31,33 @@ pub enum Payload {
     /// A packed page of a list, see `list_page.rs`.
     Page(Vec<u8>),
     Head(Found),
-    Deleted(Deleted),
-    /// `Enabled` or `Suspended`; `None`: it never had versions.
+    Deleted(RawDeletion),
+    /// `Enabled` or `Suspended`; `None`: versioning was never enabled.
     Versioning(Option<&'static str>),
     Settings(BucketSettings),
-    /// A new upload, and the headers that tell how its object will be encrypted.
+    /// A new multipart upload and its server-side encryption headers.
     Upload([u8; 16], Vec<(String, String)>),
     Parts(PartList),
     /// A page of an object's parts, and how many it has.
     ObjectParts(Found, Vec<PartInfo>, usize),
-    Status(Box<StatusObject>),
-    /// What buckets use, and how many erasure sets could not tell.
+    Status(Box<EngineStatus>),
+    /// Bucket usage, and the number of erasure sets that did not report.
     Usage(Vec<BucketReport>, usize),
 }
 
 /// An object.
 pub struct Found {
     pub info: ObjectInfo,
-    /// What a reply calls its version, if it names it.
+    /// The version ID, if responses include it.
     pub version: Option<String>,
 }
 
-/// What a deletion did.
-pub struct Deleted {
-    /// It made a delete marker, or removed one.
+/// The result of a deletion.
+#[napi(object)]
+pub struct RawDeletion {
+    /// A delete marker was created or removed.
     pub is_marker: bool,
-    /// The delete marker that was made.
+    /// The version ID of the new delete marker.
     pub version: Option<String>,
 }
 
@@ -64,7 +66,7 @@ pub struct Deleted {
 pub struct Failure {
     pub code: &'static str,
     pub message: String,
-    /// What is there in place of an object.
+    /// The delete marker that was found instead of an object.
     pub marker: Option<DeleteMarker>,
 }
 
@@ -78,16 +80,29 @@ impl Failure {
     }
 }
 
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Failure {
+        let marker = match &error {
+            StoreError::Deleted(marker) | StoreError::IsDeleteMarker(marker) => Some(marker.clone()),
+            _ => None,
+        };
+        let (code, message) = openlake_http::describe(error);
+        Failure { code, message, marker }
+    }
+}
+
 /// A call that has ended.
 pub struct Completed {
     pub id: u32,
     pub outcome: Result<Payload, Failure>,
 }
 
-/// A message that no call asked for.
-#[derive(Clone, Debug)]
+/// An unsolicited message of the data plane.
+#[napi(object)]
 pub struct Notice {
-    pub kind: NoticeKind,
+    /// `Log`: a log line. `CoreLost`: a data core died, and only a restart reopens its drives. `Fatal`: no drive is left.
+    #[napi(ts_type = "'Log' | 'CoreLost' | 'Fatal'")]
+    pub kind: String,
     pub message: String,
 }
 
@@ -142,11 +157,12 @@ impl ControlPlane for Queue {
         self.push(|batch| batch.requests.push(Asked { id, request }));
     }
     fn notice(&self, kind: NoticeKind, message: String) {
+        let kind = format!("{kind:?}");
         self.push(|batch| batch.notices.push(Notice { kind, message }));
     }
 }
 
-/// The duty to end one call. If it is dropped before, because a core has died, the call ends with an error.
+/// Completes one call. If it is dropped unfinished, because a core has died, the call fails.
 pub struct Completion {
     id: u32,
     queue: Arc<Queue>,

@@ -1,56 +1,68 @@
-//! The status of the node as JavaScript gets it. `node/engine/addon.ts` has the same types.
+//! The status of the node, for JavaScript.
 
 mod counters;
 
-use crate::status::counters::{CounterObject, counter_object, drive_counters, heal_counters, lifecycle_counters};
+use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
 use napi_derive::napi;
 use openlake_http::LATENCY_BOUNDS_US;
 use openlake_io::DurabilityClass;
 use openlake_node::{DriveReport, NodeStatus};
-use openlake_object::HealStatus;
-use openlake_peer::{PeerStatus, PortStatus, Urgency};
+use openlake_object::{DegradedReads, HealStatus};
+use openlake_peer::Urgency;
 
 /// State and counters of the node.
 #[napi(object)]
-pub struct StatusObject {
+pub struct EngineStatus {
     pub engine_kind: String,
     pub engine_reason: String,
-    pub rdma: RdmaObject,
+    pub rdma: RdmaStatus,
     pub cores: u32,
     pub live_cores: u32,
     pub boot: u32,
+    /// The bucket table has been read since the start.
     pub loaded: bool,
     pub connections: f64,
     pub connections_total: f64,
     pub control_waiting: u32,
     pub control_refused: f64,
-    pub drives: Vec<DriveStatusObject>,
-    pub peers: Vec<PeerStatusObject>,
-    pub port: PortObject,
-    pub operations: Vec<OperationObject>,
-    pub latencies: LatenciesObject,
-    /// Memory that belongs to no drive, by part.
-    pub memory: Vec<CounterObject>,
+    pub drives: Vec<DriveStatus>,
+    pub peers: Vec<PeerStatus>,
+    pub port: PortStatus,
+    pub operations: Vec<OperationCounters>,
+    pub latencies: Latencies,
+    /// Bytes of buffers, in use and pooled. Drives report their own memory.
+    pub memory: Vec<Counter>,
+    pub degraded_reads: DegradedReadCounters,
+}
+
+/// `DegradedReads` of native/object, summed over all cores.
+#[napi(object)]
+pub struct DegradedReadCounters {
+    pub hedged: f64,
+    pub failed: f64,
+    pub repairs: f64,
+    pub damaged_blocks: f64,
+    pub reconstructed_blocks: f64,
 }
 
 /// S3 over RDMA on this node.
 #[napi(object)]
-pub struct RdmaObject {
+pub struct RdmaStatus {
     pub loaded: bool,
-    /// With what, or why not.
+    /// The library in use, or why there is none.
     pub reason: String,
-    pub devices: Vec<RdmaDeviceObject>,
-    /// Requests that named memory of the client, by what became of them: moved, declined, failed.
-    pub requests: Vec<CounterObject>,
+    pub devices: Vec<RdmaDevice>,
+    /// Requests with a client memory region, by outcome: moved, declined, failed.
+    pub requests: Vec<Counter>,
     pub written_bytes: f64,
     pub read_bytes: f64,
     /// Why requests were declined or failed, and how many.
-    pub reasons: Vec<CounterObject>,
+    pub reasons: Vec<Counter>,
 }
 
-/// A network device that takes part in it.
+/// A device that is available for RDMA, or was used.
 #[napi(object)]
-pub struct RdmaDeviceObject {
+pub struct RdmaDevice {
     pub provider: String,
     pub name: String,
     /// Endpoints that are open.
@@ -59,56 +71,62 @@ pub struct RdmaDeviceObject {
 
 /// A drive of this node.
 #[napi(object)]
-pub struct DriveStatusObject {
+pub struct DriveStatus {
     pub index: u32,
     pub path: String,
     pub set: u32,
     pub slot: u32,
     pub core: u32,
-    /// Healthy, Suspect, Rebuilding or Failed.
+    /// `Rebuilding`: the drive does not serve until its index is rebuilt from its log.
+    #[napi(ts_type = "'Healthy' | 'Suspect' | 'Rebuilding' | 'Failed'")]
     pub state: String,
     pub reason: String,
-    /// Problems of the place where it lies, which do not keep it from serving.
+    /// Problems of the underlying storage that do not stop the drive from serving.
     pub warnings: Vec<String>,
     pub generation: u32,
     pub durability_class: String,
-    /// whole, blank, dirty or healing; what healing waits for; objects beyond repair.
+    /// See `Redundancy` in `node/admin/schemas.ts`. Empty: not checked yet.
+    #[napi(ts_type = "'' | 'whole' | 'blank' | 'dirty' | 'healing'")]
     pub heal_state: String,
+    /// What healing waits for, if anything.
     pub heal_reason: String,
-    pub heal_irreparable: Vec<String>,
-    /// The bucket whose lifecycle rules are being carried out, and why the last pass left something undone.
+    /// Objects with too few intact shards, as bucket/key.
+    pub heal_unrecoverable: Vec<String>,
+    /// The bucket whose lifecycle rules are being applied, and why the last pass was incomplete.
     pub lifecycle_bucket: String,
     pub lifecycle_reason: String,
-    pub counters: Vec<CounterObject>,
+    pub counters: Vec<Counter>,
 }
 
 /// The links of all cores to another node.
 #[napi(object)]
-pub struct PeerStatusObject {
+pub struct PeerStatus {
     pub node: u32,
     pub connected: bool,
     pub encrypted: bool,
     pub reason: String,
     pub round_trip_us: f64,
-    /// Bytes of answers and requests that went by RDMA, and how often some had to go over the link after all.
+    /// Bytes of responses and requests that were transferred by RDMA.
     pub rdma_received_bytes: f64,
     pub rdma_sent_bytes: f64,
-    /// Put into the memory of clients for this node.
+    /// Bytes that the peer wrote into the memory of this node's clients.
     pub rdma_delivered_bytes: f64,
+    /// Transfers that fell back to TCP.
     pub rdma_failures: f64,
 }
 
-/// Where the node receives what others send.
+/// Pacing of inbound peer traffic: the receive window, and the bytes in flight.
 #[napi(object)]
-pub struct PortObject {
+pub struct PortStatus {
     pub window_bytes: f64,
-    pub under_way_bytes: f64,
-    pub turns: Vec<TurnsObject>,
+    pub in_flight_bytes: f64,
+    pub grants: Vec<GrantCounters>,
 }
 
-/// Turns of one urgency: read, upload or healing.
+/// The grants of one priority class.
 #[napi(object)]
-pub struct TurnsObject {
+pub struct GrantCounters {
+    #[napi(ts_type = "'read' | 'upload' | 'healing'")]
     pub urgency: String,
     pub bytes: f64,
     pub waited: f64,
@@ -117,26 +135,27 @@ pub struct TurnsObject {
 
 /// Counters of one kind of request.
 #[napi(object)]
-pub struct OperationObject {
+pub struct OperationCounters {
     pub name: String,
     pub requests: f64,
+    /// Responses with a 5xx status.
     pub errors: f64,
     pub request_bytes: f64,
     pub response_bytes: f64,
     pub microseconds: f64,
 }
 
-/// How long requests took.
+/// Request latency histograms.
 #[napi(object)]
-pub struct LatenciesObject {
+pub struct Latencies {
     /// Upper bounds of the buckets, in microseconds; the last bucket has none.
     pub bounds_us: Vec<f64>,
-    pub operations: Vec<LatencyObject>,
+    pub operations: Vec<OperationLatency>,
 }
 
 /// The histogram of one operation.
 #[napi(object)]
-pub struct LatencyObject {
+pub struct OperationLatency {
     pub operation: String,
     /// Requests by bucket, not cumulative.
     pub buckets: Vec<f64>,
@@ -145,10 +164,10 @@ pub struct LatencyObject {
 }
 
 /// A node's status as JavaScript sees it.
-pub fn status_object(status: NodeStatus) -> StatusObject {
+pub fn status_object(status: NodeStatus) -> EngineStatus {
     let operations =
         status.operations.into_iter().map(
-            |(name, [requests, errors, request_bytes, response_bytes, microseconds])| OperationObject {
+            |(name, [requests, errors, request_bytes, response_bytes, microseconds])| OperationCounters {
                 name,
                 requests: requests as f64,
                 errors: errors as f64,
@@ -157,7 +176,7 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
                 microseconds: microseconds as f64,
             },
         );
-    let latencies = status.latencies.into_iter().map(|(operation, latency)| LatencyObject {
+    let latencies = status.latencies.into_iter().map(|(operation, latency)| OperationLatency {
         operation,
         buckets: latency.buckets.map(|count| count as f64).into(),
         microseconds: latency.total_us as f64,
@@ -165,7 +184,7 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
     });
     let counts = status.rdma;
     let requests = [("moved", counts.moved), ("declined", counts.declined), ("failed", counts.failed)];
-    let devices = status.rdma_devices.into_iter().map(|(device, endpoints)| RdmaDeviceObject {
+    let devices = status.rdma_devices.into_iter().map(|(device, endpoints)| RdmaDevice {
         provider: device.provider,
         name: device.name,
         endpoints: endpoints as u32,
@@ -173,8 +192,8 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
     let reasons = counts
         .reasons
         .into_iter()
-        .map(|(name, count)| CounterObject { name, value: count as f64 });
-    let rdma = RdmaObject {
+        .map(|(name, count)| Counter { name, value: count as f64 });
+    let rdma = RdmaStatus {
         loaded: status.rdma_loaded,
         reason: status.rdma_reason,
         devices: devices.collect(),
@@ -183,8 +202,9 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
         read_bytes: counts.read_bytes as f64,
         reasons: reasons.collect(),
     };
+    let total = |count: fn(&DegradedReads) -> u64| status.degraded_reads.iter().map(count).sum::<u64>() as f64;
     let memory = [("buffers", status.buffers.in_use.max(0) as u64), ("kept", status.buffers.kept)];
-    StatusObject {
+    EngineStatus {
         engine_kind: status.engine_kind,
         engine_reason: status.engine_reason,
         rdma,
@@ -200,29 +220,36 @@ pub fn status_object(status: NodeStatus) -> StatusObject {
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
         operations: operations.collect(),
-        latencies: LatenciesObject {
+        latencies: Latencies {
             bounds_us: LATENCY_BOUNDS_US.map(|bound| bound as f64).into(),
             operations: latencies.collect(),
         },
         memory: memory.map(counter_object).into(),
+        degraded_reads: DegradedReadCounters {
+            hedged: total(|reads| reads.hedged),
+            failed: total(|reads| reads.failed),
+            repairs: total(|reads| reads.repairs),
+            damaged_blocks: total(|reads| reads.damaged_blocks),
+            reconstructed_blocks: total(|reads| reads.reconstructed_blocks),
+        },
     }
 }
 
-fn port_object(port: &PortStatus) -> PortObject {
-    let turns = Urgency::ALL.into_iter().zip(&port.grants).map(|(urgency, counts)| TurnsObject {
+fn port_object(port: &openlake_peer::PortStatus) -> PortStatus {
+    let grants = Urgency::ALL.into_iter().zip(&port.grants).map(|(urgency, counts)| GrantCounters {
         urgency: format!("{urgency:?}").to_lowercase(),
         bytes: counts.bytes as f64,
         waited: counts.waited as f64,
         wait_seconds: counts.waited_ns as f64 / 1e9,
     });
-    PortObject {
+    PortStatus {
         window_bytes: port.window_bytes as f64,
-        under_way_bytes: port.in_flight_bytes as f64,
-        turns: turns.collect(),
+        in_flight_bytes: port.in_flight_bytes as f64,
+        grants: grants.collect(),
     }
 }
 
-fn drive_object(report: DriveReport) -> DriveStatusObject {
+fn drive_object(report: DriveReport) -> DriveStatus {
     let (record, status, healing) = (report.record, report.status.as_ref(), report.healing.as_ref());
     let of_drive = status.map(drive_counters).into_iter().flatten();
     let of_healing = healing
@@ -230,7 +257,7 @@ fn drive_object(report: DriveReport) -> DriveStatusObject {
         .into_iter()
         .flatten();
     let lifecycle = report.lifecycle.unwrap_or_default();
-    DriveStatusObject {
+    DriveStatus {
         index: record.index,
         path: record.path,
         set: record.slot.set,
@@ -243,15 +270,15 @@ fn drive_object(report: DriveReport) -> DriveStatusObject {
         durability_class: status.map_or("", |status| durability_name(status.durability_class)).to_owned(),
         heal_state: healing.map_or("", HealStatus::state).to_owned(),
         heal_reason: healing.map(|healing| healing.reason.clone()).unwrap_or_default(),
-        heal_irreparable: healing.map(|healing| healing.unrecoverable.clone()).unwrap_or_default(),
+        heal_unrecoverable: healing.map(|healing| healing.unrecoverable.clone()).unwrap_or_default(),
         counters: of_drive.chain(of_healing).chain(lifecycle_counters(&lifecycle)).collect(),
         lifecycle_bucket: lifecycle.bucket,
         lifecycle_reason: lifecycle.reason,
     }
 }
 
-fn peer_object(peer: PeerStatus) -> PeerStatusObject {
-    PeerStatusObject {
+fn peer_object(peer: openlake_peer::PeerStatus) -> PeerStatus {
+    PeerStatus {
         node: peer.node,
         connected: peer.connected,
         encrypted: peer.encrypted,

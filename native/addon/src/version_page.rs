@@ -1,11 +1,11 @@
-//! Packs a page of versions: as a page of keys, with the versions behind it. `node/engine/version-page.ts` reads it.
+//! Packs a page of versions: a page of keys, followed by the versions. `node/engine/version-page.ts` reads it.
 //!
 //! ```text
 //! page of keys (list_page.rs)
 //! each row, 17 bytes:   flags u8 (1: the newest version, 2: a delete marker, 4: its id is `null`) | id 16 bytes
 //! ```
 //!
-//! The next page starts behind the last version of this one, or where it has none, at the place that the page of keys names.
+//! The next page starts after the last version of this one or, if it has none, at the marker in the page of keys.
 //! The id of `null` is zeros, except in the last row: there it may be the version marker of the next page.
 
 use crate::list_page::pack_page;
@@ -52,7 +52,7 @@ mod tests {
     use openlake_object::{ListRow, VersionPage, VersionRow};
 
     #[test]
-    fn versions_stand_behind_their_rows_as_the_reader_expects() {
+    fn versions_follow_their_rows_as_the_reader_expects() {
         let row = ListRow {
             key: "k".into(),
             size: 0,

@@ -1,15 +1,15 @@
-//! The operations of the store about versions of objects, what locks them, and whether a bucket keeps them.
+//! The store operations for versioning and Object Lock.
 
-use crate::primitives::{ListQuery, ObjectPlace, Outcome, delete_object, failure};
-use crate::queue::{Deleted, Failure, Payload};
+use crate::primitives::{ListQuery, ObjectPlace, Outcome, delete_object};
+use crate::queue::{Failure, Payload, RawDeletion};
 use crate::version_page::pack_versions;
 use napi_derive::napi;
 use openlake_node::Serving;
 use openlake_object::{Condition, LockChange, Retention, RetentionMode, VersionId, VersionMarker, Versioning};
 
-/// `Enabled`, `Suspended`, or nothing for a bucket that never had versions.
+/// `Enabled`, `Suspended`, or nothing for an unversioned bucket.
 pub async fn read_versioning(serving: Serving, bucket: String) -> Outcome {
-    let bucket = serving.storage.bucket(&bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&bucket).await?;
     Ok(Payload::Versioning(match bucket.versioning {
         Versioning::Off => None,
         Versioning::Enabled => Some("Enabled"),
@@ -17,18 +17,18 @@ pub async fn read_versioning(serving: Serving, bucket: String) -> Outcome {
     }))
 }
 
-/// Has a bucket keep versions from now on, or no further ones.
+/// Enables or suspends versioning.
 pub async fn write_versioning(serving: Serving, bucket: String, is_enabled: bool) -> Outcome {
     let versioning = if is_enabled { Versioning::Enabled } else { Versioning::Suspended };
     let written = serving.storage.set_versioning(&bucket, versioning).await;
-    written.map(|()| Payload::Nothing).map_err(failure)
+    written.map(|()| Payload::Nothing).map_err(Failure::from)
 }
 
-/// Removes one version of an object for good.
+/// Removes one version of an object permanently.
 pub async fn delete_version(serving: Serving, place: ObjectPlace, bypasses_governance: bool) -> Outcome {
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     let version = place.version.unwrap_or(VersionId::Null);
-    // In a bucket that never had versions, `null` is the object itself.
+    // In an unversioned bucket, `null` is the object itself.
     if (bucket.versioning, version) == (Versioning::Off, VersionId::Null) {
         return delete_object(serving, place.bucket, place.key, Condition::None).await;
     }
@@ -36,40 +36,40 @@ pub async fn delete_version(serving: Serving, place: ObjectPlace, bypasses_gover
         .storage
         .delete_version(bucket, &place.key, version, bypasses_governance)
         .await;
-    let deleted = removed.map(|removed| Deleted {
+    let deleted = removed.map(|removed| RawDeletion {
         is_marker: removed.is_some_and(|removed| removed.was_marker),
         version: None,
     });
-    deleted.map(Payload::Deleted).map_err(failure)
+    deleted.map(Payload::Deleted).map_err(Failure::from)
 }
 
 /// One packed page of versions. `version`: the one of the key `after` that the last page ended with.
 pub async fn list_versions(serving: Serving, query: ListQuery, version: Option<VersionId>) -> Outcome {
-    let bucket = serving.storage.bucket(&query.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&query.bucket).await?;
     let after = VersionMarker { key: query.after, version };
     let names = (&query.prefix, &query.delimiter[..]);
     let page = serving.storage.list_versions(bucket, names, &after, query.limit).await;
-    page.map(|page| Payload::Page(pack_versions(page))).map_err(failure)
+    page.map(|page| Payload::Page(pack_versions(page))).map_err(Failure::from)
 }
 
-/// What to change of a version's lock.
+/// A change of a version's legal hold or retention.
 #[napi(object)]
-pub struct LockChangeObject {
-    /// If it is there, only this changes.
+pub struct RawLockChange {
+    /// If present, only the legal hold changes.
     pub legal_hold: Option<bool>,
-    /// Mode and date of the new retention. Nothing there: it is removed.
+    /// Mode and date of the new retention. Empty: the retention is removed.
     pub retention: Vec<String>,
     pub bypasses_governance: bool,
 }
 
-/// Has versions of a bucket be lockable, for ever, with the default retention that the text says.
+/// Enables Object Lock, which is irreversible, with the default retention in `text`.
 pub async fn write_object_lock(serving: Serving, bucket: String, text: String) -> Outcome {
     let written = serving.storage.write_object_lock(&bucket, text.into()).await;
-    written.map(|()| Payload::Nothing).map_err(failure)
+    written.map(|()| Payload::Nothing).map_err(Failure::from)
 }
 
-/// Changes the lock of a version, if that allows it.
-pub async fn change_lock(serving: Serving, place: ObjectPlace, change: LockChangeObject) -> Outcome {
+/// Changes the lock of a version, if its current retention allows that.
+pub async fn change_lock(serving: Serving, place: ObjectPlace, change: RawLockChange) -> Outcome {
     let change = match change.legal_hold {
         Some(is_on) => LockChange::LegalHold(is_on),
         None => LockChange::Retention {
@@ -77,9 +77,9 @@ pub async fn change_lock(serving: Serving, place: ObjectPlace, change: LockChang
             bypasses_governance: change.bypasses_governance,
         },
     };
-    let bucket = serving.storage.bucket(&place.bucket).await.map_err(failure)?;
+    let bucket = serving.storage.bucket(&place.bucket).await?;
     let changed = serving.storage.change_lock(bucket, &place.key, place.version, change).await;
-    changed.map(|_info| Payload::Nothing).map_err(failure)
+    changed.map(|_info| Payload::Nothing).map_err(Failure::from)
 }
 
 fn read_retention(retention: &[String]) -> Result<Option<Retention>, Failure> {

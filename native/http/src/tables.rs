@@ -1,19 +1,22 @@
-//! What the control plane tells this crate: key pairs, limits, error texts. A change replaces all of it.
+//! The settings of the S3 server: credentials, limits and error messages. A reload replaces all of them atomically.
+//!
+//! The control plane sends them as JSON (`node/main/node-tables.ts`). A field that is renamed to `table.key` receives that key of the node's
+//! configuration, with its default applied.
 
 use crate::ClientTls;
+use serde::Deserialize;
 
-/// A key pair that may sign requests.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// An access key pair of the root user.
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub struct Identity {
     pub access_key: String,
     pub secret_key: String,
 }
 
-/// A header that asks for a missing feature. It is refused unless its value is harmless. The list for both planes is
-/// `node/s3/request/header-rules.ts`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A header that requests an unsupported feature. It is rejected unless its value is harmless. See `node/s3/request/header-rules.ts`.
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub struct HeaderRule {
-    /// With `*` at its end: all headers that begin so.
+    /// A trailing `*` matches every header with this prefix.
     pub name: String,
     pub harmless: Vec<String>,
     pub code: String,
@@ -21,50 +24,53 @@ pub struct HeaderRule {
     pub reason: String,
 }
 
-/// What clients are told of an S3 error.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The status and message of an S3 error code.
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub struct ErrorText {
     pub code: String,
     pub status: u16,
-    /// S3's own sentence.
+    /// The message that S3 returns.
     pub message: String,
-    /// S3 words this error differently from case to case, so a text that was seen fit replaces the sentence. With all others it is the
-    /// element `Detail`, as programs compare the message.
+    /// S3's message varies by case, so a specific text replaces it. Otherwise that text goes into `Detail`, as clients compare the message.
     pub varies: bool,
 }
 
-/// Which requests get a line in the access log.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// Which requests are written to the access log.
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
 pub enum AccessLog {
     #[default]
     Off,
-    /// Those that change buckets, their settings, or users and their keys.
+    /// Requests that change buckets, bucket settings, users or access keys.
     Changes,
     All,
 }
 
 /// Limits of requests and connections.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
 pub struct Limits {
+    #[serde(rename = "limits.max_connections")]
     pub connections: u32,
+    #[serde(rename = "limits.head_timeout_ms")]
     pub head_timeout_ms: u32,
+    #[serde(rename = "limits.idle_timeout_ms")]
     pub idle_timeout_ms: u32,
-    /// For each piece of a body, received or sent.
+    #[serde(rename = "limits.body_timeout_ms")]
     pub body_timeout_ms: u32,
     pub control_body_bytes: u32,
-    /// Largest single PUT or part, in bytes.
+    /// Maximum size of a single PUT or part.
     pub object_bytes: u64,
-    /// A request that takes longer is logged as slow; 0: none is.
+    #[serde(rename = "log.slow_request_ms")]
     pub slow_request_ms: u32,
+    #[serde(rename = "log.access_log")]
     pub access_log: AccessLog,
-    /// How long lines wait for others that are delivered into the same bucket with them.
+    #[serde(rename = "log.delivery_seconds")]
     pub log_delivery_seconds: u32,
 }
 
 impl Default for Limits {
-    /// Connections: with buffers of 64 KiB each they take 256 MiB per core. A head normally takes one round trip, so 10 s are ample.
-    /// Clients keep idle connections for less than a minute. A control request of 2 MiB fits CompleteMultipartUpload with 10,000 parts,
-    /// which has about 1.5 MiB. 5 GiB is S3's own limit for one upload.
+    /// For servers without a control plane, as in tests. Nodes use the defaults of `node/config`.
     fn default() -> Limits {
         Limits {
             connections: 4096,
@@ -81,29 +87,33 @@ impl Default for Limits {
 }
 
 /// One version of the settings.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
 pub struct Tables {
     pub region: String,
-    /// The owner's canonical id.
+    /// The root user's canonical ID.
     pub owner: String,
-    /// The number by which ARNs name the owner.
+    /// The account ID in ARNs.
     pub account: String,
-    /// Domains of this endpoint. A bucket's name may stand in front of one in `Host`: `models.s3.example.org`.
+    /// Domains for virtual-hosted-style requests, as in `models.s3.example.org`.
     pub domains: Vec<String>,
-    /// In front of one of these, a bucket's name means its website.
+    #[serde(rename = "s3.website_domains", default)]
     pub website_domains: Vec<String>,
-    /// CIDR ranges in which the memory of RDMA clients may be. Empty: anywhere.
+    /// Empty: any address.
+    #[serde(rename = "network.rdma_client_networks", default)]
     pub rdma_client_networks: Vec<String>,
     pub identities: Vec<Identity>,
+    #[serde(flatten)]
     pub limits: Limits,
-    /// Where the access log is delivered too: a bucket, and what names of objects begin with. Empty: nowhere.
+    /// The bucket and key prefix to which the access log is also delivered. Empty: none.
     pub access_log_bucket: String,
     pub access_log_prefix: String,
     pub errors: Vec<ErrorText>,
-    /// The body of an error reply. `{code}`, `{message}`, `{resource}` and `{request_id}` are replaced by values escaped for XML, `{elements}`
-    /// by what S3 adds for some codes.
+    /// The body of an error response. `{code}`, `{message}`, `{resource}` and `{request_id}` are replaced by XML-escaped values, `{elements}`
+    /// by the elements that S3 adds for some codes.
     pub error_template: String,
     pub header_rules: Vec<HeaderRule>,
-    /// None: clients come without TLS.
+    /// `None`: plain HTTP.
+    #[serde(skip)]
     pub tls: Option<ClientTls>,
 }

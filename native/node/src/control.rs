@@ -11,14 +11,14 @@ use openlake_http::ControlRequest;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoticeKind {
     /// A line for the log.
-    Fact,
+    Log,
     /// A core has died. Its drives come back when the process restarts.
     CoreLost,
     /// No drive is left, so the process must restart.
     Fatal,
 }
 
-/// Takes what the data plane has for the control plane. Called from all cores; must return at once.
+/// Receives the data plane's requests and notices. Called from all cores; must not block.
 pub trait ControlPlane: Send + Sync {
     /// A request. Its reply goes to [`crate::Node::reply`] under the same id.
     fn ask(&self, id: u64, request: ControlRequest);
@@ -26,6 +26,6 @@ pub trait ControlPlane: Send + Sync {
     fn notice(&self, kind: NoticeKind, message: String);
     /// A line for the log.
     fn log(&self, message: String) {
-        self.notice(NoticeKind::Fact, message);
+        self.notice(NoticeKind::Log, message);
     }
 }

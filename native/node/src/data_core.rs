@@ -79,7 +79,7 @@ pub(crate) fn add_drive(owned: OwnedDrive) {
     });
 }
 
-/// Takes a drive away from the calling thread.
+/// Removes a drive from the calling thread.
 pub(crate) fn remove_drive(index: u32) {
     let extract = |core: &mut DataCore| core.drives.extract_if(.., |owned| owned.index == index).collect::<Vec<_>>();
     // Dropped outside of the closure, as dropping a drive may need the core again.
@@ -87,7 +87,7 @@ pub(crate) fn remove_drive(index: u32) {
     drop(removed);
 }
 
-/// Has the calling thread close its drives and end.
+/// Makes the calling thread close its drives and exit.
 pub(crate) fn stop() {
     let stop = CORE.with_borrow_mut(|core| core.as_mut().and_then(|core| core.stop.take()));
     if let Some(stop) = stop {

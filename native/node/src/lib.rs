@@ -2,13 +2,13 @@
 //!
 //! ```text
 //! lifecycle/    starts and stops the node: threads, drives, then everything that serves
-//!   drives/       opens drives, and opens again those that failed or were missing
+//!   drives/       opens drives, and reopens those that failed or were missing
 //! status/       what the node reports: drives, links, counters
 //!     node/         what all cores share, and how work gets to a core
 //!       data_core     what belongs to one core
 //!         storage       the objects, on drives or in a folder
 //!         control/      requests and messages for the control plane
-//!           plan/         what the node was configured to be
+//!           plan/         the node's configuration
 //! ```
 
 #![forbid(unsafe_code)]
@@ -32,6 +32,6 @@ pub use plan::io_engine::IoEngine;
 pub use plan::rdma::Rdma;
 pub use plan::rdma_links::RdmaLinks;
 pub use plan::sizing::{MemoryShares, choose_cores};
-pub use plan::{DrivePlan, NodePlan};
+pub use plan::{DrivePlan, NodePlan, NodeSettings};
 pub use status::{DriveReport, NodeStatus, gather_status};
 pub use storage::Storage;

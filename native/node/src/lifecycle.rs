@@ -19,7 +19,7 @@ pub fn start(plan: NodePlan, tables: Tables, control_plane: Arc<dyn ControlPlane
         control_plane.log(format!("cannot raise the limit of open files: {error}"));
     }
     if let Err(error) = openlake_io::refuse_giant_pages() {
-        control_plane.log(format!("cannot refuse huge pages: {error}"));
+        control_plane.log(format!("cannot disable transparent huge pages: {error}"));
     }
     let node = Arc::new(Node::new(plan, tables, control_plane, started));
     for core in 0..node.plan.cores {

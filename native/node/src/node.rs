@@ -1,4 +1,4 @@
-//! What all cores and the control plane's thread share, and the ways to give a core work.
+//! The state that all cores and the control plane's thread share, and the dispatch of work to cores.
 //!
 //! The locks here are held for a few instructions only. Anything longer is posted to the core that it concerns.
 
@@ -22,13 +22,13 @@ use std::future::Future;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Called with the result of something that takes long. If a core dies that has a part in it, this is dropped instead.
+/// Called with the result of a long-running operation. Dropped instead if a core that is involved dies.
 pub type Done = Box<dyn FnOnce(Result<(), String>) + Send>;
 
-/// How far the node has come, and what is known of its drives.
+/// The progress of the node's start, and the state of its drives.
 #[derive(Default)]
 pub(crate) struct State {
-    /// The way to each core that runs.
+    /// A handle to each running core.
     pub remotes: BTreeMap<usize, RemoteHandle>,
     pub drives: Vec<DriveRecord>,
     /// The highest boot number of all drives.
@@ -74,7 +74,7 @@ impl Node {
             node_state,
             clock,
             fences,
-            port: SharedPort::new(plan.receive_window_bytes),
+            port: SharedPort::new(plan.settings.receive_window_bytes),
             logs: Arc::default(),
             tables: Mutex::new(Arc::new(divide_limits(tables, plan.cores))),
             state: Mutex::new(State {
@@ -118,11 +118,11 @@ impl Node {
     pub fn open(&self) {
         self.each_serving(|serving| serving.server.open());
     }
-    /// The node is not ready any more. It goes on serving S3, but each reply ends its connection.
+    /// Marks the node not ready. It continues to serve S3, but closes each connection after its response.
     pub fn leave(&self) {
         self.each_serving(|serving| serving.server.leave());
     }
-    /// How far joining the cluster has come, and what it waits for.
+    /// The progress of joining the cluster, and what it waits for.
     pub fn join_status(&self) -> String {
         self.node_state.join_status()
     }
@@ -142,7 +142,7 @@ impl Node {
             change(drive);
         }
     }
-    /// The way to a core, if it runs.
+    /// A handle to a core, if it is running.
     pub fn remote(&self, core: usize) -> Option<RemoteHandle> {
         self.state().remotes.get(&core).cloned()
     }
@@ -168,7 +168,7 @@ impl Node {
             })
         });
     }
-    /// Runs `work` on one of the cores, each in its turn. If none is left, or that one dies, `work` is dropped.
+    /// Runs `work` on one of the cores, round-robin. If none is left, or that one dies, `work` is dropped.
     pub fn run_on_any<Work, Task>(&self, work: Work)
     where
         Work: FnOnce(Serving) -> Task + Send + 'static,
@@ -184,7 +184,7 @@ impl Node {
             runtime.spawn(work(serving));
         }));
     }
-    /// Sends the control plane's reply to the core that waits for it. Replies that gather until the core is ready for them cost one wake.
+    /// Sends the control plane's reply to the core that waits for it. Replies that accumulate until the core runs share one wakeup.
     pub fn reply(self: &Arc<Node>, id: u64, reply: ControlReply) {
         let core = (id >> 32) as usize;
         let is_first = {

@@ -1,4 +1,4 @@
-//! What a node was configured to be, in the data plane's own types.
+//! A node's configuration, in the data plane's own types.
 
 pub(crate) mod io_engine;
 pub(crate) mod rdma;
@@ -12,9 +12,9 @@ use openlake_drive::{DriveOptions, OpenError};
 use openlake_folder::Folder;
 use openlake_object::MasterKey;
 use openlake_peer::{ClusterLayout, PeerTls, SlotId};
+use serde::Deserialize;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// A drive of this node and the slot that it fills.
 #[derive(Clone)]
@@ -41,6 +41,18 @@ impl DrivePlan {
     }
 }
 
+/// Configuration keys that are read once, at the start. They come from the same JSON as [`openlake_http::Tables`], which can be reloaded.
+#[derive(Default, Deserialize)]
+pub struct NodeSettings {
+    #[serde(rename = "io.pin")]
+    pub pin: bool,
+    #[serde(rename = "limits.peer_timeout_ms")]
+    pub peer_timeout_ms: u64,
+    /// `None`: sized automatically.
+    #[serde(rename = "network.receive_window_bytes")]
+    pub receive_window_bytes: Option<u64>,
+}
+
 /// The configuration of a node.
 pub struct NodePlan {
     pub cluster: [u8; 16],
@@ -61,20 +73,15 @@ pub struct NodePlan {
     pub rdma: Rdma,
     pub rdma_links: RdmaLinks,
     pub cores: usize,
-    /// Each thread stays on one processor.
-    pub pin: bool,
-    /// How long a request may take.
-    pub deadline: Duration,
+    pub settings: NodeSettings,
     /// Memory of each core for large messages from other nodes.
     pub peer_budget_bytes: u64,
-    /// Bytes that others may have under way to this node. `None`: as many as keep its port busy.
-    pub receive_window_bytes: Option<u64>,
     /// Memory of each core for the bodies of requests.
     pub body_budget_bytes: u64,
     /// Free buffers that each core keeps.
     pub kept_buffer_bytes: usize,
     pub drives: Vec<DrivePlan>,
-    /// Served instead of drives. Nothing that is said of a cluster counts then.
+    /// Served instead of drives. The fields about the cluster are then ignored.
     pub folder: Option<Folder>,
 }
 

@@ -1,4 +1,4 @@
-//! What a node reports of itself: its drives, links and counters, added up over all cores.
+//! The status of a node: its drives, links and counters, aggregated over all cores.
 
 mod links;
 
@@ -9,7 +9,7 @@ use openlake_drive::{DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::Device;
 use openlake_http::{Latency, RdmaCounters, ServerCounters};
 use openlake_io::BufferMemory;
-use openlake_object::{HealStatus, LifecycleStatus, Store};
+use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -25,7 +25,7 @@ pub struct NodeStatus {
     pub rdma_reason: String,
     /// Devices for RDMA, each with its open endpoints.
     pub rdma_devices: BTreeMap<Device, usize>,
-    /// Requests that named memory of the client.
+    /// Requests with a client memory region.
     pub rdma: RdmaCounters,
     pub cores: usize,
     pub live_cores: usize,
@@ -43,6 +43,8 @@ pub struct NodeStatus {
     pub operations: BTreeMap<String, [u64; 5]>,
     pub latencies: BTreeMap<String, Latency>,
     pub buffers: BufferMemory,
+    /// One entry per core.
+    pub degraded_reads: Vec<DegradedReads>,
 }
 
 /// A drive of the node.
@@ -51,7 +53,7 @@ pub struct DriveReport {
     /// Healthy, Suspect, Rebuilding or Failed; and why.
     pub state: &'static str,
     pub reason: String,
-    /// Problems of the place where it lies, which do not keep it from serving.
+    /// Problems of the underlying storage that do not stop the drive from serving.
     pub warnings: Vec<String>,
     pub status: Option<DriveStatus>,
     pub healing: Option<HealStatus>,
@@ -70,9 +72,10 @@ struct Part {
     lifecycle: BTreeMap<SlotId, LifecycleStatus>,
     hints_held: u64,
     buffers: BufferMemory,
+    degraded_reads: DegradedReads,
 }
 
-/// Takes the status of the whole node.
+/// Receives the status of the node.
 type Report = Box<dyn FnOnce(NodeStatus) + Send>;
 
 /// Collects the parts. It reports when the last core drops it, so the part of a core that dies is just missing.
@@ -91,7 +94,7 @@ impl Drop for Gathering {
     }
 }
 
-/// Asks every core, and calls `report` with the whole.
+/// Asks every core, and calls `report` with the aggregate.
 pub fn gather_status(node: &Arc<Node>, report: Box<dyn FnOnce(NodeStatus) + Send>) {
     let gathering = Arc::new(Gathering {
         node: node.clone(),
@@ -127,6 +130,7 @@ fn part_of_core() -> Part {
         lifecycle: store.map(Store::lifecycle_status).unwrap_or_default(),
         hints_held: store.map_or(0, |store| store.hints_held() as u64),
         buffers: openlake_io::buffer_memory(),
+        degraded_reads: store.map(Store::degraded_reads).unwrap_or_default(),
     }
 }
 
@@ -153,6 +157,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         operations: BTreeMap::new(),
         latencies: BTreeMap::new(),
         buffers: BufferMemory::default(),
+        degraded_reads: parts.iter().map(|part| part.degraded_reads).collect(),
     };
     let (mut peers, mut drives, mut healing, mut hints_held) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new(), 0);
     let mut lifecycle = BTreeMap::new();
@@ -201,7 +206,7 @@ fn report_drives(
             (Ok(_), Some(DriveState::Suspect(concern))) => ("Suspect", concern.to_string()),
             (Ok(_), Some(DriveState::Rebuilding(reason))) => ("Rebuilding", reason.clone()),
             (Ok(_), Some(DriveState::Failed(reason))) => ("Failed", reason.clone()),
-            (Ok(_), None) => ("Failed", format!("core {} does not answer", record.core)),
+            (Ok(_), None) => ("Failed", format!("core {} is not responding", record.core)),
         };
         DriveReport {
             state,
@@ -226,7 +231,7 @@ fn neighbor<'a>(record: &'a DriveRecord, drives: &'a BTreeMap<u32, DriveStatus>)
     })
 }
 
-/// Warnings about a drive's place, by itself and beside the node's other drives.
+/// Warnings about a drive's storage, alone and in relation to the node's other drives.
 fn warnings(record: &DriveRecord, drives: &BTreeMap<u32, DriveStatus>, neighbors: &[Neighbor<'_>]) -> Vec<String> {
     let Some(status) = drives.get(&record.index) else {
         return Vec::new();

@@ -95,7 +95,7 @@ impl Storage {
     pub async fn list_buckets(&self, query: &BucketQuery) -> Result<Vec<(String, BucketView, u64)>, StoreError> {
         either!(self, list_buckets(query))
     }
-    /// What buckets use, all or one; and how many erasure sets could not tell. A folder does not count, as if it were such a set.
+    /// The usage of one bucket or all, and the number of erasure sets that did not report. A folder has no usage, and counts as such a set.
     pub async fn report(&self, bucket: Option<&str>) -> Result<(Vec<BucketReport>, usize), StoreError> {
         match (self, bucket) {
             (Storage::Drives(store), Some(bucket)) => store.report_bucket(bucket).await,
@@ -104,10 +104,10 @@ impl Storage {
             (Storage::Folder(_), None) => Ok((Vec::new(), 1)),
         }
     }
-    /// `in_force`: fails while a change of the setting is half done.
-    pub async fn read_bucket_settings(&self, bucket: &str, name: &str, in_force: bool) -> Result<Option<BucketSettings>, StoreError> {
+    /// `is_applied`: fails while a change of the setting is half done.
+    pub async fn read_bucket_settings(&self, bucket: &str, name: &str, is_applied: bool) -> Result<Option<BucketSettings>, StoreError> {
         match self {
-            Storage::Drives(store) if in_force => store.read_applied_bucket_settings(bucket, name).await,
+            Storage::Drives(store) if is_applied => store.read_applied_bucket_settings(bucket, name).await,
             _ => either!(self, read_bucket_settings(bucket, name)),
         }
     }

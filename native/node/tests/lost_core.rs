@@ -3,7 +3,7 @@
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_http::{ControlRequest, Tables};
 use openlake_node::{
-    ControlPlane, Done, DrivePlan, IoEngine, NodePlan, NodeStatus, NoticeKind, Rdma, RdmaLinks, gather_status, start, stop,
+    ControlPlane, Done, DrivePlan, IoEngine, NodePlan, NodeSettings, NodeStatus, NoticeKind, Rdma, RdmaLinks, gather_status, start, stop,
 };
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::io::{Read, Write};
@@ -35,7 +35,7 @@ impl ControlPlane for Notices {
         panic!("no test here sends a request for the control plane: {request:?}");
     }
     fn notice(&self, kind: NoticeKind, message: String) {
-        if kind != NoticeKind::Fact {
+        if kind != NoticeKind::Log {
             let _ = self.0.send((kind, message));
         }
     }
@@ -100,10 +100,11 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
         rdma: Rdma::new("off", Vec::new(), 0).unwrap(),
         rdma_links: RdmaLinks::default(),
         cores: CORES as usize,
-        pin: false,
-        deadline: Duration::from_secs(10),
+        settings: NodeSettings {
+            peer_timeout_ms: 10_000,
+            ..NodeSettings::default()
+        },
         peer_budget_bytes: 16 << 20,
-        receive_window_bytes: None,
         body_budget_bytes: 8 << 20,
         kept_buffer_bytes: 1 << 20,
         drives: drives.collect(),

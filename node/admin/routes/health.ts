@@ -1,10 +1,10 @@
-/** Readiness, wholeness and metrics: what probes and scrapers ask, without a token. */
+/** The routes for probes and scrapers, which need no token: readiness, redundancy and metrics. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox';
 import type { FastifyBaseLogger, FastifyInstance, RawServerDefault } from 'fastify';
 import { wallMs } from '../../engine/clock.ts';
-import { createMetrics } from '../../metrics/registry.ts';
+import { renderMetrics } from '../../metrics/registry.ts';
 import { bucketSamples } from '../bucket-samples.ts';
 import type { NodeState } from '../node-state.ts';
 import { engineSamples, processSamples, sample } from '../samples.ts';
@@ -13,11 +13,14 @@ import { viewSets } from '../sets.ts';
 /** A server whose routes are typed by their schemas. */
 export type TypedServer = FastifyInstance<RawServerDefault, IncomingMessage, ServerResponse, FastifyBaseLogger, TypeBoxTypeProvider>;
 
-/** /readyz, /wholez, /metrics */
-export function addHealthRoutes(server: TypedServer, state: NodeState): void {
-  const metrics = createMetrics();
+const REDUNDANCY_ROUTES = [
+  { route: '/redundancyz', success: 'fully redundant', field: 'redundancy' },
+  { route: '/wholez', success: 'whole', field: 'heal' },
+] as const;
 
-  server.get('/readyz', { schema: { summary: '200 while the S3 port serves; otherwise 503 and the reason' } }, (_request, reply) => {
+/** /readyz, /redundancyz, /metrics */
+export function addHealthRoutes(server: TypedServer, state: NodeState): void {
+  server.get('/readyz', { schema: { summary: '200 if the S3 port is serving; otherwise 503 and the reason' } }, (_request, reply) => {
     const { ready, reason } = state.readiness();
     return reply
       .code(ready ? 200 : 503)
@@ -25,15 +28,18 @@ export function addHealthRoutes(server: TypedServer, state: NodeState): void {
       .send(`${ready ? 'ready' : reason}\n`);
   });
 
-  server.get('/wholez', { schema: { summary: '200 while this node serves and its drives lack nothing' } }, async (_request, reply) => {
-    const problem = await findProblem(state);
-    return await reply
-      .code(problem === undefined ? 200 : 503)
-      .type('text/plain')
-      .send(`${problem ?? 'whole'}\n`);
-  });
+  for (const { route, success, field } of REDUNDANCY_ROUTES) {
+    const summary = '200 if the node is ready and its drives are fully redundant; otherwise 503 and the reason';
+    server.get(route, { schema: { summary, deprecated: field === 'heal' } }, async (_request, reply) => {
+      const problem = await findProblem(state, field);
+      return await reply
+        .code(problem === undefined ? 200 : 503)
+        .type('text/plain')
+        .send(`${problem ?? success}\n`);
+    });
+  }
 
-  server.get('/metrics', { schema: { summary: 'Metrics in the text form of Prometheus' } }, async (_request, reply) => {
+  server.get('/metrics', { schema: { summary: 'Metrics in the Prometheus text format' } }, async (_request, reply) => {
     const clock = wallMs() / 1000;
     const { ready } = state.readiness();
     const status = await state.status().catch(() => undefined);
@@ -47,23 +53,24 @@ export function addHealthRoutes(server: TypedServer, state: NodeState): void {
       ...state.samples(),
       ...(status === undefined ? [] : [...engineSamples(status), ...(await bucketSamples(state, status))]),
     ];
-    return await reply.type(metrics.contentType).send(await metrics.render(samples));
+    const { contentType, text } = await renderMetrics(samples);
+    return await reply.type(contentType).send(text);
   });
 }
 
 /**
- * Why the node is not whole; undefined when it is. Others tell a drive what it missed within seconds after it is back, and it lacks
- * something until it was compared with them, so nothing that it is owed is overlooked.
+ * Why the node is not fully redundant; undefined if it is. A returning drive counts as healing until it has been compared with its set, so
+ * no missed write is overlooked.
  */
-async function findProblem(state: NodeState): Promise<string | undefined> {
+async function findProblem(state: NodeState, field: 'redundancy' | 'heal'): Promise<string | undefined> {
   const { ready, reason } = state.readiness();
   if (!ready) return reason;
   const own = viewSets(state.config(), await state.status()).flatMap((set) =>
     set.slots.filter((slot) => slot.nodeId === state.config().node.id).map((slot) => ({ ...slot, set: set.id })),
   );
-  const problems = own.flatMap(({ state: serving, reason: why, heal = 'Whole', drive, set }) => {
-    if (serving !== 'Serving') return [why];
-    return heal === 'Whole' ? [] : [`drive ${drive} (set ${set}) is ${heal}`];
+  const problems = own.flatMap((slot) => {
+    if (slot.state !== 'Serving') return [slot.reason];
+    return slot.redundancy === 'Redundant' ? [] : [`drive ${slot.drive} (set ${slot.set}) is ${slot[field]}`];
   });
   return problems.length === 0 ? undefined : problems.join('; ');
 }

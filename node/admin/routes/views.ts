@@ -1,10 +1,10 @@
-/** What this node is, sees and runs with, and the order to drain: for the operator, with a token. */
+/** The `/v1` routes for status, configuration and draining, which need the admin token. */
 
 import { masterKeysOf } from '../../config/master-keys.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
-import { HealPaces, hintsHeld, viewHeal } from '../heal.ts';
+import { HealRates, hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';
 import {
@@ -28,46 +28,54 @@ const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorVie
 
 /** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /drain */
 export function addViewRoutes(server: TypedServer, state: NodeState): void {
-  server.get('/info', { schema: { summary: 'What this node is and runs on', security, response: responses(InfoView) } }, async () => {
-    const config = state.config();
-    const status = await state.status();
-    return {
-      node: { id: config.node.id, name: config.node.name },
-      version: state.version,
-      engine: { kind: status.engineKind, reason: status.engineReason },
-      rdma: viewRdma(status.rdma),
-      cores: status.cores,
-      uptimeSeconds: state.uptimeSeconds(),
-      ready: state.readiness().ready,
-      drives: viewDrives(state, status),
-      cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
-    };
-  });
-
-  server.get('/sets', { schema: { summary: "This node's view of every set", security, response: responses(SetsView) } }, async () => {
-    const status = await state.status();
-    const peers = status.peers.map(({ node: nodeId, connected, encrypted }) => ({ nodeId, connected, encrypted }));
-    return { sets: viewSets(state.config(), status), hintsHeld: hintsHeld(status), peers };
-  });
-
-  const paces = new HealPaces();
-  server.get('/heal', { schema: { summary: "What this node's drives lack", security, response: responses(HealView) } }, async () =>
-    viewHeal(await state.status(), { uptimeSeconds: state.uptimeSeconds(), paces }),
+  server.get(
+    '/info',
+    { schema: { summary: 'Version, I/O engine, drives and RDMA', security, response: responses(InfoView) } },
+    async () => {
+      const config = state.config();
+      const status = await state.status();
+      return {
+        node: { id: config.node.id, name: config.node.name },
+        version: state.version,
+        engine: { kind: status.engineKind, reason: status.engineReason },
+        rdma: viewRdma(status.rdma),
+        cores: status.cores,
+        uptimeSeconds: state.uptimeSeconds(),
+        ready: state.readiness().ready,
+        drives: viewDrives(state, status),
+        cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
+      };
+    },
   );
-
-  server.get('/buckets', { schema: { summary: 'What each bucket uses', security, response: responses(BucketsView) } }, async () => {
-    const { buckets, missingSets } = await state.usage();
-    const withQuota = buckets.map((bucket) => ({ ...bucket, maxObjects: bucket.maxObjects ?? null, maxBytes: bucket.maxBytes ?? null }));
-    return { buckets: withQuota, missingSets };
-  });
 
   server.get(
-    '/lifecycle',
-    { schema: { summary: 'What lifecycle rules removed', security, response: responses(LifecycleView) } },
-    async () => viewLifecycle(await state.status()),
+    '/sets',
+    { schema: { summary: "This node's view of the erasure sets", security, response: responses(SetsView) } },
+    async () => {
+      const status = await state.status();
+      const peers = status.peers.map(({ node: nodeId, connected, encrypted }) => ({ nodeId, connected, encrypted }));
+      return { sets: viewSets(state.config(), status), hintsHeld: hintsHeld(status), peers };
+    },
   );
 
-  server.get('/config', { schema: { summary: 'Which configuration is in force', security, response: responses(ConfigView) } }, () => {
+  const rates = new HealRates();
+  server.get('/heal', { schema: { summary: 'Healing progress by drive', security, response: responses(HealView) } }, async () =>
+    viewHeal(await state.status(), { uptimeSeconds: state.uptimeSeconds(), rates }),
+  );
+
+  server.get('/buckets', { schema: { summary: 'Usage and quota by bucket', security, response: responses(BucketsView) } }, async () => {
+    const { buckets, missingSets } = await state.usage();
+    const views = buckets.map(({ maxObjects = null, maxBytes = null, ...usage }) => {
+      return { ...usage, olderVersions: usage.noncurrentVersions, olderVersionBytes: usage.noncurrentVersionBytes, maxObjects, maxBytes };
+    });
+    return { buckets: views, missingSets };
+  });
+
+  server.get('/lifecycle', { schema: { summary: 'Removals by lifecycle rules', security, response: responses(LifecycleView) } }, async () =>
+    viewLifecycle(await state.status()),
+  );
+
+  server.get('/config', { schema: { summary: 'The applied configuration', security, response: responses(ConfigView) } }, () => {
     const { hash, restartKeys, refusal, later } = state.configState();
     const { layout, encryption } = state.config();
     return {
@@ -82,29 +90,29 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
 
   server.get(
     '/host',
-    { schema: { summary: 'What hosts without an operator must agree on', security, response: { ...responses(HostView), 404: ErrorView } } },
+    { schema: { summary: 'Settings that all hosts must share', security, response: { ...responses(HostView), 404: ErrorView } } },
     async (_request, reply) => {
       const view = state.host?.();
       if (view !== undefined) return view;
-      return await reply.code(404).send({ error: 'This node is configured by an operator, not by a file of its host' });
+      return await reply.code(404).send({ error: 'This node is managed by an operator and has no host configuration' });
     },
   );
 
-  server.post('/drain', { schema: { summary: 'Ends the process in order', security, response: responses(DrainView) } }, () => {
+  server.post('/drain', { schema: { summary: 'Shuts the node down gracefully', security, response: responses(DrainView) } }, () => {
     state.drain();
     return { draining: true };
   });
 }
 
-const isCard = ({ provider }: RdmaStatus['devices'][number]): boolean => provider.startsWith('verbs');
+const isNic = ({ provider }: RdmaStatus['devices'][number]): boolean => provider.startsWith('verbs');
 
 function viewRdma({ loaded, reason, devices, reasons }: RdmaStatus): RdmaView {
   return {
     loaded,
     reason,
-    // Cards first.
+    // RDMA NICs first.
     devices: devices
-      .toSorted((left, right) => Number(isCard(right)) - Number(isCard(left)))
+      .toSorted((left, right) => Number(isNic(right)) - Number(isNic(left)))
       .map(({ name, provider, endpoints }) => ({ name, provider, endpoints })),
     declined: reasons.map(({ name, value }) => ({ reason: name, requests: value })),
     frames: [...readFrames()],

@@ -1,5 +1,5 @@
 /** Writes pages: for a checkpoint of the log, and for the migration of a legacy document. Any number of nodes may do so at once. */
-import { Turns } from '../../engine/turns.ts';
+import { Semaphore } from '../../engine/semaphore.ts';
 import { differences, nobody } from '../identities.ts';
 import type { HiddenSettings } from './hidden-settings.ts';
 import { emptyLayout, logEntries } from './pages.ts';
@@ -13,7 +13,7 @@ const CONCURRENT_PAGE_WRITES = 16;
 type DirtyPage = { readonly page: number; readonly needed: number; readonly rows: Iterable<Row> };
 
 async function writePages(settings: HiddenSettings, change: number, pages: readonly DirtyPage[]): Promise<void> {
-  const turns = new Turns(CONCURRENT_PAGE_WRITES);
+  const turns = new Semaphore(CONCURRENT_PAGE_WRITES);
   let hasFailed = false;
   const write = async ({ page, needed, rows }: DirtyPage): Promise<void> => {
     if (hasFailed) return;

@@ -30,8 +30,8 @@ export class HiddenSettings {
     return (await this.#primitives.clusterVersion()) >= 3;
   }
 
-  async read({ bucket, setting }: Place, { inForce = false } = {}): Promise<BucketSettings | undefined> {
-    return await unless(['NoSuchBucket'], this.#primitives.readBucketSettings(HIDDEN + bucket, setting, { inForce }));
+  async read({ bucket, setting }: Place, { isApplied = false } = {}): Promise<BucketSettings | undefined> {
+    return await unless(['NoSuchBucket'], this.#primitives.readBucketSettings(HIDDEN + bucket, setting, { isApplied }));
   }
 
   /** Also succeeds if the bucket exists. */
@@ -64,7 +64,7 @@ export class HiddenSettings {
   async update(place: Place, next: (text: string | undefined) => string | undefined, { create = false } = {}): Promise<void> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       // A caller that writes nothing relies on every node enforcing what it found.
-      const found = await this.read(place, { inForce: true });
+      const found = await this.read(place, { isApplied: true });
       const text = next(found?.text);
       if (text === undefined) return;
       if (create && found === undefined) await this.createBucket(place.bucket);

@@ -2,7 +2,7 @@
  * Writes signer records (signers.ts). Each names the change from which it derives and is only ever replaced, conditionally, by a later one. So any
  * number of nodes can write a record, and a late writer never restores withdrawn permissions.
  */
-import { Turns } from '../../engine/turns.ts';
+import { Semaphore } from '../../engine/semaphore.ts';
 import { changeOfSigner, isKey, type Signer, signerOf, signerText } from '../signers.ts';
 import { type HiddenSettings, MAX_SETTING_BYTES, type Place, unless } from './hidden-settings.ts';
 import type { State } from './legacy-document.ts';
@@ -20,7 +20,7 @@ function storableText(change: number, signer: Signer | undefined): string {
 
 export class Records {
   readonly #settings: HiddenSettings;
-  readonly #turns = new Turns(CONCURRENT_WRITES);
+  readonly #turns = new Semaphore(CONCURRENT_WRITES);
 
   constructor(settings: HiddenSettings) {
     this.#settings = settings;

@@ -2,7 +2,7 @@
 import { yieldToEventLoop } from '../../engine/clock.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { BucketSettings } from '../../engine/primitives.ts';
-import { Turns } from '../../engine/turns.ts';
+import { Semaphore } from '../../engine/semaphore.ts';
 import { nobody, withEntity, withoutEntity } from '../identities.ts';
 import { conflict, type HiddenSettings } from './hidden-settings.ts';
 import { decodeDocument, type State } from './legacy-document.ts';
@@ -28,7 +28,7 @@ const EMPTY: Snapshot = { change: 0, identities: nobody, tasks: [], stored: unde
 
 export class Replica {
   readonly #settings: HiddenSettings;
-  readonly #pageReads = new Turns(CONCURRENT_PAGE_READS);
+  readonly #pageReads = new Semaphore(CONCURRENT_PAGE_READS);
   readonly #reads = new SharedRead(() => this.#refresh());
   #snapshot = EMPTY;
 

@@ -3,7 +3,7 @@
  * version that an operation reads or changes. The data plane has checked everything else (`native/http/src/access`).
  */
 import { evaluate } from '../../engine/access.ts';
-import type { AccessTerms, Decision, Facts, Permission } from '../../engine/access-terms.ts';
+import type { AccessTerms, Decision, Facts, Permission } from '../../engine/addon.ts';
 import type { ObjectHead, ObjectPlace, Primitives, Tag } from '../../engine/primitives.ts';
 import { hasExistingTags } from '../../policy/condition-keys.ts';
 import { S3Error, toS3Error } from '../errors.ts';

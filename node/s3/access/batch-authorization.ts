@@ -1,8 +1,8 @@
 /** Authorizes each key of DeleteObjects as the DeleteObject request that it stands for (`native/http/src/access/needs.rs`). */
 import { evaluate } from '../../engine/access.ts';
-import type { Permission } from '../../engine/access-terms.ts';
+import type { Permission } from '../../engine/addon.ts';
 import type { Primitives } from '../../engine/primitives.ts';
-import { Turns } from '../../engine/turns.ts';
+import { Semaphore } from '../../engine/semaphore.ts';
 import { hasExistingTags } from '../../policy/condition-keys.ts';
 import type { S3Error } from '../errors.ts';
 import type { BucketRequest } from '../operation.ts';
@@ -27,7 +27,7 @@ export async function deniedDeletes<Name extends NamedObject>(
     terms,
     needs.map(({ permission }) => permission),
   );
-  const reads = new Turns(READS_AT_ONCE);
+  const reads = new Semaphore(READS_AT_ONCE);
   const denials = await Promise.all(
     needs.map(async ({ name, permission }, index) => {
       const decision = decisions[index];

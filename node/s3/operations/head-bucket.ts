@@ -3,7 +3,7 @@
  * know. Some ask for them by `read-stats`.
  */
 
-import type { BucketUsage } from '../../engine/bucket-usage.ts';
+import type { BucketUsage } from '../../engine/addon.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';
 
@@ -24,10 +24,10 @@ export const headBucket = {
 
 function usageHeaders(usage: BucketUsage | undefined): Readonly<Record<string, string>> {
   if (usage === undefined) return {};
-  const { objects, olderVersions, bytes, olderVersionBytes, maxObjects, maxBytes } = usage;
+  const { objects, noncurrentVersions, bytes, noncurrentVersionBytes, maxObjects, maxBytes } = usage;
   return {
-    'x-rgw-object-count': String(objects + olderVersions),
-    'x-rgw-bytes-used': String(bytes + olderVersionBytes),
+    'x-rgw-object-count': String(objects + noncurrentVersions),
+    'x-rgw-bytes-used': String(bytes + noncurrentVersionBytes),
     // There -1 is no limit.
     'x-rgw-quota-bucket-objects': String(maxObjects ?? -1),
     'x-rgw-quota-bucket-size': String(maxBytes ?? -1),

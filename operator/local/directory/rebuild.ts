@@ -1,7 +1,7 @@
 /**
  * Rebuilds state.json and secrets.json, if they are lost or damaged, from the configurations of the nodes.
  *
- * Each of these has the id, secrets, nodes and erasure sets of the whole cluster. So nothing that decides where data lies is made up.
+ * Each configuration has the cluster's ID, secrets, nodes and erasure sets, so nothing that determines data placement is guessed.
  */
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -11,6 +11,7 @@ import type { NodeConfig } from '../../../node/config/schema.ts';
 import { GROUP, KIND, VERSION } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import { validateCluster } from '../../api/validate.ts';
+import { specFieldsOf } from '../../desired/node-keys.ts';
 import type { GeneratedSecrets } from '../../observe/generate-secrets.ts';
 import { controlPort } from '../addresses.ts';
 import { readIfPresent } from './files.ts';
@@ -18,7 +19,6 @@ import type { LocalState } from './local-state.ts';
 import type { DataPaths } from './paths.ts';
 import { runningNodes } from './running-nodes.ts';
 
-const ACCESS_LOGS = { off: 'Off', changes: 'Changes', all: 'All' } as const;
 const ENGINES = { auto: 'Auto', uring: 'Uring', poll: 'Poll' } as const;
 
 /** The secrets in a node's configuration; undefined if none is left. */
@@ -36,9 +36,9 @@ export function rebuildSecrets(paths: DataPaths): GeneratedSecrets | undefined {
 }
 
 /**
- * The state by the configurations of the nodes; undefined if the cluster was never in service, so that a first start does no harm.
+ * The state derived from the configurations of the nodes; undefined if the cluster was never in service, so that a first start does no harm.
  *
- * Of the resource, only the fields are known that nodes need: pools, ports, memory and names.
+ * Only the fields of the resource that reach the nodes can be recovered.
  */
 export function rebuildState(paths: DataPaths): LocalState | undefined {
   const configs = readNodeConfigs(paths);
@@ -102,6 +102,7 @@ function describeCluster(
     };
   });
   const [own] = config.nodes;
+  const { io, network, ...otherSections } = specFieldsOf(config);
   const { peer_tls, s3_tls } = config;
   // If the name is wrong, the next start asks for the missing folder. It must not start without TLS.
   const peer = {
@@ -109,7 +110,7 @@ function describeCluster(
     name: peer_tls?.name,
     secretRef: { name: from.secrets[0] ?? 'peer' },
   };
-  // Where there is no such folder, the next start takes the certificate of the last one, and says so.
+  // Where there is no such folder, the next start reuses the previous certificate and logs that.
   const s3 = { mode: s3_tls?.mode === 'require' ? 'Require' : 'Accept', secretRef: { name: 's3' } };
   return {
     apiVersion: `${GROUP}/${VERSION}`,
@@ -119,16 +120,10 @@ function describeCluster(
       version: '0.0.0',
       region: config.cluster.region,
       pools,
-      io: { engine: ENGINES[config.io.engine], memory: `${Math.floor(config.io.memory_bytes / 2 ** 20)}Mi` },
-      network: { s3Port: own?.s3_port, peerPort: own?.peer_port, adminPort: own?.admin_port },
+      io: { engine: ENGINES[config.io.engine], memory: `${Math.floor(config.io.memory_bytes / 2 ** 20)}Mi`, ...io },
+      network: { s3Port: own?.s3_port, peerPort: own?.peer_port, adminPort: own?.admin_port, ...network },
       tls: { ...(peer_tls === undefined ? {} : { peer }), ...(s3_tls === undefined ? {} : { s3 }) },
-      service: {
-        domains: config.s3?.domains,
-        websiteDomains: config.s3?.website_domains,
-        accessLog: ACCESS_LOGS[config.log.access_log ?? 'off'],
-        accessLogBucket: config.log.access_log_bucket,
-        logDeliverySeconds: config.log.delivery_seconds,
-      },
+      ...otherSections,
     },
   };
 }

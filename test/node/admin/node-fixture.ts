@@ -1,7 +1,6 @@
 /** A node's state by hand: what the admin API shows is decided by the test. */
 import type { NodeState } from '../../../node/admin/node-state.ts';
-import type { EngineStatus } from '../../../node/engine/addon.ts';
-import type { BucketUsage } from '../../../node/engine/bucket-usage.ts';
+import type { BucketUsage, EngineStatus } from '../../../node/engine/addon.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 
 export const TOKEN = sampleConfig().secrets.admin_token;
@@ -45,7 +44,7 @@ export function healthyStatus(): EngineStatus {
         durabilityClass: 'flush',
         healState: 'whole',
         healReason: '',
-        healIrreparable: [],
+        healUnrecoverable: [],
         lifecycleBucket: '',
         lifecycleReason: '',
         counters: [
@@ -73,9 +72,10 @@ export function healthyStatus(): EngineStatus {
       rdmaDeliveredBytes: 0,
       rdmaFailures: 0,
     })),
-    port: { windowBytes: 2 ** 21, underWayBytes: 0, turns: [{ urgency: 'read', bytes: 2 ** 30, waited: 7, waitSeconds: 0.25 }] },
+    port: { windowBytes: 2 ** 21, inFlightBytes: 0, grants: [{ urgency: 'read', bytes: 2 ** 30, waited: 7, waitSeconds: 0.25 }] },
     operations: [{ name: 'GetObject', requests: 4, errors: 1, requestBytes: 0, responseBytes: 4096, microseconds: 2_000_000 }],
     latencies: { boundsUs: [100, 250], operations: [{ operation: 'GetObject', buckets: [1, 2, 1], microseconds: 2_000_000, slow: 1 }] },
+    degradedReads: { hedged: 1, failed: 2, repairs: 3, damagedBlocks: 4, reconstructedBlocks: 5 },
     memory: [
       { name: 'buffers', value: 4096 },
       { name: 'kept', value: 8192 },
@@ -85,7 +85,7 @@ export function healthyStatus(): EngineStatus {
 
 /** Of a bucket without older versions or uploads. */
 export function sampleUsage(name: string, objects: number, bytes: number): BucketUsage {
-  return { name, objects, bytes, olderVersions: 0, olderVersionBytes: 0, uploadParts: 0, uploadBytes: 0 };
+  return { name, objects, bytes, noncurrentVersions: 0, noncurrentVersionBytes: 0, uploadParts: 0, uploadBytes: 0 };
 }
 
 /** State that a test may override in part. */

@@ -28,16 +28,21 @@ test('wholez fails with the reason of the first own drive that failed', async ()
   assert.deepEqual([failed.statusCode, failed.body], [503, 'drive 0 is foreign\n']);
 });
 
-test('wholez fails while a drive lacks something', async () => {
+test('redundancyz and wholez fail while a drive needs healing, each with its own name for the state', async () => {
   const status = healthyStatus();
-  for (const [healState, body] of [
-    ['healing', 'drive 0 (set 0) is Healing\n'],
-    ['dirty', 'drive 0 (set 0) is Dirty\n'],
-    ['blank', 'drive 0 (set 0) is Blank\n'],
+  for (const [healState, ...bodies] of [
+    ['whole', '200 fully redundant\n', '200 whole\n'],
+    ['healing', '503 drive 0 (set 0) is Healing\n', '503 drive 0 (set 0) is Healing\n'],
+    ['dirty', '503 drive 0 (set 0) is Backfilling\n', '503 drive 0 (set 0) is Dirty\n'],
+    ['blank', '503 drive 0 (set 0) is Blank\n', '503 drive 0 (set 0) is Blank\n'],
   ] as const) {
     const drives = status.drives.map((drive) => ({ ...drive, healState }));
-    const reply = await (await createAdminServer(nodeState({ status: async () => ({ ...status, drives }) }))).inject('/wholez');
-    assert.deepEqual([reply.statusCode, reply.body], [503, body]);
+    const server = await createAdminServer(nodeState({ status: async () => ({ ...status, drives }) }));
+    const replies = [await server.inject('/redundancyz'), await server.inject('/wholez')];
+    assert.deepEqual(
+      replies.map(({ statusCode, body }) => `${statusCode} ${body}`),
+      bodies,
+    );
   }
 });
 
@@ -73,7 +78,8 @@ test('the usage of buckets fits its schema', async () => {
   const server = await createAdminServer(nodeState());
   const usage = (await server.inject({ url: '/v1/buckets', headers: authorized })).json();
   assert.ok(Value.Check(BucketsView, usage), JSON.stringify(usage));
-  assert.deepEqual(usage, { buckets: [{ ...sampleUsage('photos', 3, 500), maxObjects: 10, maxBytes: 1000 }], missingSets: 0 });
+  const aliases = { olderVersions: 0, olderVersionBytes: 0 };
+  assert.deepEqual(usage, { buckets: [{ ...sampleUsage('photos', 3, 500), ...aliases, maxObjects: 10, maxBytes: 1000 }], missingSets: 0 });
 });
 
 test('views fit their schemas and show the node', async () => {
@@ -156,7 +162,7 @@ function healingStatus(done: number, left: number): ReturnType<typeof healthySta
   const counters = Object.entries({
     heal_objects_total: done,
     heal_objects_left: left,
-    heal_irreparable: 1,
+    heal_unrecoverable: 1,
     heal_shards_least: 3,
     heal_shards_all: 4,
     hints_held: 2,
@@ -164,7 +170,7 @@ function healingStatus(done: number, left: number): ReturnType<typeof healthySta
   const healing = {
     healState: 'dirty' as const,
     healReason: '',
-    healIrreparable: ['photos/lost.jpg'],
+    healUnrecoverable: ['photos/lost.jpg'],
     counters: counters.map(([name, value]) => ({ name, value })),
   };
   return { ...status, drives: status.drives.map((drive) => ({ ...drive, ...healing })) };
@@ -178,10 +184,11 @@ test('healing shows what is left, and how long that takes at the pace so far', a
   const get = async (): Promise<HealView> => (await server.inject({ url: '/v1/heal', headers: authorized })).json<HealView>();
   const first = await get();
   assert.ok(Value.Check(HealView, first), JSON.stringify(first));
-  assert.deepEqual([first.whole, first.hintsHeld], [false, 2]);
+  assert.deepEqual([first.fullyRedundant, first.whole, first.hintsHeld], [false, false, 2]);
   const { state, objectsLeft, secondsLeft, leastShards, allShards } = first.drives[0] ?? {};
   assert.deepEqual([state, objectsLeft, secondsLeft, leastShards, allShards], ['Dirty', 900, null, 3, 4]);
-  assert.deepEqual(first.drives[0]?.irreparable, ['photos/lost.jpg']);
+  const { redundancy, unrecoverable, irreparable } = first.drives[0] ?? {};
+  assert.deepEqual([redundancy, unrecoverable, irreparable], ['Backfilling', ['photos/lost.jpg'], ['photos/lost.jpg']]);
   [status, uptimeSeconds] = [healingStatus(300, 700), 14];
   assert.equal((await get()).drives[0]?.secondsLeft, 14);
   const { body } = await server.inject('/metrics');
@@ -189,6 +196,7 @@ test('healing shows what is left, and how long that takes at the pace so far', a
     'openlake_drive_heal_state{drive="0",state="dirty"} 1',
     'openlake_heal_left_objects{drive="0"} 700',
     'openlake_heal_irreparable_objects{drive="0"} 1',
+    'openlake_heal_unrecoverable_objects{drive="0"} 1',
     'openlake_hints_held 2',
   ])
     assert.ok(body.split('\n').includes(line), line);
@@ -279,11 +287,41 @@ test('what lifecycle rules removed is told by set, and by metrics', async () => 
   assert.match(body, /^openlake_lifecycle_last_pass_timestamp_seconds\{drive="0"\} 1700000000$/m);
 });
 
+test('histograms are typed as histograms, and renamed metrics have both names', async () => {
+  const status = healthyStatus();
+  const counters = Object.entries({ read_latency_le_64us: 2, read_latency_le_inf: 3, read_latency_us: 500 });
+  const drives = status.drives.map((drive) => ({ ...drive, counters: counters.map(([name, value]) => ({ name, value })) }));
+  const { body } = await (await createAdminServer(nodeState({ status: async () => ({ ...status, drives }) }))).inject('/metrics');
+  const expected = [
+    '# TYPE openlake_s3_request_duration_seconds histogram',
+    '# TYPE openlake_drive_latency_seconds histogram',
+    'openlake_drive_latency_seconds_bucket{drive="0",operation="read",le="0.000064"} 2',
+    'openlake_drive_latency_seconds_bucket{drive="0",operation="read",le="+Inf"} 3',
+    'openlake_drive_latency_seconds_count{drive="0",operation="read"} 3',
+    'openlake_drive_latency_seconds_sum{drive="0",operation="read"} 0.0005',
+    'openlake_peer_in_flight_bytes 0',
+    'openlake_port_under_way_bytes 0',
+    'openlake_peer_delayed_grants_total{urgency="read"} 7',
+    'openlake_port_turns_waited_total{urgency="read"} 7',
+    'openlake_drive_redundancy_state{drive="0",state="redundant"} 1',
+    'openlake_drive_heal_state{drive="0",state="whole"} 1',
+    'openlake_hedged_reads_total 1',
+    'openlake_failed_drive_reads_total 2',
+    'openlake_read_repairs_total 3',
+    'openlake_damaged_blocks_read_total 4',
+    'openlake_reconstructed_blocks_total 5',
+  ];
+  assert.deepEqual(
+    expected.filter((line) => !body.split('\n').includes(line)),
+    [],
+  );
+  assert.doesNotMatch(body, /^# TYPE \w+_(bucket|sum|count) /m);
+});
+
 test('every metric has a conventional name', () => {
   for (const { name, kind } of Object.values(metricDefinitions)) {
     assert.match(name, /^openlake_[a-z0-9_]+$/);
-    const isHistogramPart = /_seconds_(bucket|count|sum)$/.test(name);
-    assert.equal(name.endsWith('_total') || isHistogramPart, kind === 'counter', name);
+    assert.equal(name.endsWith('_total'), kind === 'counter', name);
   }
 });
 
@@ -293,6 +331,7 @@ test('the OpenAPI document names every route', async () => {
   assert.deepEqual(Object.keys(document.paths).toSorted(), [
     '/metrics',
     '/readyz',
+    '/redundancyz',
     '/v1/buckets',
     '/v1/config',
     '/v1/drain',

@@ -39,6 +39,7 @@ test('after a change every live key is in force and every other one as before', 
     const left = compareConfigs(current, wanted);
     assert.deepEqual([left.live, left.restart], [[], restart], `seed ${seed}, step ${step}`);
     assert.deepEqual([current.io, current.limits.peer_timeout_ms, current.cluster.name], [base.io, 5000, base.cluster.name]);
-    assert.deepEqual(nodeTables(current, 1), nodeTables(wanted, 1));
+    const applied = (config: NodeConfig): unknown => Object.entries(nodeTables(config)).filter(([key]) => !restart.includes(key));
+    assert.deepEqual(applied(current), applied(wanted));
   }
 });

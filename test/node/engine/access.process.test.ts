@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { evaluate } from '../../../node/engine/access.ts';
-import type { AccessTerms } from '../../../node/engine/access-terms.ts';
+import type { AccessTerms } from '../../../node/engine/addon.ts';
 
 const ALLOW = 'allow\naction s3:*\nresource *\n';
 const DENY = 'deny\naction s3:deleteobject\nresource arn:aws:s3:::b/kept/*\nif IpAddress aws:SourceIp\nis 10.0.0.0/8\n';

@@ -20,7 +20,7 @@ test('a core lets 256 control requests wait and answers SlowDown to more', async
   await using engine = await startEngine({
     config: engineConfig(config),
     // What is slow here is meant to be.
-    tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }, 1),
+    tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }),
     handler: () => async () => {
       arrived += 1;
       await release.promise;

@@ -25,7 +25,7 @@ test('a silent control plane stops control requests only', async () => {
   await using engine = await startEngine({
     config: engineConfig(config),
     // What is slow here is meant to be.
-    tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }, 1),
+    tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }),
     handler: (primitives) => s3Router({ primitives, region: 'us-east-1', owner: { id: 'o', displayName: 'o' } }, () => undefined),
     onNotice: (notice) => assert.fail(notice.message),
     onFault: (_request, error) => assert.fail(String(error)),

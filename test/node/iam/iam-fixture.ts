@@ -1,7 +1,7 @@
 /** IAM over memory: operations by name and parameters, and what they answer. */
 import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
-import type { AccessTerms } from '../../../node/engine/access-terms.ts';
+import type { AccessTerms } from '../../../node/engine/addon.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 import { apis } from '../../../node/iam/operations.ts';
 import { iamRouter } from '../../../node/iam/router.ts';

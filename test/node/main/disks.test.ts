@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { lookAtDisk } from '../../../node/main/disks.ts';
+import { inspectDisk } from '../../../node/main/disks.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
 
 test('folders are told apart: ours, blank, missing, of another program', async () => {
@@ -18,13 +18,13 @@ test('folders are told apart: ours, blank, missing, of another program', async (
   writeFileSync(path.join(place('other'), '.openlake.format.json'), '{}');
   writeFileSync(place('file'), '');
 
-  const ours = await lookAtDisk(place('ours'));
+  const ours = await inspectDisk(place('ours'));
   assert.deepEqual([ours.kind, ours.kind === 'ours' && ours.cluster], ['ours', '0123456789abcdef0123456789abcdef']);
-  const blank = await lookAtDisk(place('blank'));
+  const blank = await inspectDisk(place('blank'));
   assert.ok(blank.kind === 'blank' && !blank.isMount && blank.freeBytes > 0);
-  const away = await Promise.all(['none', 'file', 'other'].map((name) => lookAtDisk(place(name))));
-  const reasons = away.map((disk) => (disk.kind === 'away' ? disk.reason : disk.kind));
+  const away = await Promise.all(['none', 'file', 'other'].map((name) => inspectDisk(place(name))));
+  const reasons = away.map((disk) => (disk.kind === 'unavailable' ? disk.reason : disk.kind));
   assert.match(reasons[0] ?? '', /ENOENT/);
-  assert.match(reasons[1] ?? '', /is no folder$/);
+  assert.match(reasons[1] ?? '', /is not a directory$/);
   assert.match(reasons[2] ?? '', /holds data in the format of another program/);
 });

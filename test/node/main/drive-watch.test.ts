@@ -7,7 +7,7 @@ import { createLog } from '../../../node/main/log.ts';
 
 function drive(state: DriveStatus['state'], reason = '', warnings: readonly string[] = []): DriveStatus {
   const place = { index: 0, path: '/mnt/d0', set: 3, slot: 1, core: 0, generation: 1 };
-  const healing = { healState: 'whole', healReason: '', healIrreparable: [] } as const;
+  const healing = { healState: 'whole', healReason: '', healUnrecoverable: [] } as const;
   const lifecycle = { lifecycleBucket: '', lifecycleReason: '' };
   return { ...place, state, reason, warnings, durabilityClass: 'flush', ...healing, ...lifecycle, counters: [] };
 }

@@ -36,7 +36,7 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     last.write({ order: [2, 0, 3, 1] });
     last.start();
     for (const host of hosts) await host.says(READY);
-    for (const host of hosts) await host.says(/from now on a blank disk is a lost one/);
+    for (const host of hosts) await host.says(/from now on a blank disk is treated as lost/);
   });
 
   await context.test('an object is read while a host is down, which comes back', async () => {
@@ -69,7 +69,7 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     for (const disk of [0, 1]) mkdirSync(third.disk(disk), { recursive: true });
     third.write({ top: { adopt_blank: 'true' } });
     third.start();
-    await third.says(/the cluster was formed before/);
+    await third.says(/the cluster already exists/);
     await third.says(READY);
     assert.ok(!isBlank(third));
     assert.equal(await read(third), 'kept');
@@ -79,7 +79,7 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     await last.end('SIGTERM');
     last.write({ top: { default_parity_count: '1' } });
     last.start();
-    await last.says(/the last one that could.*default_parity_count = .*: expected 2, with which the cluster was formed/);
+    await last.says(/the last valid one.*default_parity_count = .*: expected 2, with which the cluster was formed/);
     await last.says(READY);
     assert.equal(await read(last), 'kept');
   });

@@ -49,7 +49,10 @@ test('a node that lost a core serves on while it is young, and later ends once i
   await client.send(new CreateBucketCommand({ Bucket: 'cores' }));
 
   node.signal('SIGUSR2');
-  await until(async () => /error core 1 died[^]*warn {2}the other cores serve on/.test(node.log), `the death in the log:\n${node.log}`);
+  await until(
+    async () => /error core 1 died[^]*warn {2}the other cores continue to serve/.test(node.log),
+    `the death in the log:\n${node.log}`,
+  );
   await node.ready();
 
   const half = Buffer.alloc(500_000, 'x');

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { NodeConfig } from '../../../node/config/schema.ts';
-import { type Card, rdmaLinks, readCards } from '../../../node/main/rdma-links.ts';
+import { type Nic, rdmaLinks, readNics } from '../../../node/main/rdma-links.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 
-const CARDS: readonly Card[] = [
+const CARDS: readonly Nic[] = [
   { device: 'mlx5_0', port: '1', interface: 'eth1', address: '10.1.0.7' },
   { device: 'mlx5_1', port: '1', interface: 'eth2', address: '10.2.0.7' },
   { device: 'mlx5_1', port: '1', interface: 'eth2.100', address: '10.3.0.7' },
@@ -63,6 +63,6 @@ test('cards are found by the IPv4 addresses in their tables', (context) => {
     write(`uverbs${index}/ibdev`, `mlx5_${index}`, 'sys/class/infiniband_verbs');
   }
   for (const index of [0, 1]) write(`uverbs${index}`, '', 'dev/infiniband');
-  assert.deepEqual(readCards(root), [{ device: 'mlx5_0', port: '1', interface: 'net-of-mlx5_0', address: '10.1.0.240' }]);
-  assert.deepEqual(readCards(path.join(root, 'nothing')), []);
+  assert.deepEqual(readNics(root), [{ device: 'mlx5_0', port: '1', interface: 'net-of-mlx5_0', address: '10.1.0.240' }]);
+  assert.deepEqual(readNics(path.join(root, 'nothing')), []);
 });

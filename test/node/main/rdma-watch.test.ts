@@ -8,7 +8,7 @@ test('library and each new reason are told once, however many requests there are
   const lines: string[] = [];
   const write = (line: string): number => lines.push(line.slice('1970-01-01T00:00:00.000Z '.length, -1));
   const watch = rdmaWatch(createLog({ level: 'info', wallMs: () => 0, write }));
-  const unused = { loaded: false, reason: 'not asked for yet', devices: [], requests: [], writtenBytes: 0, readBytes: 0, reasons: [] };
+  const unused = { loaded: false, reason: 'not requested yet', devices: [], requests: [], writtenBytes: 0, readBytes: 0, reasons: [] };
   const loaded = { ...unused, loaded: true, reason: 'libfabric 1.17 with mlx5_0' };
   watch(unused);
   watch(loaded);
@@ -16,6 +16,6 @@ test('library and each new reason are told once, however many requests there are
   watch({ ...loaded, reasons: [{ name: 'no route', value: 900 }] });
   assert.deepEqual(lines, [
     'info  S3 over RDMA is ready library="libfabric 1.17 with mlx5_0"',
-    'warn  a client asked for RDMA and did not get it reason="no route"',
+    `warn  an RDMA request was declined or failed reason="no route"`,
   ]);
 });

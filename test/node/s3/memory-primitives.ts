@@ -191,8 +191,8 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
           name,
           objects: objects.size,
           bytes: sizeOf([...objects.values()]),
-          olderVersions: 0,
-          olderVersionBytes: 0,
+          noncurrentVersions: 0,
+          noncurrentVersionBytes: 0,
           uploadParts: parts.length,
           uploadBytes: sizeOf(parts),
         };

@@ -67,7 +67,7 @@ test('a batch delete of 1,000 longest keys fits, however they are escaped', () =
     ['\u001f', '&#x1f;'],
   ] as const) {
     const body = Buffer.from(`<Delete>${`<Object><Key>${escaped.repeat(KEY_BYTES)}</Key></Object>`.repeat(1000)}</Delete>`);
-    assert.ok(body.length <= nodeTables(sampleConfig(), 1).limits.controlBodyBytes, escaped);
+    assert.ok(body.length <= nodeTables(sampleConfig()).controlBodyBytes, escaped);
     const keys = parseXml(body, 'Delete')
       .all('Object')
       .map((object) => object.text('Key'));

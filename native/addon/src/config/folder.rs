@@ -3,15 +3,14 @@
 use crate::config::address;
 use napi_derive::napi;
 use openlake_folder::{Folder, FolderOptions};
-use openlake_node::{IoEngine, NodePlan, Rdma, RdmaLinks, choose_cores};
+use openlake_node::{IoEngine, NodePlan, NodeSettings, Rdma, RdmaLinks, choose_cores};
 use openlake_peer::ClusterLayout;
 use std::sync::Arc;
-use std::time::Duration;
 
-/// Each core keeps so much memory of dropped buffers.
+/// The size of each core's pool of free buffers.
 const KEPT_BUFFER_BYTES: usize = 16 << 20;
 
-/// The argument of `serveFolder`. `node/engine/addon.ts` has the same type.
+/// The argument of `serveFolder`.
 #[napi(object)]
 pub struct FolderConfig {
     /// Absolute, without symbolic links.
@@ -23,7 +22,7 @@ pub struct FolderConfig {
 }
 
 /// The plan, or why the folder can't be served.
-pub fn plan_folder(config: FolderConfig) -> Result<NodePlan, String> {
+pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodePlan, String> {
     let options = FolderOptions {
         path: config.folder.clone().into(),
         bucket: config.bucket,
@@ -51,10 +50,8 @@ pub fn plan_folder(config: FolderConfig) -> Result<NodePlan, String> {
         rdma: Rdma::new("off", Vec::new(), 0)?,
         rdma_links: RdmaLinks::default(),
         cores: choose_cores(openlake_io::available_cores(), 0),
-        pin: false,
-        deadline: Duration::from_secs(30),
+        settings,
         peer_budget_bytes: 0,
-        receive_window_bytes: None,
         body_budget_bytes: 0,
         kept_buffer_bytes: KEPT_BUFFER_BYTES,
         drives: Vec::new(),

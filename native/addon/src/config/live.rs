@@ -1,4 +1,4 @@
-//! What a running node can be told anew: everything is checked before any of it counts.
+//! The configuration that a running node can reload. All of it is validated before any of it is applied.
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls, read_tables};
 use crate::config::{LayoutConfig, decode_secrets, plan_layout};
@@ -10,7 +10,7 @@ use openlake_object::MasterKey;
 use openlake_peer::{ClusterLayout, PeerTls};
 use std::sync::Arc;
 
-/// The second argument of `reload`. `node/engine/addon.ts` has the same type.
+/// The second argument of `reload`.
 #[napi(object)]
 pub struct LiveConfig {
     pub s3_tls: Option<S3TlsConfig>,
@@ -20,7 +20,7 @@ pub struct LiveConfig {
     pub master_keys: Vec<MasterKeyConfig>,
 }
 
-/// The same, ready for use.
+/// A validated `LiveConfig`.
 pub struct LivePlan {
     tables: Tables,
     secrets: Vec<Vec<u8>>,
@@ -30,9 +30,9 @@ pub struct LivePlan {
 }
 
 /// The plan, or what is wrong with the configuration.
-pub fn plan_live(tables: &[u8], config: LiveConfig) -> Result<LivePlan, String> {
+pub fn plan_live(settings: &str, config: LiveConfig) -> Result<LivePlan, String> {
     Ok(LivePlan {
-        tables: read_tables(tables, config.s3_tls)?,
+        tables: read_tables(settings, config.s3_tls)?,
         secrets: decode_secrets(&config.peer_secrets)?,
         tls: plan_tls(config.peer_tls)?,
         layout: Arc::new(plan_layout(&config.layout)?),
@@ -41,7 +41,7 @@ pub fn plan_live(tables: &[u8], config: LiveConfig) -> Result<LivePlan, String> 
 }
 
 impl LivePlan {
-    /// Puts all of it in force.
+    /// Applies the plan.
     pub fn apply(self, node: &Node) {
         node.set_master_keys(self.master_keys);
         node.set_tables(self.tables);

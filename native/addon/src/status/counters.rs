@@ -6,7 +6,7 @@ use openlake_object::{HealStatus, LifecycleStatus};
 
 /// One number and its name.
 #[napi(object)]
-pub struct CounterObject {
+pub struct Counter {
     pub name: String,
     pub value: f64,
 }
@@ -46,10 +46,9 @@ fn memory_counters(memory: &DriveMemory) -> impl Iterator<Item = (String, u64)> 
     .into_iter()
 }
 
-/// Counters of healing, and how many hints the node keeps for others.
-pub fn heal_counters(status: &HealStatus, hints_held: u64) -> Vec<CounterObject> {
+/// Counters of healing, and the number of hints that the node holds for other nodes.
+pub fn heal_counters(status: &HealStatus, hints_held: u64) -> Vec<Counter> {
     let counters = [
-        ("heal_dirty", u64::from(status.blank || status.backfilling)),
         ("heal_objects_total", status.objects),
         ("heal_bytes_total", status.bytes),
         ("heal_failed_total", status.failed),
@@ -57,7 +56,7 @@ pub fn heal_counters(status: &HealStatus, hints_held: u64) -> Vec<CounterObject>
         ("heal_bytes_left", status.bytes_left),
         ("heal_hints_waiting", status.hints_waiting),
         ("heal_damaged_waiting", status.damaged_waiting),
-        ("heal_irreparable", status.unrecoverable.len() as u64),
+        ("heal_unrecoverable", status.unrecoverable.len() as u64),
         ("heal_shards_least", status.shards_least),
         ("heal_shards_all", status.shards_all),
         ("scrub_objects_total", status.scrub_objects),
@@ -72,7 +71,7 @@ pub fn heal_counters(status: &HealStatus, hints_held: u64) -> Vec<CounterObject>
 }
 
 /// What lifecycle rules removed in the set that the drive led.
-pub fn lifecycle_counters(status: &LifecycleStatus) -> Vec<CounterObject> {
+pub fn lifecycle_counters(status: &LifecycleStatus) -> Vec<Counter> {
     let expired = status.expired;
     let counters = [
         ("lifecycle_objects_total", expired.objects),
@@ -87,15 +86,15 @@ pub fn lifecycle_counters(status: &LifecycleStatus) -> Vec<CounterObject> {
 }
 
 /// One number and its name.
-pub fn counter_object((name, value): (&str, u64)) -> CounterObject {
-    CounterObject {
+pub fn counter_object((name, value): (&str, u64)) -> Counter {
+    Counter {
         name: name.to_owned(),
         value: value as f64,
     }
 }
 
 /// Counters of the drive itself.
-pub fn drive_counters(status: &DriveStatus) -> Vec<CounterObject> {
+pub fn drive_counters(status: &DriveStatus) -> Vec<Counter> {
     let plain = [
         ("keys", status.keys),
         ("capacity_bytes", status.capacity_bytes),
@@ -132,6 +131,6 @@ pub fn drive_counters(status: &DriveStatus) -> Vec<CounterObject> {
         .chain(latency_counters("read", &status.read_latency))
         .chain(latency_counters("write", &status.write_latency))
         .chain(latency_counters("flush", &status.flush_latency))
-        .map(|(name, value)| CounterObject { name, value: value as f64 })
+        .map(|(name, value)| Counter { name, value: value as f64 })
         .collect()
 }

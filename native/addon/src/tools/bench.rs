@@ -1,8 +1,9 @@
 //! The load generator and the benchmark of a drive.
 
+use crate::tools::runtime::{Blocking, blocking};
 use napi::bindgen_prelude::{AsyncTask, Function};
-use napi::threadsafe_function::{ThreadsafeFunction, ThreadsafeFunctionCallMode};
-use napi::{Env, Error, Result, Task};
+use napi::threadsafe_function::ThreadsafeFunctionCallMode;
+use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_bench::{
     Authorities, BenchOptions, DriveBenchOptions, DriveReport, Endpoint, OperationMix, OperationReport, Progress, Rdma, Report,
@@ -29,7 +30,7 @@ pub struct BenchConfig {
     pub bucket: String,
     pub prefix: String,
     pub keys_per_folder: Option<u32>,
-    /// A name that `OperationMix::named` knows.
+    /// put, get, head, delete, list or mixed.
     pub mix: String,
     pub size_bytes: f64,
     pub objects: f64,
@@ -42,15 +43,15 @@ pub struct BenchConfig {
     pub seed: f64,
     pub retries: u32,
     pub cleanup: bool,
-    /// `shm`, or the address of a network interface; absent: objects go through bodies.
+    /// `shm`, or the address of a network interface; absent: objects are sent in HTTP bodies.
     pub rdma: Option<String>,
-    /// The authorities that vouch for servers with TLS, in PEM.
+    /// The CA certificates for HTTPS endpoints, as PEM.
     pub authorities: Option<String>,
 }
 
 /// Results for one operation.
 #[napi(object)]
-pub struct BenchOperation {
+pub struct BenchFigures {
     pub name: String,
     pub count: f64,
     pub errors: f64,
@@ -64,11 +65,11 @@ pub struct BenchOperation {
     pub max_us: f64,
 }
 
-/// The results of a run.
+/// The results of a run. `violations`: responses that no correct store could have returned.
 #[napi(object)]
 pub struct BenchReport {
     pub elapsed_ms: f64,
-    pub operations: Vec<BenchOperation>,
+    pub operations: Vec<BenchFigures>,
     pub violations: f64,
     pub failures: Vec<String>,
 }
@@ -81,45 +82,18 @@ pub struct BenchProgress {
     pub errors: f64,
 }
 
-type ProgressFunction = ThreadsafeFunction<BenchProgress, (), BenchProgress, napi::Status, false>;
-
-/// Generates load on a worker thread.
-pub struct BenchRun {
-    options: Option<BenchOptions>,
-    progress: ProgressFunction,
-}
-
-impl Task for BenchRun {
-    type Output = Report;
-    type JsValue = BenchReport;
-
-    fn compute(&mut self) -> Result<Report> {
-        let options = self.options.take().ok_or_else(|| Error::from_reason("the run was started twice"))?;
-        let (engine, _reason) = Runtime::probe();
-        let tell = |progress: Progress| {
-            let totals = BenchProgress {
-                operations: progress.operations as f64,
-                bytes: progress.bytes as f64,
-                errors: progress.errors as f64,
-            };
-            self.progress.call(totals, ThreadsafeFunctionCallMode::NonBlocking);
-        };
-        openlake_bench::run(options, engine, tell).map_err(Error::from_reason)
-    }
-
-    fn resolve(&mut self, _env: Env, report: Report) -> Result<BenchReport> {
-        let operations = report.operations.iter().map(|(name, figures)| operation(name, figures));
-        Ok(BenchReport {
-            elapsed_ms: report.elapsed.as_secs_f64() * 1000.0,
-            operations: operations.collect(),
-            violations: report.violations as f64,
-            failures: report.failures,
-        })
+fn bench_report(report: Report) -> BenchReport {
+    let operations = report.operations.iter().map(|(name, figures)| operation(name, figures));
+    BenchReport {
+        elapsed_ms: report.elapsed.as_secs_f64() * 1000.0,
+        operations: operations.collect(),
+        violations: report.violations as f64,
+        failures: report.failures,
     }
 }
 
-fn operation(name: &str, figures: &OperationReport) -> BenchOperation {
-    BenchOperation {
+fn operation(name: &str, figures: &OperationReport) -> BenchFigures {
+    BenchFigures {
         name: name.to_owned(),
         count: figures.count as f64,
         errors: figures.errors as f64,
@@ -135,8 +109,8 @@ fn operation(name: &str, figures: &OperationReport) -> BenchOperation {
 }
 
 /// Runs the load generator. `progress` is called with the totals now and then.
-#[napi]
-pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>) -> Result<AsyncTask<BenchRun>> {
+#[napi(ts_return_type = "Promise<BenchReport>")]
+pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>) -> Result<AsyncTask<Blocking<BenchReport>>> {
     let progress = progress
         .build_threadsafe_function::<BenchProgress>()
         .callee_handled::<false>()
@@ -188,9 +162,17 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
         },
         cleanup: config.cleanup,
     };
-    Ok(AsyncTask::new(BenchRun {
-        options: Some(options),
-        progress,
+    let report_progress = move |totals: Progress| {
+        let totals = BenchProgress {
+            operations: totals.operations as f64,
+            bytes: totals.bytes as f64,
+            errors: totals.errors as f64,
+        };
+        progress.call(totals, ThreadsafeFunctionCallMode::NonBlocking);
+    };
+    Ok(blocking(move || {
+        let report = openlake_bench::run(options, Runtime::probe().0, report_progress);
+        report.map(bench_report).map_err(Error::from_reason)
     }))
 }
 
@@ -201,20 +183,21 @@ pub struct DriveBenchConfig {
     pub count: f64,
     pub size_bytes: f64,
     pub concurrency: u32,
+    /// The number of 1 MiB shards to append.
     pub bulk_count: f64,
     pub cache_bytes: f64,
     pub index_bytes: f64,
     pub capacity_bytes: Option<f64>,
 }
 
-/// Results of one phase. `floor`: of the bare disk, for comparison.
+/// Results of one phase. `floor`: the baseline of the raw disk.
 #[napi(object)]
 pub struct DriveBenchPhase {
     pub floor: bool,
     pub per_second: f64,
     /// CPU time of the process per operation.
     pub processor_us: f64,
-    pub figures: BenchOperation,
+    pub figures: BenchFigures,
 }
 
 /// The results of a drive's benchmark.
@@ -230,58 +213,45 @@ pub struct DriveBenchReport {
     pub open_crashed_ms: f64,
 }
 
-/// Measures a drive on a worker thread.
-pub struct DriveBenchRun {
-    options: DriveBenchOptions,
-}
-
-impl Task for DriveBenchRun {
-    type Output = DriveReport;
-    type JsValue = DriveBenchReport;
-
-    fn compute(&mut self) -> Result<DriveReport> {
-        let (engine, _reason) = Runtime::probe();
-        openlake_bench::run_drive(&self.options, engine).map_err(Error::from_reason)
-    }
-
-    fn resolve(&mut self, _env: Env, report: DriveReport) -> Result<DriveBenchReport> {
-        let phases = report.phases.iter().map(|phase| DriveBenchPhase {
-            floor: phase.floor,
-            per_second: phase.rate(),
-            processor_us: phase.processor.as_secs_f64() * 1e6 / phase.figures.count.max(1) as f64,
-            figures: operation(phase.name, &phase.figures),
-        });
-        Ok(DriveBenchReport {
-            phases: phases.collect(),
-            durability_class: report.durability_class,
-            keys: report.keys as f64,
-            used_bytes: report.used_bytes as f64,
-            index_used_bytes: report.index_used_bytes as f64,
-            records_per_batch: report.records_per_batch,
-            open_clean_ms: report.open_clean.as_secs_f64() * 1000.0,
-            open_crashed_ms: report.open_crashed.as_secs_f64() * 1000.0,
-        })
+fn drive_report(report: DriveReport) -> DriveBenchReport {
+    let phases = report.phases.iter().map(|phase| DriveBenchPhase {
+        floor: phase.floor,
+        per_second: phase.rate(),
+        processor_us: phase.processor.as_secs_f64() * 1e6 / phase.figures.count.max(1) as f64,
+        figures: operation(phase.name, &phase.figures),
+    });
+    DriveBenchReport {
+        phases: phases.collect(),
+        durability_class: report.durability_class,
+        keys: report.keys as f64,
+        used_bytes: report.used_bytes as f64,
+        index_used_bytes: report.index_used_bytes as f64,
+        records_per_batch: report.records_per_batch,
+        open_clean_ms: report.open_clean.as_secs_f64() * 1000.0,
+        open_crashed_ms: report.open_crashed.as_secs_f64() * 1000.0,
     }
 }
 
 /// Creates a drive at `path`, an empty folder or a blank device, and measures it.
-#[napi]
-pub fn run_drive_bench(config: DriveBenchConfig) -> AsyncTask<DriveBenchRun> {
-    AsyncTask::new(DriveBenchRun {
-        options: DriveBenchOptions {
-            path: config.path.into(),
-            count: config.count as u64,
-            size_bytes: config.size_bytes as usize,
-            concurrency: config.concurrency as usize,
-            bulk_count: config.bulk_count as u64,
-            cache_bytes: config.cache_bytes as u64,
-            index_bytes: config.index_bytes as u64,
-            capacity_bytes: config.capacity_bytes.map(|bytes| bytes as u64),
-        },
+#[napi(ts_return_type = "Promise<DriveBenchReport>")]
+pub fn run_drive_bench(config: DriveBenchConfig) -> AsyncTask<Blocking<DriveBenchReport>> {
+    let options = DriveBenchOptions {
+        path: config.path.into(),
+        count: config.count as u64,
+        size_bytes: config.size_bytes as usize,
+        concurrency: config.concurrency as usize,
+        bulk_count: config.bulk_count as u64,
+        cache_bytes: config.cache_bytes as u64,
+        index_bytes: config.index_bytes as u64,
+        capacity_bytes: config.capacity_bytes.map(|bytes| bytes as u64),
+    };
+    blocking(move || {
+        let report = openlake_bench::run_drive(&options, Runtime::probe().0);
+        report.map(drive_report).map_err(Error::from_reason)
     })
 }
 
-/// Answers every request at `address` with `body_bytes` bytes until the process ends: what a server costs that does nothing else. Returns
+/// Answers every request at `address` with `body_bytes` bytes until the process ends: the baseline of HTTP benchmarks. Returns
 /// the bound address.
 #[napi]
 pub fn start_responder(address: String, body_bytes: u32) -> Result<String> {

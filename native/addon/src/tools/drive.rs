@@ -1,17 +1,16 @@
 //! Tools for a drive that no node has open: inspect it, verify it, rebuild its index.
 
 use crate::hex::to_hex;
-use crate::tools::runtime::{error_of, runtime};
+use crate::tools::runtime::{Blocking, on_drive};
 use napi::bindgen_prelude::AsyncTask;
-use napi::{Env, Result, Task};
 use napi_derive::napi;
-use openlake_drive::offline::{Inspection, Rebuilt, inspect, rebuild_at_start, rebuild_index, verify};
-use openlake_drive::{Ballot, DriveState, Verification};
-use std::path::PathBuf;
+use openlake_drive::offline::{Inspection, inspect, rebuild_at_start, rebuild_index, verify};
+use openlake_drive::{Ballot, DriveState};
+use std::path::Path;
 
 /// A root of the drive's log.
 #[napi(object)]
-pub struct DriveRootObject {
+pub struct DriveRoot {
     pub sequence: f64,
     pub clean: bool,
     pub rebuild: bool,
@@ -26,7 +25,7 @@ pub struct DriveRootObject {
 
 /// A run of the index.
 #[napi(object)]
-pub struct DriveRunObject {
+pub struct DriveRun {
     /// 16 hex digits.
     pub id: String,
     pub level: u32,
@@ -50,7 +49,7 @@ pub struct DriveInspection {
     pub reason: String,
     pub boot: u32,
     pub drive_floor: String,
-    /// Absent: the drive is clean.
+    /// Up to this ballot, a missing record may not be backfilled yet. Absent: the drive needs no backfill.
     pub dirty: Option<String>,
     pub segment_bytes: u32,
     pub segments: u32,
@@ -64,10 +63,12 @@ pub struct DriveInspection {
     pub bulk_segments: u32,
     pub bulk_bytes: f64,
     pub keys: f64,
-    pub roots: Vec<DriveRootObject>,
-    pub runs: Vec<DriveRunObject>,
+    /// Newest first, like `runs`.
+    pub roots: Vec<DriveRoot>,
+    pub runs: Vec<DriveRun>,
     pub replayed_segments: u32,
     pub last_sequence: f64,
+    /// Why the newest checkpoint was not used, and damage found in the log.
     pub notes: Vec<String>,
 }
 
@@ -79,6 +80,7 @@ pub struct DriveVerification {
     pub bulk_extents: f64,
     pub log_segments: f64,
     pub error_count: f64,
+    /// The first 100.
     pub errors: Vec<String>,
 }
 
@@ -91,34 +93,23 @@ pub struct DriveRebuilt {
     pub boot: u32,
 }
 
-/// Inspects a drive on a worker thread.
-pub struct InspectDrive(PathBuf);
-
-impl Task for InspectDrive {
-    type Output = Inspection;
-    type JsValue = DriveInspection;
-
-    fn compute(&mut self) -> Result<Inspection> {
-        let runtime = runtime()?;
-        runtime.run(inspect(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, found: Inspection) -> Result<DriveInspection> {
-        Ok(inspection_object(found))
-    }
+/// Schedules an index rebuild for the next start of the drive's node, which serves meanwhile. Rejects like `inspectDrive`.
+#[napi(ts_return_type = "Promise<void>")]
+pub fn order_drive_rebuild(path: String) -> AsyncTask<Blocking<()>> {
+    on_drive(async move |runtime| rebuild_at_start(runtime, Path::new(&path)).await)
 }
 
-/// Verifies a drive on a worker thread.
-pub struct VerifyDrive(PathBuf);
+/// Describes the drive at a path. Rejects if there is none, or if a process has it open.
+#[napi(ts_return_type = "Promise<DriveInspection>")]
+pub fn inspect_drive(path: String) -> AsyncTask<Blocking<DriveInspection>> {
+    on_drive(async move |runtime| inspect(runtime, Path::new(&path)).await.map(inspection_object))
+}
 
-impl Task for VerifyDrive {
-    type Output = Verification;
-    type JsValue = DriveVerification;
-
-    fn compute(&mut self) -> Result<Verification> {
-        let runtime = runtime()?;
-        runtime.run(verify(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, found: Verification) -> Result<DriveVerification> {
+/// Cross-checks a drive's records, space allocation, accounting and index. Rejects like `inspectDrive`.
+#[napi(ts_return_type = "Promise<DriveVerification>")]
+pub fn verify_drive(path: String) -> AsyncTask<Blocking<DriveVerification>> {
+    on_drive(async move |runtime| {
+        let found = verify(runtime, Path::new(&path)).await?;
         Ok(DriveVerification {
             rows: found.rows as f64,
             records: found.records as f64,
@@ -127,69 +118,22 @@ impl Task for VerifyDrive {
             error_count: found.error_count as f64,
             errors: found.errors,
         })
-    }
-}
-
-/// Rebuilds an index on a worker thread.
-pub struct RebuildDrive(PathBuf);
-
-impl Task for RebuildDrive {
-    type Output = Rebuilt;
-    type JsValue = DriveRebuilt;
-
-    fn compute(&mut self) -> Result<Rebuilt> {
-        let runtime = runtime()?;
-        runtime.run(rebuild_index(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, made: Rebuilt) -> Result<DriveRebuilt> {
-        let (state, reason) = state_and_reason(made.state);
-        Ok(DriveRebuilt {
-            state,
-            reason,
-            keys: made.keys as f64,
-            boot: made.boot,
-        })
-    }
-}
-
-/// Orders a rebuild on a worker thread.
-pub struct OrderRebuild(PathBuf);
-
-impl Task for OrderRebuild {
-    type Output = ();
-    type JsValue = ();
-
-    fn compute(&mut self) -> Result<()> {
-        let runtime = runtime()?;
-        runtime.run(rebuild_at_start(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, (): ()) -> Result<()> {
-        Ok(())
-    }
-}
-
-/// Has the drive's node rebuild the index at its next start, while it serves. Rejects like `inspectDrive`.
-#[napi]
-pub fn order_drive_rebuild(path: String) -> AsyncTask<OrderRebuild> {
-    AsyncTask::new(OrderRebuild(path.into()))
-}
-
-/// What is on the drive at a path. Rejects if there is none, or a process has it open.
-#[napi]
-pub fn inspect_drive(path: String) -> AsyncTask<InspectDrive> {
-    AsyncTask::new(InspectDrive(path.into()))
-}
-
-/// Checks everything on a drive. Rejects like `inspectDrive`.
-#[napi]
-pub fn verify_drive(path: String) -> AsyncTask<VerifyDrive> {
-    AsyncTask::new(VerifyDrive(path.into()))
+    })
 }
 
 /// Rebuilds a drive's index from its log. Rejects like `inspectDrive`.
-#[napi]
-pub fn rebuild_drive_index(path: String) -> AsyncTask<RebuildDrive> {
-    AsyncTask::new(RebuildDrive(path.into()))
+#[napi(ts_return_type = "Promise<DriveRebuilt>")]
+pub fn rebuild_drive_index(path: String) -> AsyncTask<Blocking<DriveRebuilt>> {
+    on_drive(async move |runtime| {
+        let rebuilt = rebuild_index(runtime, Path::new(&path)).await?;
+        let (state, reason) = state_and_reason(rebuilt.state);
+        Ok(DriveRebuilt {
+            state,
+            reason,
+            keys: rebuilt.keys as f64,
+            boot: rebuilt.boot,
+        })
+    })
 }
 
 fn state_and_reason(state: DriveState) -> (String, String) {
@@ -203,7 +147,7 @@ fn state_and_reason(state: DriveState) -> (String, String) {
 
 fn inspection_object(found: Inspection) -> DriveInspection {
     let (state, reason) = state_and_reason(found.state);
-    let roots = found.roots.iter().map(|root| DriveRootObject {
+    let roots = found.roots.iter().map(|root| DriveRoot {
         sequence: root.sequence as f64,
         clean: root.clean,
         rebuild: root.rebuild,
@@ -214,7 +158,7 @@ fn inspection_object(found: Inspection) -> DriveInspection {
         log_offset: root.log_offset,
         log_generation: root.log_generation as f64,
     });
-    let runs = found.runs.iter().map(|run| DriveRunObject {
+    let runs = found.runs.iter().map(|run| DriveRun {
         id: format!("{:016x}", run.id),
         level: run.level.into(),
         entries: run.entries as f64,

@@ -1,10 +1,10 @@
-//! `openlake fabric check`.
+//! Inspects libfabric for `openlake fabric check`.
 
 use napi::Result;
 use napi_derive::napi;
 use openlake_fabric::Library;
 
-/// What the library for RDMA finds on this machine.
+/// What libfabric finds on this machine.
 #[napi(object)]
 pub struct FabricTools {
     /// Its release, as `1.17`; absent if it could not be loaded.
@@ -23,7 +23,7 @@ pub struct FabricInterface {
     pub domain: String,
 }
 
-/// Loads the library and asks it. Takes up to a second.
+/// Loads and queries libfabric. Takes up to a second.
 #[napi]
 pub fn inspect_fabric() -> Result<FabricTools> {
     let library = match Library::load(Vec::new()) {

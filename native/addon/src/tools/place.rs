@@ -1,17 +1,17 @@
 //! Tools for a path that may hold a drive: identify it, repair its superblocks, wipe it.
 
 use crate::hex::to_hex;
-use crate::tools::runtime::{error_of, runtime};
+use crate::tools::runtime::{Blocking, on_drive};
 use napi::bindgen_prelude::AsyncTask;
-use napi::{Env, Result, Task};
 use napi_derive::napi;
 use openlake_drive::offline::{Identified, identify, repair, wipe};
-use std::path::PathBuf;
+use std::path::Path;
 
 /// What is at a path.
 #[napi(object)]
-pub struct PlaceObject {
-    /// drive, lost (it may be a drive without superblocks), other or blank.
+pub struct DrivePlace {
+    /// `lost`: possibly a drive whose superblocks are gone.
+    #[napi(ts_type = "'drive' | 'lost' | 'other' | 'blank'")]
     pub kind: String,
     /// What is wrong with the drive, or what else is there.
     pub found: String,
@@ -30,80 +30,32 @@ pub struct PlaceIdentity {
     pub generation: u32,
 }
 
-/// Identifies a drive on a worker thread.
-pub struct IdentifyPlace(PathBuf);
-
-impl Task for IdentifyPlace {
-    type Output = Identified;
-    type JsValue = PlaceObject;
-
-    fn compute(&mut self) -> Result<Identified> {
-        let runtime = runtime()?;
-        runtime.run(identify(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, found: Identified) -> Result<PlaceObject> {
-        Ok(place_object(found))
-    }
+/// Identifies the content of a directory or device, even while it is in use. Read-only.
+#[napi(ts_return_type = "Promise<DrivePlace>")]
+pub fn identify_place(path: String) -> AsyncTask<Blocking<DrivePlace>> {
+    on_drive(async move |runtime| identify(runtime, Path::new(&path)).await.map(place_object))
 }
 
-/// Repairs a drive on a worker thread.
-pub struct RepairPlace(PathBuf);
-
-impl Task for RepairPlace {
-    type Output = Option<String>;
-    type JsValue = Option<String>;
-
-    fn compute(&mut self) -> Result<Option<String>> {
-        let runtime = runtime()?;
-        runtime.run(repair(&runtime, &self.0)).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, repaired: Option<String>) -> Result<Option<String>> {
-        Ok(repaired)
-    }
+/// Restores overwritten superblocks. Resolves with what was wrong, if anything; rejects if none is left or the drive is in use.
+#[napi(ts_return_type = "Promise<string | null>")]
+pub fn repair_place(path: String) -> AsyncTask<Blocking<Option<String>>> {
+    on_drive(async move |runtime| repair(runtime, Path::new(&path)).await)
 }
 
-/// Wipes a drive on a worker thread.
-pub struct WipePlace(PathBuf, Option<String>);
-
-impl Task for WipePlace {
-    type Output = Identified;
-    type JsValue = PlaceObject;
-
-    fn compute(&mut self) -> Result<Identified> {
-        let runtime = runtime()?;
-        runtime.run(wipe(&runtime, &self.0, self.1.as_deref())).map_err(error_of)
-    }
-    fn resolve(&mut self, _env: Env, found: Identified) -> Result<PlaceObject> {
-        Ok(place_object(found))
-    }
+/// Erases what is at a path; a drive only if `confirmed` is its ID. Resolves with what was there.
+#[napi(ts_return_type = "Promise<DrivePlace>")]
+pub fn wipe_place(path: String, confirmed: Option<String>) -> AsyncTask<Blocking<DrivePlace>> {
+    on_drive(async move |runtime| wipe(runtime, Path::new(&path), confirmed.as_deref()).await.map(place_object))
 }
 
-/// What is in a folder or on a device, also while it is in use. Changes nothing.
-#[napi]
-pub fn identify_place(path: String) -> AsyncTask<IdentifyPlace> {
-    AsyncTask::new(IdentifyPlace(path.into()))
-}
-
-/// Restores overwritten superblocks. Resolves with what was wrong, if anything; rejects if it can't be repaired.
-#[napi]
-pub fn repair_place(path: String) -> AsyncTask<RepairPlace> {
-    AsyncTask::new(RepairPlace(path.into()))
-}
-
-/// Erases what is at a path; a drive only if `confirmed` is its id. Resolves with what was there.
-#[napi]
-pub fn wipe_place(path: String, confirmed: Option<String>) -> AsyncTask<WipePlace> {
-    AsyncTask::new(WipePlace(path.into(), confirmed))
-}
-
-fn place_object(found: Identified) -> PlaceObject {
-    let place = |kind: &str, found: String| PlaceObject {
+fn place_object(found: Identified) -> DrivePlace {
+    let place = |kind: &str, found: String| DrivePlace {
         kind: kind.to_owned(),
         found,
         identity: None,
     };
     match found {
-        Identified::Drive { identity, damage } => PlaceObject {
+        Identified::Drive { identity, damage } => DrivePlace {
             identity: Some(PlaceIdentity {
                 cluster: to_hex(&identity.cluster),
                 drive: to_hex(&identity.drive),

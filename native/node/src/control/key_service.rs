@@ -1,4 +1,4 @@
-//! Asks the control plane for keys of the key management service, in the form of a request. Its method has a blank, so no client can send it.
+//! Requests KMS keys from the control plane. The request's method contains a space, so no client can send it.
 
 use crate::control::port::ControlPort;
 use futures_util::future::LocalBoxFuture;
@@ -28,7 +28,7 @@ impl KeyService for ControlPort {
                 session: None,
                 terms: None,
             };
-            let no_reply = |_| StoreError::Unavailable("the control plane does not ask for the object's key now".to_owned());
+            let no_reply = |_| StoreError::Unavailable("the control plane cannot fetch the object's key at the moment".to_owned());
             read_reply(&Control::ask(self, request).await.map_err(no_reply)?)
         })
     }

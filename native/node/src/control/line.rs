@@ -1,9 +1,9 @@
-//! A queue of tasks: those who came first are served first.
+//! A FIFO queue of waiting tasks.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
-/// The tickets of all who wait.
+/// The tickets of the waiting tasks.
 #[derive(Default)]
 pub(crate) struct Line {
     /// In ascending order, so that a position is found by binary search.

@@ -1,5 +1,5 @@
-//! Limits the log lines about slow requests to a few a second for the whole node, as a node in trouble has thousands of them. The next line
-//! says how many were left out.
+//! Rate-limits the node's slow request log to a few lines per second, as an overloaded node has thousands of slow requests. The next line
+//! reports how many were suppressed.
 
 use openlake_io::Instant;
 use std::sync::atomic::{AtomicU64, Ordering};

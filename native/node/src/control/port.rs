@@ -1,12 +1,11 @@
-//! One core's way to the control plane: limits, deadlines, and what happens while the control plane hangs.
+//! One core's channel to the control plane, with backpressure and timeouts.
 //!
-//! 256 requests of a core and 1,024 of the node may wait for a reply. 3,840 more of each core queue in front, first come, first served, while
-//! replies keep coming. They get 503 SlowDown after three seconds without any reply, or after thirty seconds. Beyond that, requests are
-//! refused at once.
+//! 256 requests per core and 1,024 per node may await a reply. Up to 3,840 more per core queue in FIFO order while replies keep coming.
+//! They get 503 SlowDown after 3 s without any reply, or after 30 s. Further requests are rejected immediately.
 //!
-//! The control plane sends a heartbeat every second. On a busy one its timer waits behind the work, but replies are signs of life too. After
-//! two seconds without any sign, new requests are refused at once, and waiting ones when their deadline ends, so that clients turn to another
-//! node. Operations of the data plane go on.
+//! The control plane sends a heartbeat every second. Under load its timer is delayed, so replies count as heartbeats too. After 2 s without
+//! either, new requests are rejected immediately and waiting ones at their deadline, so that clients move to another node. Data plane
+//! operations are not affected.
 
 use crate::control::ControlPlane;
 use crate::control::line::Line;
@@ -29,11 +28,11 @@ const WAITING_PER_NODE: u32 = 1024;
 /// Requests of a core that queue beyond that. Together, one for each connection that a node accepts by default: the pods of a large job
 /// all assume their role at once.
 const QUEUED_PER_CORE: usize = 3840;
-/// How long they do if no reply comes, and if some do; and how often the first ones look.
+/// Queue timeouts without any reply and with replies, and the polling interval at the head of the queue.
 const QUEUED_WITHOUT_REPLY: Duration = Duration::from_secs(3);
 const QUEUED: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// For each group of this many in front, a request looks less often.
+/// For each group of this many in front, a request polls less often.
 const LOOKING_CLOSELY: usize = 32;
 /// Two missed heartbeats. A long garbage collection takes less.
 const SILENCE: Duration = Duration::from_secs(2);
@@ -60,7 +59,7 @@ pub(crate) struct ControlShared {
     access_log: OnceLock<Option<LineOutput>>,
 }
 
-/// One core's way to the control plane.
+/// One core's channel to the control plane.
 pub(crate) struct ControlPort {
     core: u64,
     runtime: Runtime,
@@ -183,7 +182,7 @@ impl Control for ControlPort {
             reply
         })
     }
-    /// A request without an id, as no client can send one. Nobody waits for its reply.
+    /// A request without an id, as no client can send one. Its reply is ignored.
     fn note_use(&self, key: KeyUse) {
         let KeyUse {
             who,

@@ -1,4 +1,4 @@
-//! Lets go of a drive while the node runs, so that its disk can be unmounted, wiped or replaced.
+//! Releases a drive while the node runs, so that its disk can be unmounted, wiped or replaced.
 
 use crate::data_core::{self, OwnedDrive};
 use crate::node::Node;

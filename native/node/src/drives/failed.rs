@@ -1,4 +1,4 @@
-//! Drives that failed, so that they take no more writes. Once its device takes writes again, a drive is closed, and opened like a missing one.
+//! Recovers failed drives: once its device accepts writes again, a drive is closed and then reopened like a missing one.
 
 use crate::data_core::OwnedDrive;
 use crate::drives::detach::detach;
@@ -16,7 +16,7 @@ fn may_close(drives: &mut [DriveRecord], index: u32) -> bool {
     is_only_one
 }
 
-/// Asks the device of a failed drive of this core, if it is time to, and closes the drive if it takes writes again.
+/// Probes the device of a failed drive of this core when that is due, and closes the drive if it accepts writes again.
 pub(crate) fn try_to_close(runtime: &Runtime, node: &Arc<Node>, owned: OwnedDrive, reason: String) {
     let (now, index) = (runtime.now(), owned.index);
     let is_due = |drives: &mut [DriveRecord]| {
@@ -32,7 +32,7 @@ pub(crate) fn try_to_close(runtime: &Runtime, node: &Arc<Node>, owned: OwnedDriv
             node.change_drive(index, |drive| drive.reopening.end());
         } else if node.change_drives(|drives| may_close(drives, index)) {
             node.control_plane.log(format!(
-                "drive {index} takes writes again and is opened anew; it had failed: {reason}"
+                "drive {index} accepts writes again and is being reopened; it had failed: {reason}"
             ));
             detach(&node, &owned, reason, None);
         }

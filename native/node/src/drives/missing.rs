@@ -1,8 +1,7 @@
-//! Drives that a running node lacks: they were busy, slow or absent when it started, or their disk was taken away since. The node keeps
-//! looking for them, and treats what it finds as it does at its start.
+//! Opens drives that were busy, slow or absent at startup, or whose disk was removed later, by the same rules as at startup.
 //!
-//! One core looks for all drives; the core that owns a drive opens and closes it. The node never gives up, as an operator may repair a drive
-//! or put in another disk at any time.
+//! One core searches for all drives; the core that owns a drive opens and closes it. The search never ends, as an administrator may repair
+//! or replace a disk at any time.
 
 use crate::data_core;
 use crate::drives::detach::detach;
@@ -114,7 +113,7 @@ async fn choose_options(runtime: &Runtime, node: &Node, plan: &DrivePlan) -> Res
     let mut options = plan.options.clone();
     if node.places.lacks_mount(runtime, &options.path) {
         let path = options.path.display();
-        return Err(format!("the mount at {path} is gone in which its drive was"));
+        return Err(format!("the filesystem that held its drive is no longer mounted at {path}"));
     }
     options.boot_at_least = least_boot(runtime);
     if node.plan.bootstrap && !was_filled(node, plan.slot).await? {
@@ -137,7 +136,7 @@ async fn was_filled(node: &Node, slot: SlotId) -> Result<bool, String> {
     serving.storage.store().ok_or("a folder has no slots")?.was_filled(slot).await
 }
 
-/// Adds a drive to this core and tells all cores of it.
+/// Adds a drive to this core and notifies all cores.
 fn join(runtime: &Runtime, node: &Node, plan: &DrivePlan, drive: &Drive) {
     data_core::add_drive(take_in(runtime, node, plan, drive));
     let (slot, owner) = (plan.slot, runtime.remote());

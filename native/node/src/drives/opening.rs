@@ -69,7 +69,7 @@ pub(crate) fn take_in(runtime: &Runtime, node: &Node, plan: &DrivePlan, drive: &
     }
 }
 
-/// Logs how a drive that is not ready yet comes along.
+/// Logs the progress of a drive that is not ready yet.
 fn log_progress(runtime: &Runtime, node: &Node, plan: &DrivePlan, drive: &Drive) {
     let DriveState::Rebuilding(reason) = drive.status().state else {
         return;

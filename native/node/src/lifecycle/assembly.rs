@@ -15,8 +15,9 @@ use openlake_object::{HealOptions, LocalSlot, Store, StoreOptions};
 use openlake_peer::{LocalDrive, Mesh, MeshOptions, SlotServer, Versions};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
-/// What each core has to know of the whole node.
+/// The node-wide state that each core needs.
 #[derive(Clone)]
 struct Assembly {
     boot: u32,
@@ -98,7 +99,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     let options = StoreOptions {
         node: plan.node,
         boot: assembly.boot,
-        deadline: plan.deadline,
+        deadline: Duration::from_millis(plan.settings.peer_timeout_ms),
         body_bytes: usize::try_from(plan.body_budget_bytes).unwrap_or(usize::MAX),
         state: node.node_state.clone(),
         slots: assembly.drives.iter().map(|(slot, _)| *slot).collect(),

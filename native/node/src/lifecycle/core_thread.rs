@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// Runs a core until it is stopped. A panic ends the core, and not the process.
 pub(crate) fn run(core: usize, node: &Arc<Node>) {
-    if node.plan.pin
+    if node.plan.settings.pin
         && let Err(error) = openlake_io::pin_to_core(core)
     {
         node.control_plane.log(format!("core {core} runs unpinned: {error}"));
@@ -29,7 +29,7 @@ pub(crate) fn run(core: usize, node: &Arc<Node>) {
     // After a panic, what the core held may be broken. Dropping it must not end the process either.
     let _ = catch_unwind(AssertUnwindSafe(|| data_core::abandon(&runtime)));
     end_core(node, core, reason);
-    // Dropped last, as it waits for I/O under way, and a device may hang.
+    // Dropped last, as it waits for in-flight I/O, and a device may hang.
     drop(runtime);
 }
 

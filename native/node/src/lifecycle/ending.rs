@@ -35,7 +35,7 @@ pub(crate) fn fail_start(node: &Node, reason: &str) {
     node.post_all(|| Box::new(|_runtime| data_core::stop()));
 }
 
-/// Notes that a core has ended; `reason` if it was not asked to. Its drives are away until the process restarts.
+/// Notes that a core has ended; `reason` if it was not asked to. Its drives are unavailable until the process restarts.
 pub(crate) fn end_core(node: &Node, core: usize, reason: Option<String>) {
     node.places.settle(node.plan.drives.clone());
     let (is_starting, has_drives, stop) = {

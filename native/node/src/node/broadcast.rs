@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Closes the S3 port. `done` is called when the last connection has ended. Clients have up to `patience` to close theirs.
-pub fn drain(node: &Node, patience: Duration, done: Done) {
-    broadcast(node, done, move |serving| async move { serving.server.drain(patience).await });
+/// Closes the S3 port. `done` is called when the last connection has ended. Clients have up to `grace` to close theirs.
+pub fn drain(node: &Node, grace: Duration, done: Done) {
+    broadcast(node, done, move |serving| async move { serving.server.drain(grace).await });
 }
 
 /// Runs `work` on every core; `done` is called when all have finished.

@@ -28,7 +28,7 @@ pub struct DriveRecord {
 #[derive(Clone, Copy)]
 pub(crate) struct Pause {
     pub until: Instant,
-    /// The drive that was found in its place. If another one lies there, it is tried at once.
+    /// The drive that was found in its place. If another one appears there, it is tried immediately.
     pub found: Option<[u8; 16]>,
 }
 

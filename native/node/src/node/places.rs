@@ -1,4 +1,4 @@
-//! Where the drives of this node are. One core searches for all of them.
+//! Locates the drives of this node. One core searches for all of them.
 
 use crate::control::ControlPlane;
 use crate::plan::DrivePlan;
@@ -45,7 +45,7 @@ impl Places {
         }
         drives.into_iter().zip(ids).collect()
     }
-    /// Remembers that a drive is open at `path`.
+    /// Records that a drive is open at `path`.
     pub(crate) fn note_open(&self, runtime: &Runtime, path: &Path) {
         if is_mount(runtime, path) {
             self.state().mounts.insert(path.to_owned());

@@ -1,4 +1,4 @@
-//! When a failed drive is opened again. Its device is asked after a pause whether it takes writes again.
+//! The backoff for reopening a failed drive: after each pause, its device is probed for writes.
 
 use openlake_io::Instant;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const MOST_DOUBLINGS: u32 = 10;
 pub(crate) struct Reopening {
     /// How often it was closed to be opened again.
     times: u32,
-    /// It has failed, and its device is asked at this time.
+    /// It has failed, and its device is probed at this time.
     ask_at: Option<Instant>,
     is_asked: bool,
     /// It was closed and is not back yet.
@@ -22,7 +22,7 @@ pub(crate) struct Reopening {
 }
 
 impl Reopening {
-    /// Whether to ask the device of a failed drive now.
+    /// Whether to probe the device of a failed drive now.
     pub(crate) fn begin(&mut self, now: Instant) -> bool {
         let pause = FIRST_PAUSE * (1 << self.times.min(MOST_DOUBLINGS));
         let is_due = !self.is_asked && *self.ask_at.get_or_insert(now.after(pause)) <= now;

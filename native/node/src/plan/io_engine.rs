@@ -1,7 +1,7 @@
 //! The I/O engine of the node's cores: io_uring, or epoll where it is not available.
 //!
 //! One core may get a ring and the next one none: each ring counts against the limit of open files, and before Linux 5.12 also against that
-//! of locked memory. Such a core takes epoll.
+//! of locked memory. Such a core falls back to epoll.
 
 use openlake_io::{EngineKind, Runtime};
 use std::io;
@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub struct IoEngine {
     kind: EngineKind,
     reason: String,
-    /// The configuration names the engine, so no other one is taken.
+    /// The configuration names the engine, so there is no fallback.
     is_configured: bool,
     refused: Mutex<Refused>,
 }

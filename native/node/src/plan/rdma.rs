@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// Whoever needs the library looks so often whether it is there.
+/// The polling interval while the library is being loaded.
 const LOOK: Duration = Duration::from_millis(10);
 
 const SWITCHED_OFF: &str = "switched off by network.rdma";
 
-/// The node's way to RDMA. The library is loaded when a client asks for it the first time: it looks for hardware of every kind, which takes up
+/// The node's access to RDMA. The library is loaded when a client asks for it the first time: it looks for hardware of every kind, which takes up
 /// to a second.
 #[derive(Clone)]
 pub struct Rdma(Arc<State>);
@@ -84,7 +84,7 @@ impl Rdma {
     /// What it is, or why there is none.
     pub(crate) fn reason(&self) -> String {
         match self.0.loaded.get() {
-            None => "not asked for yet".to_owned(),
+            None => "not requested yet".to_owned(),
             Some(Ok(library)) => library.describe(),
             Some(Err(reason)) => reason.clone(),
         }

@@ -1,6 +1,6 @@
-//! How many cores a node uses, and what it does with its memory.
+//! Sizes the number of data cores, and divides the node's memory budget.
 
-/// From this many processors on, the control plane has one of its own.
+/// With this many CPUs or more, the control plane has one of its own.
 const CORES_TO_SHARE: usize = 4;
 /// A core sends 2 GB/s of large objects, and an NVMe drive reads several times as much. With small objects, two cores keep a drive busy.
 const CORES_PER_DRIVE: usize = 2;
@@ -11,8 +11,8 @@ const MOST_CORES: usize = 32;
 /// Keeping more free buffers gains nothing.
 const MOST_KEPT_BYTES: u64 = 16 << 20;
 
-/// The number of cores for a node that was not told any. It takes no more of a large machine than it can use: the other processors are there
-/// for jobs, and each core has its own links to all nodes and its share of the memory.
+/// The number of cores if none is configured. A node takes no more of a large machine than it can use: the other CPUs are for jobs, and
+/// each core needs its own links to all nodes and its share of the memory.
 pub fn choose_cores(available: usize, drives: usize) -> usize {
     let own = if available >= CORES_TO_SHARE { available - 1 } else { available };
     own.min((drives * CORES_PER_DRIVE).clamp(FEWEST_CORES, MOST_CORES))

@@ -1,4 +1,4 @@
-/** Whether a node can use what stands in its files: all rules of the configuration and of its certificates, in one place for start and change. */
+/** Validates a node's configuration and certificates, the same way at startup and on reload. */
 import type { Problem } from '../config/check.ts';
 import type { HostRecord } from '../config/host/record.ts';
 import { type ParseResult, parseNodeConfig } from '../config/load.ts';
@@ -21,13 +21,10 @@ export type GoodFiles = {
   readonly s3Tls: S3TlsResult & { readonly kind: 'ok' };
 };
 
-export type Verdict = GoodFiles | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
+export type Validation = GoodFiles | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
-/**
- * Changes nothing. `record` is what a host without an operator remembers of its cluster. The last word on certificates has the data plane,
- * which uses them.
- */
-export function judgeFiles(files: NodeFiles, record?: HostRecord): Verdict {
+/** Has no side effects. `record` is the cluster record of a host without an operator. The data plane validates certificates last. */
+export function validateFiles(files: NodeFiles, record?: HostRecord): Validation {
   const parsed = parseNodeConfig(files.text, record);
   if (parsed.kind === 'invalid') return parsed;
   const { config } = parsed;
@@ -38,12 +35,12 @@ export function judgeFiles(files: NodeFiles, record?: HostRecord): Verdict {
   const problems: Problem[] = [];
   const noLinks = peerTls.tls === undefined ? undefined : whyNoLinks(peerTls.tls, { node: config.node.id, address: config.node.address });
   if (noLinks !== undefined) {
-    const expected = `certificates by which nodes can link (${noLinks})`;
+    const expected = `certificates that are valid for mTLS between nodes (${noLinks})`;
     problems.push({ path: 'peer_tls.certificate_file', value: config.peer_tls?.certificate_file, expected });
   }
   const noClients = s3Tls.tls === undefined ? undefined : whyNoClients(s3Tls.tls);
   if (noClients !== undefined) {
-    const expected = `a certificate that S3 can be served with (${noClients})`;
+    const expected = `a valid S3 server certificate (${noClients})`;
     problems.push({ path: 's3_tls.certificate_file', value: config.s3_tls?.certificate_file, expected });
   }
   return problems.length > 0 ? { kind: 'invalid', problems } : { ...parsed, files, peerTls, s3Tls };

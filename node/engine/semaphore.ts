@@ -1,5 +1,5 @@
-/** Lets a few tasks run at once; the others wait in their order. */
-export class Turns {
+/** A FIFO semaphore that limits the number of concurrent tasks. */
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 
@@ -8,7 +8,7 @@ export class Turns {
     this.#free = limit;
   }
 
-  /** Runs the task when it is its turn; resolves or rejects as the task does. */
+  /** Runs the task when it has a permit; resolves or rejects as the task does. */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#free > 0) this.#free -= 1;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));

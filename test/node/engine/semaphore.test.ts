@@ -1,15 +1,15 @@
 /** Tasks that take turns. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Turns } from '../../../node/engine/turns.ts';
+import { Semaphore } from '../../../node/engine/semaphore.ts';
 
 test('no more than the limit run at once, in their order, and a failed one lets the next run', async () => {
-  const turns = new Turns(3);
+  const semaphore = new Semaphore(3);
   const started: number[] = [];
   let [running, most] = [0, 0];
   const ends = await Promise.allSettled(
     Array.from({ length: 20 }, (_, index) =>
-      turns.run(async () => {
+      semaphore.run(async () => {
         started.push(index);
         running += 1;
         most = Math.max(most, running);

@@ -1,14 +1,14 @@
 /** A change of the processors is told once, and as a warning where the data cores have to share. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { cpuWatch } from '../../../node/main/cpu-watch.ts';
 import { createLog } from '../../../node/main/log.ts';
-import { processorWatch } from '../../../node/main/processor-watch.ts';
 
 test('each change is told once, and as a warning when there are fewer processors than data cores', () => {
   const lines: string[] = [];
   const log = createLog({ level: 'info', wallMs: () => 0, write: (line) => lines.push(line) });
   const counts = [8, 8, 5, 5, 7, 16, 16];
-  const watch = processorWatch(log, 7, () => counts.shift() ?? 16);
+  const watch = cpuWatch(log, 7, () => counts.shift() ?? 16);
   for (let look = 0; look < 7; look += 1) watch();
   const told = lines.map((line) => /(?:warn|info) |processors=\d+ before=\d+ cores=7/g[Symbol.match](line)?.join(''));
   assert.deepEqual(told, [

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createLog } from '../../../node/main/log.ts';
-import { adjustOomScore } from '../../../node/main/memory-shortage.ts';
+import { adjustOomScore } from '../../../node/main/oom-score.ts';
 
 function read(): string {
   return readFileSync('/proc/self/oom_score_adj', 'utf8').trim();

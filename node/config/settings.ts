@@ -1,0 +1,134 @@
+/**
+ * The tables of a node's TOML that tune its behavior. The data plane receives all of their keys, so a new key needs no code to get there.
+ *
+ * schema.ts explains the annotations and how the comments become the reference page.
+ */
+import { Type } from 'typebox';
+import {
+  CIDR_PATTERN,
+  DEFAULT_BODY_TIMEOUT_MS,
+  DEFAULT_DRAIN_DELAY_MS,
+  DEFAULT_DRAIN_TIMEOUT_MS,
+  DEFAULT_HEAD_TIMEOUT_MS,
+  DEFAULT_IDLE_TIMEOUT_MS,
+  DEFAULT_MAX_CONNECTIONS,
+  DEFAULT_MEMORY_BYTES,
+  DEFAULT_PEER_TIMEOUT_MS,
+  LOG_BUCKET_PATTERN,
+  MINIMUM_MEMORY_BYTES,
+} from './defaults.ts';
+
+export const closed = { additionalProperties: false } as const;
+export const live = { ...closed, change: 'live' } as const;
+
+export const Name = Type.String({ pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$', expected: 'a lower-case DNS name' });
+const TimeoutMs = (value: number, options = {}) =>
+  Type.Integer({ minimum: 100, maximum: 3_600_000, default: value, unit: 'ms', ...options });
+
+export const S3 = Type.Object(
+  {
+    /** Domains for virtual-hosted-style requests, as in `BUCKET.s3.example.com`. If absent, only path-style requests are served. */
+    domains: Type.Optional(Type.Array(Name, { maxItems: 16 })),
+    /** Domains of static website endpoints, as in `http://BUCKET.web.example.com:9000/`. */
+    website_domains: Type.Optional(Type.Array(Name, { maxItems: 16 })),
+  },
+  live,
+);
+
+export const Io = Type.Object(
+  {
+    /** `uring`, `poll` or `auto`: io_uring where the [kernel and the seccomp profile allow it](../operating/kernels.md). */
+    engine: Type.Enum(['auto', 'uring', 'poll'], { default: 'auto' }),
+    /** Number of data plane threads. `auto`: two per drive, from 4 to 32, limited by the [available CPUs](#available-cpus). */
+    cores: Type.Union([Type.Literal('auto'), Type.Integer({ minimum: 1, maximum: 256 })], { default: 'auto' }),
+    /** Pins each thread to a CPU. Use it only with exclusive CPUs: on shared ones it adds scheduling latency. */
+    pin: Type.Boolean({ default: false }),
+    /** Memory budget of the data plane: buffers, indexes and caches. */
+    memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES, unit: 'bytes' }),
+  },
+  closed,
+);
+
+export const Network = Type.Object(
+  {
+    /**
+     * [S3 over RDMA](../operating/rdma.md). `auto`: enabled if libfabric is installed. `off`: disabled. `required`: the node does not start
+     * without an RDMA NIC, and does not use TCP in its place.
+     */
+    rdma: Type.Optional(Type.Enum(['auto', 'off', 'required'], { fallback: 'auto' })),
+    /** Devices or network interfaces that RDMA may use. If absent, any that has a route to the client. */
+    rdma_devices: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: 63 }), { minItems: 1, maxItems: 64 })),
+    /** CIDR ranges of the RDMA clients that the node may connect to. If absent, any address. */
+    rdma_client_networks: Type.Optional(
+      Type.Array(Type.String({ pattern: CIDR_PATTERN, expected: 'a CIDR range such as 10.2.0.0/16' }), { minItems: 1, maxItems: 64 }),
+    ),
+    /** [Receive window](../internals/pacing.md): the bytes that peers may have in flight to this node. If absent, sized automatically. */
+    receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4, unit: 'bytes' })),
+    /**
+     * [RDMA between nodes](../operating/rdma.md#between-nodes), which is not encrypted. `auto`: enabled if there is a device and no
+     * `[peer_tls]`. `always`: even with `[peer_tls]`. `off`: disabled.
+     */
+    rdma_links: Type.Optional(Type.Enum(['auto', 'off', 'always'], { fallback: 'auto' })),
+  },
+  closed,
+);
+
+export const Limits = Type.Object(
+  {
+    /** Maximum number of open [client connections](#slow-and-idle-clients). */
+    max_connections: Type.Integer({ minimum: 16, maximum: 1_000_000, default: DEFAULT_MAX_CONNECTIONS }),
+    /** Timeout for receiving the headers of a request. */
+    head_timeout_ms: TimeoutMs(DEFAULT_HEAD_TIMEOUT_MS),
+    /** Timeout for an idle keep-alive connection. */
+    idle_timeout_ms: TimeoutMs(DEFAULT_IDLE_TIMEOUT_MS),
+    /** Timeout for a body that makes no progress. [Transfers that were fast may pause longer](#slow-and-idle-clients). */
+    body_timeout_ms: TimeoutMs(DEFAULT_BODY_TIMEOUT_MS),
+    /** Timeout for a request to another node. */
+    peer_timeout_ms: TimeoutMs(DEFAULT_PEER_TIMEOUT_MS, { change: 'restart' }),
+    /**
+     * How long the node still serves after SIGTERM, so that
+     * [clients move to other nodes](../concepts/availability.md#graceful-shutdown). SIGINT skips it.
+     */
+    drain_delay_ms: Type.Integer({ minimum: 0, maximum: 60_000, default: DEFAULT_DRAIN_DELAY_MS, unit: 'ms' }),
+    /** How long the node then waits for in-flight requests. */
+    drain_timeout_ms: TimeoutMs(DEFAULT_DRAIN_TIMEOUT_MS),
+  },
+  live,
+);
+
+export const Log = Type.Object(
+  {
+    /** `error`, `warn`, `info`, `debug` or `trace`. */
+    level: Type.Enum(['error', 'warn', 'info', 'debug', 'trace'], { default: 'info' }),
+    /**
+     * S3 requests that wait for the node longer than this are [logged](../operating/troubleshooting.md#requests-are-slow). Each MiB of the
+     * body adds 10 ms. The default is a hundred times the latency of a busy drive; 0 disables the log.
+     */
+    slow_request_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 3_600_000, unit: 'ms', fallback: 1000 })),
+    /** Which S3 requests are written to the [access log](../operating/access-log.md) on standard output: `off`, `changes` or `all`. */
+    access_log: Type.Optional(Type.Enum(['off', 'changes', 'all'], { fallback: 'off' })),
+    /** Also [delivers the access log](../operating/access-log.md#log-delivery) to `BUCKET` or `BUCKET/PREFIX`. */
+    access_log_bucket: Type.Optional(Type.String({ pattern: LOG_BUCKET_PATTERN, expected: 'BUCKET or BUCKET/PREFIX' })),
+    /** The Kubernetes namespace that this bucket may belong to. The operator sets the cluster's namespace. */
+    access_log_namespace: Type.Optional(Type.String({ minLength: 1, maxLength: 63 })),
+    /** How long a node batches log lines before it writes them to a bucket. */
+    delivery_seconds: Type.Optional(Type.Integer({ minimum: 1, maximum: 86_400, unit: 'seconds', fallback: 60 })),
+  },
+  live,
+);
+
+const TABLES = { s3: S3, io: Io, network: Network, limits: Limits, log: Log };
+
+type Defaults = object & { readonly default?: unknown; readonly fallback?: unknown };
+type Table = Readonly<Record<string, unknown>>;
+
+/** Every key of these tables as `table.key`, with its value in `config` or else its default. Keys with neither are `undefined`. */
+export function settingsOf(config: { readonly [Name in keyof typeof TABLES]?: Table }): Table {
+  const entries = Object.entries(TABLES).flatMap(([name, table]) =>
+    Object.entries<Defaults>(table.properties).map(([key, schema]) => [
+      `${name}.${key}`,
+      config[name as keyof typeof TABLES]?.[key] ?? schema.default ?? schema.fallback,
+    ]),
+  );
+  return Object.fromEntries(entries) as Table;
+}

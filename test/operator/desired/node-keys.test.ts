@@ -1,0 +1,33 @@
+/** Fields of the resource that are keys of a node's TOML. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { settingsOf } from '../../../node/config/settings.ts';
+import { SpecSchema } from '../../../operator/api/cluster.ts';
+import { nodeKeysOf, specFieldsOf } from '../../../operator/desired/node-keys.ts';
+import { sampleCluster } from '../sample-cluster.ts';
+
+test("every nodeKey annotation names a key of the node's settings", () => {
+  const annotated = [...JSON.stringify(SpecSchema).matchAll(/"nodeKey":"([^"]*)"/g)].map(([, key = '']) => key);
+  assert.ok(annotated.includes('log.delivery_seconds'));
+  assert.deepEqual(
+    annotated.filter((key) => !(key in settingsOf({}))),
+    [],
+  );
+});
+
+test('fields at their default set no key', () => {
+  assert.deepEqual(nodeKeysOf(sampleCluster().spec), {});
+});
+
+test('enum values, sizes, lists and numbers convert to keys and back', () => {
+  const service = { accessLog: 'Changes', domains: ['s3.example.com'], logDeliverySeconds: 9 };
+  const { spec } = sampleCluster((document) => Object.assign(document.spec, { service, network: { receiveWindow: '1Mi' } }));
+  const tables = nodeKeysOf(spec);
+  assert.deepEqual(tables, {
+    network: { receive_window_bytes: 1_048_576 },
+    s3: { domains: ['s3.example.com'] },
+    log: { access_log: 'changes', delivery_seconds: 9 },
+  });
+  const restored = sampleCluster((document) => Object.assign(document.spec, specFieldsOf(tables)));
+  assert.deepEqual([restored.spec.service, restored.spec.network.receiveWindow], [spec.service, '1048576']);
+});
