@@ -1,18 +1,18 @@
-//! Rules left out on purpose, by name: each must lead to a violation, else the model would not see that the rule is needed.
+//! Mutations: protocol rules that can be removed by name. Each should cause a violation, which shows that the rule is needed.
 
 /// Names of all mutations.
-pub const NAMES: [&str; 40] = [
+pub const NAMES: [&str; 27] = [
     // A reader returns what is in doubt without committing it.
     "no_writeback",
     // R equal answers are taken for committed.
     "r_equal",
     // A drive that accepts a version drops the older ones.
     "early_discard",
-    // A drive accepts below its floor.
+    // A drive accepts below its minimum ballot.
     "accept_older",
-    // A condition is judged on a plain read.
+    // A condition is evaluated on a plain read.
     "cond_read",
-    // A condition is judged on fewer promises than meet every write quorum.
+    // A condition is evaluated on fewer promises than meet every write quorum.
     "cond_few",
     // A drive forgets its promises when it restarts.
     "volatile_promise",
@@ -23,25 +23,25 @@ pub const NAMES: [&str; 40] = [
     // A version with too few shards among the answers is skipped.
     "skip_undecodable",
     // A condition fails because of a version that is never committed.
-    "fail_unsettled",
-    // Refusals that leave W out of reach mean that nobody completed the write.
+    "fail_unresolved",
+    // Refusals that leave W out of reach mean that the write was never committed.
     "refuse_means_dead",
     // What a blank drive lacks counts as absent.
     "blank_counts",
-    // A blank drive is adopted without a floor.
-    "blank_nofloor",
+    // A blank drive is adopted without a minimum ballot.
+    "blank_no_min_ballot",
     // Refusals count although their drives may be blank by now.
     "blank_refusals",
     // What is filled in replaces newer versions.
     "heal_force",
     // A tombstone is collected once W drives have it.
     "gc_w",
-    // A tombstone is collected without a floor above it.
-    "gc_nofloor",
+    // A tombstone is collected without a minimum ballot above it.
+    "gc_no_min_ballot",
     // A version is marked before W drives accepted it.
-    "stable_early",
+    "mark_early",
     // What is only in doubt is filled in.
-    "heal_unstable",
+    "heal_in_doubt",
     // The others are read without a barrier before.
     "heal_nobarrier",
     // The others are read before the blank drive is adopted.
@@ -50,22 +50,12 @@ pub const NAMES: [&str; 40] = [
     "dup_refusal",
     // W - 1 acceptances are success.
     "w_small",
-    "stable_drops_versions",
-    "marker_skipped",
-    "removal_forgets",
-    "removal_unprepared",
-    "pointer_unsettled",
-    "top_unsettled",
-    "walk_instead_of_pointer",
-    "republished_is_newest",
-    "tombstone_over_versions",
-    "gc_dangling",
+    // A tombstone is collected while requests are still in flight.
     "gc_no_grace",
-    "fragment_unfrozen",
-    "absent_is_dead",
-    "own_older_succeeds",
+    // A retried completion ignores the ballots of the first attempt.
     "retry_knows_nothing",
-    "shards_of_any_version",
+    // Shards are decoded together even if their origins differ.
+    "shards_of_any_origin",
 ];
 
 /// A set of mutations.
@@ -81,7 +71,7 @@ impl Bugs {
     }
 }
 
-macro_rules! questions {
+macro_rules! predicates {
     ($($name:ident)*) => {
         impl Bugs {
             $(
@@ -102,7 +92,7 @@ const fn index_of(name: &str) -> usize {
         }
         at += 1;
     }
-    panic!("a question about a bug that is not in the list")
+    panic!("unknown mutation")
 }
 
 const fn equal(left: &[u8], right: &[u8]) -> bool {
@@ -113,11 +103,9 @@ const fn equal(left: &[u8], right: &[u8]) -> bool {
     left.len() == right.len() && at == left.len()
 }
 
-questions! {
+predicates! {
     no_writeback r_equal early_discard accept_older cond_read cond_few volatile_promise
-    blind_retry no_supersede_check skip_undecodable fail_unsettled refuse_means_dead blank_counts blank_nofloor
-    heal_force gc_w gc_nofloor stable_early heal_unstable heal_nobarrier heal_early
-    dup_refusal w_small stable_drops_versions marker_skipped removal_forgets removal_unprepared pointer_unsettled
-    top_unsettled walk_instead_of_pointer republished_is_newest tombstone_over_versions gc_dangling gc_no_grace fragment_unfrozen
-    absent_is_dead own_older_succeeds retry_knows_nothing shards_of_any_version blank_refusals
+    blind_retry no_supersede_check skip_undecodable fail_unresolved refuse_means_dead blank_counts blank_no_min_ballot
+    heal_force gc_w gc_no_min_ballot mark_early heal_in_doubt heal_nobarrier heal_early
+    dup_refusal w_small gc_no_grace retry_knows_nothing shards_of_any_origin blank_refusals
 }

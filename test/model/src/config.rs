@@ -1,48 +1,26 @@
-//! What is explored: the set, the operations, the bounds. See README.md for the letters.
+//! The configuration of an exploration: erasure set, operations and bounds. README.md explains the letters.
 
 use crate::bugs::Bugs;
-use crate::record::{BLIND, INITIAL, ITSELF, NULL, OLDER_INITIAL, Record, Version, WriteId};
+use crate::record::{BLIND, INITIAL, Record, WriteId};
 use crate::state::{DRIVES, Drive, OPERATIONS, Operation, State};
 
 /// What an operation does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// PUT without versions, or the null version of a suspended bucket.
     Put,
-    /// DELETE in an unversioned bucket.
     Delete,
-    /// If-None-Match: * without versions.
+    /// PUT with If-None-Match: *.
     Create,
-    /// If-Match on a writer's value, without versions.
+    /// PUT with If-Match on a writer's value.
     Replace(WriteId),
-    /// PUT of a version of its own.
-    PutVersion,
-    /// If-None-Match: * that makes a version of its own.
-    CreateVersion,
-    /// DELETE that writes a delete marker.
-    Marker,
-    /// DELETE of one version.
-    Remove(Target),
-    /// GET of the newest version.
     Get,
-    /// GET of one version.
-    GetVersion(Target),
     /// Collection of tombstones.
     Collect,
     Heal,
     /// What a drive does about records that stay unmarked.
-    Settle,
+    Resolve,
     /// A later request that finishes operation 0, whose coordinator crashed, with the same write id and the ballots it had noted.
     Retry,
-}
-
-/// Which version is meant.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Target {
-    First,
-    Second,
-    Initial,
-    Null,
 }
 
 impl Kind {
@@ -54,55 +32,22 @@ impl Kind {
             'I' => Kind::Create,
             'M' => Kind::Replace(INITIAL),
             'A' => Kind::Replace(1),
-            'V' => Kind::PutVersion,
-            'J' => Kind::CreateVersion,
-            'K' => Kind::Marker,
-            'X' => Kind::Remove(Target::First),
-            'x' => Kind::Remove(Target::Second),
-            'Y' => Kind::Remove(Target::Initial),
-            'Z' => Kind::Remove(Target::Null),
             'G' => Kind::Get,
-            'g' => Kind::GetVersion(Target::First),
-            'h' => Kind::GetVersion(Target::Initial),
-            'n' => Kind::GetVersion(Target::Null),
             'C' => Kind::Collect,
             'H' => Kind::Heal,
-            'S' => Kind::Settle,
+            'S' => Kind::Resolve,
             'R' => Kind::Retry,
             _ => return None,
         })
     }
-    /// Writes the null version.
-    pub fn writes_null(self) -> bool {
-        matches!(self, Kind::Put | Kind::Delete | Kind::Create | Kind::Replace(_))
-    }
-    /// Makes a version of its own.
-    pub fn makes_version(self) -> bool {
-        matches!(self, Kind::PutVersion | Kind::CreateVersion | Kind::Marker)
-    }
     /// Has a condition.
     pub fn is_conditional(self) -> bool {
-        matches!(self, Kind::Create | Kind::Replace(_) | Kind::CreateVersion)
+        matches!(self, Kind::Create | Kind::Replace(_))
     }
     /// Neither seen nor caused by a client.
     pub fn is_upkeep(self) -> bool {
-        matches!(self, Kind::Collect | Kind::Heal | Kind::Settle)
+        matches!(self, Kind::Collect | Kind::Heal | Kind::Resolve)
     }
-}
-
-/// The initial state's versions.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Start {
-    #[default]
-    Empty,
-    /// A null version.
-    Null,
-    /// A named version.
-    Named,
-    /// A null version below a named one.
-    NullAndNamed,
-    /// Two named versions; the older one was published again above the newer one.
-    Republished,
 }
 
 /// One exploration.
@@ -117,12 +62,13 @@ pub struct Config {
     pub clocks: Vec<u8>,
     /// Prepares per operation.
     pub rounds: u8,
-    pub start: Start,
+    /// Whether the key holds a version at the start.
+    pub starts_with_value: bool,
     pub blanks: u8,
     pub restarts: u8,
     /// Readers may write back at the record's own ballot.
     pub same_ballot: bool,
-    pub stable_marks: bool,
+    pub commit_marks: bool,
     /// Pairs: the second operation begins after the first ended.
     pub order: Vec<(usize, usize)>,
     pub bugs: Bugs,
@@ -142,11 +88,11 @@ impl Config {
             operations: kinds,
             clocks: vec![1],
             rounds: 1,
-            start: Start::Empty,
+            starts_with_value: false,
             blanks: 0,
             restarts: 0,
             same_ballot: true,
-            stable_marks: true,
+            commit_marks: true,
             order: Vec::new(),
             bugs: Bugs::default(),
         })
@@ -154,11 +100,8 @@ impl Config {
     /// Reads one letter of the command line's flags.
     pub fn flag(&mut self, letter: char) -> bool {
         match letter {
-            'i' => self.start = Start::Null,
-            'j' => self.start = Start::Named,
-            'k' => self.start = Start::NullAndNamed,
-            'l' => self.start = Start::Republished,
-            's' => self.stable_marks = false,
+            'i' => self.starts_with_value = true,
+            's' => self.commit_marks = false,
             'f' => self.same_ballot = false,
             'v' => self.restarts = 1,
             'b' => self.blanks = 1,
@@ -171,11 +114,6 @@ impl Config {
         self.write_quorum -= usize::from(name == "w_small");
         self.bugs.plant(name)
     }
-    /// Whether any version but the null one can exist.
-    pub fn versioned(&self) -> bool {
-        matches!(self.start, Start::Named | Start::NullAndNamed | Start::Republished)
-            || self.operations.iter().any(|kind| kind.makes_version())
-    }
     /// The operation that has this write id.
     pub fn writer(&self, write_id: WriteId) -> Option<Kind> {
         self.operations.get(usize::from(write_id).checked_sub(1)?).copied()
@@ -183,11 +121,11 @@ impl Config {
     /// Shards that are needed to read what an operation writes.
     pub fn shards_needed(&self, write_id: WriteId) -> usize {
         match self.writer(write_id) {
-            Some(Kind::Delete | Kind::Marker | Kind::Remove(_)) => 1,
+            Some(Kind::Delete) => 1,
             _ => self.data,
         }
     }
-    /// Drives that must hold a record before it can be published again.
+    /// Drives that must hold a record before it can be re-proposed.
     pub fn shards_of(&self, record: &Record) -> usize {
         if record.tombstone { 1 } else { self.shards_needed(record.write_id) }
     }
@@ -202,57 +140,28 @@ impl Config {
             _ => operation as WriteId + 1,
         }
     }
-    /// The initial versions, oldest first.
-    pub fn initial(&self) -> Vec<Record> {
-        let record = |ballot, version| Record {
-            ballot,
-            write_id: ballot,
-            origin: ballot,
-            base: BLIND,
-            version,
-            newest: ITSELF,
-            tombstone: false,
-            void: false,
-        };
-        match self.start {
-            Start::Empty => vec![],
-            Start::Null => vec![record(INITIAL, NULL)],
-            Start::Named => vec![record(INITIAL, INITIAL)],
-            Start::NullAndNamed => vec![record(OLDER_INITIAL, NULL), record(INITIAL, INITIAL)],
-            Start::Republished => {
-                let older = Record {
-                    origin: 5,
-                    version: 5,
-                    base: 5,
-                    newest: OLDER_INITIAL,
-                    ..record(INITIAL, NULL)
-                };
-                vec![record(OLDER_INITIAL, OLDER_INITIAL), older]
-            }
-        }
-    }
-    /// The initial version with the highest origin.
-    pub fn newest_initial(&self) -> Version {
-        self.initial()
-            .into_iter()
-            .max_by_key(|record| record.origin)
-            .map_or(INITIAL, |record| record.version)
-    }
-    /// The state before anything happened: all drives hold the initial versions and know them complete.
+    /// The initial state: all drives hold the initial version, if there is one, with its commit mark.
     pub fn first_state(&self) -> State {
-        let records = self.initial();
+        let initial = Record {
+            ballot: INITIAL,
+            write_id: INITIAL,
+            origin: INITIAL,
+            base: BLIND,
+            tombstone: false,
+        };
+        let records = Vec::from_iter(self.starts_with_value.then_some(initial));
         let held = records.iter().fold(0, |set, record| set | 1 << record.ballot);
         let mut drives = [Drive::default(); DRIVES];
         for drive in &mut drives[..self.drives] {
             drive.records = held;
             drive.marks = held;
-            drive.floor = records.last().map_or(0, |record| record.ballot);
+            drive.min_ballot = records.last().map_or(0, |record| record.ballot);
         }
         State {
             drives,
             operations: [Operation::default(); OPERATIONS],
             records,
-            complete: 0,
+            committed: 0,
             dropped: 0,
             blanks: self.blanks,
             restarts: self.restarts,

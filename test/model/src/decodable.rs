@@ -1,12 +1,10 @@
-//! The invariant of availability: with floor(m/2) drives away, whatever a scan finds can be read.
+//! The availability invariant: with floor(m/2) drives down, whatever version a reader finds can be decoded.
 
 use crate::config::Config;
-use crate::record::{Version, descending};
 use crate::state::{Answer, State};
-use std::collections::BTreeSet;
 
 impl Config {
-    /// Checks the newest version and each other one. Not judged while a blank drive may still be spent.
+    /// Not checked in explorations that replace a drive.
     pub fn is_decodable(&self, state: &State) -> bool {
         if self.blanks > 0 {
             return true;
@@ -20,23 +18,12 @@ impl Config {
                 .map(|drive| Answer {
                     records: drive.records,
                     marks: drive.marks,
-                    dirty: drive.dirty,
+                    backfilling: drive.backfilling,
                     ..Answer::default()
                 })
                 .collect();
-            let held = answers.iter().fold(0, |set, answer| set | answer.records);
-            let versions: BTreeSet<Version> = descending(held).map(|ballot| state.record(ballot).version).collect();
-            let readable = |version: Option<Version>| {
-                let found = self.scan(state, &answers, version);
-                found.record.is_none_or(|record| found.holders >= self.shards_of(&record))
-            };
-            readable(None) && versions.into_iter().all(|version| readable(Some(version))) && self.points_at_readable(state, &answers)
+            let found = self.evaluate(state, &answers);
+            found.record.is_none_or(|record| found.holders >= self.shards_of(&record))
         })
-    }
-
-    fn points_at_readable(&self, state: &State, answers: &[Answer]) -> bool {
-        let top = self.scan(state, answers, None);
-        let origin = top.record.map_or(0, |record| record.newest_origin());
-        origin == 0 || self.is_readable(state, answers, origin)
     }
 }

@@ -1,7 +1,7 @@
-//! What a drive does: protocol.md, "Prepare", "Accept" and "Commit marks".
+//! The steps of a drive: protocol.md, "Prepare", "Accept" and "Commit marks".
 
 use crate::config::{Config, Kind};
-use crate::record::{BLIND, Ballot, NULL, bit, descending};
+use crate::record::{Ballot, bit, descending};
 use crate::state::{Answer, Phase, Reply, State};
 
 impl Config {
@@ -11,8 +11,8 @@ impl Config {
         let held = state.drives[drive];
         let mut answer = Answer {
             reply: Reply::List,
-            floor: held.floor,
-            dirty: held.dirty,
+            min_ballot: held.min_ballot,
+            backfilling: held.backfilling,
             records: held.records,
             marks: held.marks,
             forgotten: 0,
@@ -20,19 +20,16 @@ impl Config {
         match asked.phase {
             Phase::Read => {
                 if self.operations[operation] == Kind::Heal && !self.bugs.heal_nobarrier() {
-                    let barrier = state.drives[..self.drives].iter().map(|drive| drive.dirty).max().unwrap_or(0);
-                    state.drives[drive].floor = held.floor.max(barrier);
+                    let barrier = state.drives[..self.drives].iter().map(|drive| drive.backfilling).max().unwrap_or(0);
+                    state.drives[drive].min_ballot = held.min_ballot.max(barrier);
                 }
             }
-            Phase::Prepare if asked.ballot > held.floor => {
-                state.drives[drive].floor = asked.ballot;
+            Phase::Prepare if asked.ballot > held.min_ballot => {
+                state.drives[drive].min_ballot = asked.ballot;
                 answer.reply = Reply::Promise;
             }
-            Phase::Prepare => answer = refusal(held.floor),
-            Phase::Publish => match self.accept(state, drive, asked.ballot) {
-                Some(given) => answer = given,
-                None => return false,
-            },
+            Phase::Prepare => answer = refusal(held.min_ballot),
+            Phase::Accept => answer = self.accept(state, drive, asked.ballot),
             _ => return false,
         }
         answer.forgotten = held.forgotten;
@@ -40,29 +37,24 @@ impl Config {
         true
     }
 
-    /// `publish`: accepts at or above the floor; never removes another record. `None`: no answer.
-    pub fn accept(&self, state: &mut State, drive: usize, ballot: Ballot) -> Option<Answer> {
-        let record = *state.record(ballot);
+    /// Accepts at or above the minimum ballot; never removes another record.
+    pub fn accept(&self, state: &mut State, drive: usize, ballot: Ballot) -> Answer {
         let ack = Answer {
             reply: Reply::Ack,
             ..Answer::default()
         };
         let held = state.drives[drive];
         if held.records & bit(ballot) != 0 {
-            return Some(ack);
+            return ack;
         }
-        let named = state.of_version(held.records, NULL) != held.records;
-        if self.writer(record.write_id) == Some(Kind::Delete) && record.base == BLIND && named && !self.bugs.tombstone_over_versions() {
-            return None;
-        }
-        let newer_stable = state.of_version(held.marks, record.version) >> ballot != 0;
+        let newer_mark = held.marks >> ballot != 0;
         let allowed = if self.bugs.accept_older() {
-            !newer_stable
+            !newer_mark
         } else {
-            ballot >= held.floor && !newer_stable
+            ballot >= held.min_ballot && !newer_mark
         };
         if !allowed {
-            return Some(refusal(held.floor));
+            return refusal(held.min_ballot);
         }
         let target = &mut state.drives[drive];
         target.records = if self.bugs.early_discard() {
@@ -71,45 +63,38 @@ impl Config {
             held.records | bit(ballot)
         };
         target.marks &= target.records;
-        target.floor = held.floor.max(ballot);
-        Some(ack)
+        target.min_ballot = held.min_ballot.max(ballot);
+        ack
     }
 
-    /// `stable`: marks a held record and drops those of its version below it.
+    /// Gives a record its commit mark and drops the older ones.
     pub fn mark(&self, state: &mut State, drive: usize, ballot: Ballot) {
-        let record = *state.record(ballot);
-        let held = state.drives[drive].records;
-        let below = if self.bugs.stable_drops_versions() {
-            held
-        } else {
-            state.of_version(held, record.version)
-        } & (bit(ballot) - 1);
         let target = &mut state.drives[drive];
         target.marks |= bit(ballot);
-        target.records &= !below;
-        if self.bugs.removal_forgets() && record.tombstone && matches!(self.writer(record.write_id), Some(Kind::Remove(_))) {
-            target.records &= !bit(ballot);
-        }
+        target.records &= !(bit(ballot) - 1);
         target.marks &= target.records;
     }
 
     /// Whether a drive has a record that it would mark.
     pub fn may_mark(&self, state: &State, drive: usize, ballot: Ballot) -> bool {
         let held = state.drives[drive];
-        let version = state.record(ballot).version;
-        held.records & bit(ballot) != 0 && state.of_version(held.marks, version) >> ballot == 0
+        held.records & bit(ballot) != 0 && held.marks >> ballot == 0
     }
 
-    /// `drop`: a tombstone that is all that is left of its version goes, the floor of what is gone stays.
+    /// Drops a tombstone that is the key's only record, and raises the minimum ballot above it.
     pub fn drop_tombstone(&self, state: &mut State, drive: usize, ballot: Ballot) -> bool {
         let held = state.drives[drive];
-        if state.of_version(held.records, state.record(ballot).version) != bit(ballot) {
+        if held.records != bit(ballot) {
             return false;
         }
         let target = &mut state.drives[drive];
         target.records &= !bit(ballot);
         target.marks &= target.records;
-        target.floor = if self.bugs.gc_nofloor() { 0 } else { held.floor.max(ballot + 1) };
+        target.min_ballot = if self.bugs.gc_no_min_ballot() {
+            0
+        } else {
+            held.min_ballot.max(ballot + 1)
+        };
         true
     }
 
@@ -118,57 +103,48 @@ impl Config {
         let target = &mut state.drives[drive];
         target.marks = 0;
         if self.bugs.volatile_promise() {
-            target.floor = descending(target.records).next().unwrap_or(0);
+            target.min_ballot = descending(target.records).next().unwrap_or(0);
         }
     }
 
-    /// A blank drive takes the slot: its floor and what it does not know lie above all that the others have seen.
+    /// A blank drive takes the slot: its minimum ballot and what it does not know are above all that the others have seen.
     pub fn replace_by_blank(&self, state: &mut State, drive: usize) {
-        let floors = state.drives[..self.drives].iter().map(|drive| drive.floor);
+        let min_ballots = state.drives[..self.drives].iter().map(|drive| drive.min_ballot);
         let ballots = state.operations.iter().map(|operation| operation.ballot);
         let sent = state.records.iter().map(|record| record.ballot);
-        let above = floors.chain(ballots).chain(sent).max().unwrap_or(0) | 7;
+        let above = min_ballots.chain(ballots).chain(sent).max().unwrap_or(0) | 7;
         let target = &mut state.drives[drive];
         target.records = 0;
         target.marks = 0;
-        target.floor = if self.bugs.blank_nofloor() { 0 } else { above };
-        target.dirty = above;
+        target.min_ballot = if self.bugs.blank_no_min_ballot() { 0 } else { above };
+        target.backfilling = above;
         target.forgotten = above;
     }
 
-    /// `fill`: takes complete records, unless it knows newer ones of the same version to be complete.
-    pub fn fill(&self, state: &mut State, drive: usize, records: u64) {
-        for ballot in descending(records) {
-            let version = state.record(ballot).version;
-            let held = state.drives[drive];
-            let below = state.of_version(held.records, version) & (bit(ballot) - 1);
-            let target = &mut state.drives[drive];
-            if self.bugs.heal_force() {
-                target.records = bit(ballot);
-            } else if state
-                .records
-                .iter()
-                .any(|known| known.version == version && known.ballot >= ballot && held.marks & bit(known.ballot) != 0)
-            {
-                continue;
-            } else {
-                target.records |= bit(ballot);
-            }
-            if !self.bugs.heal_unstable() {
-                target.marks |= bit(ballot);
-                target.records &= !below;
-            }
-            target.marks &= target.records;
-            target.floor = target.floor.max(ballot);
+    /// Fills in a committed record, unless the drive has a commit mark at or above it.
+    pub fn fill(&self, state: &mut State, drive: usize, ballot: Ballot) {
+        let target = &mut state.drives[drive];
+        target.backfilling = 0;
+        if self.bugs.heal_force() {
+            target.records = bit(ballot);
+        } else if target.marks >> ballot != 0 {
+            return;
+        } else {
+            target.records |= bit(ballot);
         }
-        state.drives[drive].dirty = 0;
+        if !self.bugs.heal_in_doubt() {
+            target.marks |= bit(ballot);
+            target.records &= !(bit(ballot) - 1);
+        }
+        target.marks &= target.records;
+        target.min_ballot = target.min_ballot.max(ballot);
     }
 }
 
-fn refusal(floor: Ballot) -> Answer {
+fn refusal(min_ballot: Ballot) -> Answer {
     Answer {
         reply: Reply::Refuse,
-        floor,
+        min_ballot,
         ..Answer::default()
     }
 }

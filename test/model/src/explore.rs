@@ -33,15 +33,10 @@ pub struct Limits {
 
 impl Config {
     /// What is wrong with `next`, reached from `state`.
-    pub fn judge(&self, state: &State, next: &State) -> Option<&'static str> {
+    pub fn check_invariants(&self, state: &State, next: &State) -> Option<&'static str> {
         let ended = |operation: usize| next.operations[operation].phase == Phase::Done && state.operations[operation].phase != Phase::Done;
-        if (0..self.operations.len()).any(ended) {
-            if !self.newest_is_linearizable(next) {
-                return Some("not linearizable");
-            }
-            if !self.versions_are_linearizable(next) {
-                return Some("a version is not linearizable, or shows twice");
-            }
+        if (0..self.operations.len()).any(ended) && !self.is_linearizable(next) {
+            return Some("not linearizable");
         }
         (!self.is_decodable(next)).then_some("undecodable within tolerance")
     }
@@ -70,7 +65,7 @@ impl Config {
                 if limits.traces {
                     parents.insert(fingerprint, state.fingerprint());
                 }
-                if let Some(why) = self.judge(&state, &next) {
+                if let Some(why) = self.check_invariants(&state, &next) {
                     report.states = seen.len();
                     let trace = self.trace(&parents, fingerprint);
                     report.violation = Some(Violation { why, trace });

@@ -47,7 +47,7 @@ enum Progress {
     /// A reader found nothing in the new set; then nothing in the old one either.
     InOld,
     Again,
-    /// A writer crashed and left fragments; somebody completed them.
+    /// A writer crashed and left fragments; a reader committed them.
     Fragments,
     Completed,
     Refused,

@@ -1,34 +1,34 @@
-//! A model of its own: drives of one set are lost, replaced by blank ones, adopted and filled, in any order and at any time (protocol.md,
-//! "Slot ownership"). Requests are handled late, in any order or never, answers are lost, and a blank drive gives up when it likes.
+//! A separate model of slot ownership (protocol.md, "Slot ownership"): the drives of one set are lost, replaced, adopted and backfilled
+//! in any order. Requests are delayed, reordered or lost, and a blank drive may give up at any point.
 //!
-//! What must hold: never more drives are adopted and not filled than the set bears, and of as many drives as a drive asks that comes back,
-//! one knows that it was replaced.
+//! Invariants: no more drives are backfilling than the set tolerates, and every ownership read quorum of a returning drive includes a
+//! drive that knows of its replacement.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-/// A rule left out.
+/// A mutation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     None,
-    /// One witness less.
+    /// The ownership quorum is one drive too small.
     FewWitnesses,
-    /// A drive takes an heir although a later round began.
+    /// A drive records a new owner although a later round has begun.
     NoRounds,
     /// A blank drive learns nothing from the others before it is adopted.
     NoLearning,
-    /// Only what drives say of themselves counts.
+    /// Only each drive's report of its own state counts.
     OwnWordOnly,
-    /// A drive that says that it is clean counts although another one took its place since.
+    /// A drive's report that it lacks nothing counts although it has been replaced.
     AnyCleanWord,
 }
 
-/// A set, and how far to go.
+/// An erasure set and the bounds of the exploration.
 #[derive(Clone, Copy, Debug)]
 pub struct Set {
     pub slots: usize,
     pub data: usize,
-    /// The first so many drives may be lost, each once.
+    /// This many drives may be lost, each once.
     pub lost: usize,
     /// How often a blank drive begins a round.
     pub rounds: usize,
@@ -51,7 +51,7 @@ enum Stage {
     Filled,
 }
 
-/// A slot: what its drive remembers, and how far its replacement is.
+/// A slot: its drive's state and the progress of its replacement.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Slot {
     stage: Stage,
@@ -60,15 +60,15 @@ struct Slot {
     filled: Mask,
     was_lost: bool,
     tries: u8,
-    /// Of the last round: who answered, what they said.
+    /// The responses to the last round.
     own_round: u8,
     answered: Mask,
     heard: Mask,
     heard_filled: Mask,
-    dirty: Mask,
+    backfilling: Mask,
     clean: Mask,
     taken: Mask,
-    /// On their way, by round.
+    /// Requests in flight, by round.
     announces: [Mask; ROUNDS],
     takes: [Mask; ROUNDS],
 }
@@ -88,7 +88,7 @@ pub fn explore(set: Set, limit: usize) -> (usize, bool, Option<&'static str>) {
             if !seen.insert(hasher.hash_one(state)) {
                 continue;
             }
-            if let Some(why) = set.judge(&state) {
+            if let Some(why) = set.check_invariants(&state) {
                 return (seen.len(), false, Some(why));
             }
             waiting.push(state);
@@ -120,7 +120,7 @@ impl Set {
         (bit(self.slots) - 1) & !bit(slot)
     }
 
-    fn judge(&self, state: &State) -> Option<&'static str> {
+    fn check_invariants(&self, state: &State) -> Option<&'static str> {
         let adopted = state.iter().filter(|slot| slot.stage == Stage::Adopted).count();
         if adopted > self.bearable().max(1) {
             return Some("more drives are being filled than the set bears");
@@ -199,7 +199,7 @@ impl Set {
         let own = &mut state[slot];
         own.tries += 1;
         own.own_round = self.round(slot, number);
-        (own.answered, own.heard, own.heard_filled, own.dirty, own.clean, own.taken) = (0, 0, 0, 0, 0, 0);
+        (own.answered, own.heard, own.heard_filled, own.backfilling, own.clean, own.taken) = (0, 0, 0, 0, 0, 0);
         own.announces[number] = self.others(slot);
         own.stage = Stage::Announced;
     }
@@ -211,15 +211,15 @@ impl Set {
             return;
         }
         state[other].round = state[other].round.max(round);
-        let said = state[other];
+        let reported = state[other];
         let own = &mut state[slot];
         if heard && own.stage == Stage::Announced && own.own_round == round {
             own.answered |= bit(other);
-            own.heard |= said.heirs;
-            own.heard_filled |= said.filled;
-            if said.stage == Stage::Adopted {
-                own.dirty |= bit(other);
-            } else if said.stage == Stage::Filled || self.bug == Bug::AnyCleanWord {
+            own.heard |= reported.heirs;
+            own.heard_filled |= reported.filled;
+            if reported.stage == Stage::Adopted {
+                own.backfilling |= bit(other);
+            } else if reported.stage == Stage::Filled || self.bug == Bug::AnyCleanWord {
                 own.clean |= bit(other);
             }
         }
@@ -232,7 +232,7 @@ impl Set {
         } else {
             own.heard & !own.heard_filled & !own.clean
         };
-        let unknown = ((own.dirty | heirs) & !bit(slot)).count_ones() as usize;
+        let unknown = ((own.backfilling | heirs) & !bit(slot)).count_ones() as usize;
         if unknown > 0 && unknown + 1 > self.bearable() {
             own.stage = Stage::Blank;
             return;

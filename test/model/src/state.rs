@@ -1,6 +1,6 @@
-//! The state of the whole model: drives, operations, records on their way. Drives are interchangeable, so their columns are kept sorted.
+//! The state of the whole model: drives, operations, records in flight. Drives are interchangeable, so their columns are kept sorted.
 
-use crate::record::{Ballot, Ballots, Record, Version, WriteId};
+use crate::record::{Ballot, Ballots, Record, WriteId};
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
 /// Drives at most.
@@ -25,8 +25,8 @@ pub enum Reply {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Debug)]
 pub struct Answer {
     pub reply: Reply,
-    pub floor: Ballot,
-    pub dirty: Ballot,
+    pub min_ballot: Ballot,
+    pub backfilling: Ballot,
     pub records: Ballots,
     pub marks: Ballots,
     pub forgotten: Ballot,
@@ -36,11 +36,11 @@ pub struct Answer {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Debug)]
 pub struct Drive {
     pub records: Ballots,
-    /// Which of `records` it knows to be complete.
+    /// Which of `records` it knows to be committed.
     pub marks: Ballots,
-    pub floor: Ballot,
+    pub min_ballot: Ballot,
     /// Not 0: it started blank; what it lacks at or below is unknown.
-    pub dirty: Ballot,
+    pub backfilling: Ballot,
     /// Per operation, two bits per attempt: 1 acknowledged, 2 refused.
     pub attempts: [u8; OPERATIONS],
     pub answers: [Answer; OPERATIONS],
@@ -55,14 +55,14 @@ pub enum Phase {
     Idle,
     Read,
     Prepare,
-    Publish,
+    Accept,
     Fill,
     /// Its coordinator crashed; what it sent may still arrive.
     Crashed,
     Done,
 }
 
-/// What a round of publishes is for.
+/// What a round of proposals is for.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 pub enum Goal {
     #[default]
@@ -75,8 +75,8 @@ pub enum Goal {
     Failure,
     /// The record that overwrote its own at once: success.
     Overwritten,
-    /// Something that has to be known before it can go on.
-    Settle,
+    /// A version that must be resolved before the operation continues.
+    Resolve,
 }
 
 /// How an operation ended.
@@ -100,17 +100,15 @@ pub struct Operation {
     /// Own ballots proposed.
     pub proposed: u8,
     pub attempts: [Ballot; ATTEMPTS],
-    /// Lowest own ballot for which M drives were seen at or below it: whatever has a higher origin was not complete when it began.
+    /// Lowest own ballot for which M drives were seen at or below it: whatever has a higher origin was not committed when it began.
     pub evidence: Ballot,
     /// Operations that had ended when it began.
     pub before: u8,
     pub outcome: Outcome,
     /// Origin of the value read, or of the own record that was completed.
     pub result: Ballot,
-    /// Version that it reads or removes.
-    pub version: Version,
-    /// Records to fill with.
-    pub fill: Ballots,
+    /// The record that a healer fills in.
+    pub fill: Ballot,
 }
 
 /// The whole model's state.
@@ -120,9 +118,9 @@ pub struct State {
     pub operations: [Operation; OPERATIONS],
     /// All records ever proposed, by ballot.
     pub records: Vec<Record>,
-    /// Ballots that somebody knows to be complete.
-    pub complete: Ballots,
-    /// Tombstones that drives have been told to drop.
+    /// Ballots that some coordinator knows to be committed.
+    pub committed: Ballots,
+    /// Tombstones that drives have been asked to drop.
     pub dropped: Ballots,
     /// Replacements by blank drives, and restarts, still to be spent.
     pub blanks: u8,
@@ -133,30 +131,21 @@ impl State {
     /// The record of a ballot that was proposed.
     pub fn record(&self, ballot: Ballot) -> &Record {
         let at = self.records.binary_search_by_key(&ballot, |record| record.ballot);
-        &self.records[at.expect("a ballot that nobody proposed")]
+        &self.records[at.expect("the ballot was never proposed")]
     }
     /// Who wrote the record with this origin; 0 for 0.
     pub fn writer(&self, origin: Ballot) -> WriteId {
         self.of_origin(origin).map_or(0, |record| record.write_id)
     }
-    /// Version of the record with this origin.
-    pub fn version_of(&self, origin: Ballot) -> Version {
-        self.of_origin(origin).map_or(0, |record| record.version)
-    }
     /// A record with this origin.
     pub fn of_origin(&self, origin: Ballot) -> Option<&Record> {
         self.records.iter().find(|record| record.origin == origin)
     }
-    /// Remembers a record as sent.
+    /// Adds a record to those that were proposed.
     pub fn send(&mut self, record: Record) {
         if let Err(at) = self.records.binary_search_by_key(&record.ballot, |known| known.ballot) {
             self.records.insert(at, record);
         }
-    }
-    /// Those of `ballots` that belong to a version.
-    pub fn of_version(&self, ballots: Ballots, version: Version) -> Ballots {
-        let mine = self.records.iter().filter(|record| record.version == version);
-        mine.fold(0, |set, record| set | 1 << record.ballot) & ballots
     }
     /// A 64-bit fingerprint.
     pub fn fingerprint(&self) -> u64 {
@@ -166,7 +155,7 @@ impl State {
     }
 }
 
-/// A fast hash of words; states are told apart by 64 bits of it.
+/// A fast hash of words; states are distinguished by 64 bits of it.
 #[derive(Default, Clone)]
 pub struct Mixer(u64);
 

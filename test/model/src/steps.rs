@@ -1,7 +1,7 @@
 //! All steps that can follow a state.
 
-use crate::config::{Config, Kind, Target};
-use crate::record::{Ballot, NULL, Version, bit, descending};
+use crate::config::{Config, Kind};
+use crate::record::{Ballot, INITIAL, bit, descending};
 use crate::state::{Answer, Phase, Reply, State};
 use std::fmt::Write;
 
@@ -68,14 +68,14 @@ impl Config {
                 }
             }
         }
-        self.late_publishes(state, &mut steps);
+        self.late_proposals(state, &mut steps);
         self.marks_and_drops(state, &mut steps);
         self.faults(state, &mut steps);
         steps.next
     }
 
     fn may_begin(&self, state: &State, operation: usize) -> bool {
-        let blank = state.drives[..self.drives].iter().any(|drive| drive.dirty != 0);
+        let blank = state.drives[..self.drives].iter().any(|drive| drive.backfilling != 0);
         match self.operations[operation] {
             Kind::Heal if !self.bugs.heal_early() && !blank => return false,
             Kind::Retry if state.operations[0].proposed == 0 || state.operations[0].phase == Phase::Done => return false,
@@ -87,28 +87,15 @@ impl Config {
             .all(|(first, _)| matches!(state.operations[*first].phase, Phase::Done | Phase::Crashed))
     }
 
-    /// Versions that an operation may be aimed at; one for those that are aimed at none.
-    pub fn targets(&self, state: &State, kind: Kind) -> Vec<Version> {
-        let (Kind::Remove(target) | Kind::GetVersion(target)) = kind else {
-            return vec![NULL];
-        };
-        match target {
-            Target::Initial => vec![self.newest_initial()],
-            Target::Null => vec![NULL],
-            Target::First | Target::Second => {
-                let maker = state.operations[usize::from(target == Target::Second)];
-                maker.attempts[..usize::from(maker.proposed)].to_vec()
-            }
-        }
-    }
-
     fn fills(&self, state: &State, operation: usize, steps: &mut Steps) {
-        let records = state.operations[operation].fill;
-        for drive in (0..self.drives).filter(|drive| state.drives[*drive].dirty > 0) {
+        let ballot = state.operations[operation].fill;
+        for drive in (0..self.drives).filter(|drive| state.drives[*drive].backfilling > 0) {
             let mut next = state.clone();
-            self.fill(&mut next, drive, records);
+            self.fill(&mut next, drive, ballot);
             self.finish(&mut next, operation, crate::state::Outcome::None, 0);
-            steps.add(next, || format!("operation {operation} fills {records:x} into blank drive {drive}"));
+            steps.add(next, || {
+                format!("operation {operation} fills {} into blank drive {drive}", shown(ballot))
+            });
         }
     }
 
@@ -127,17 +114,16 @@ impl Config {
                     )
                 });
             }
-            let version = (mine.phase == Phase::Publish).then(|| state.record(mine.ballot).version);
-            let overtaken = version.is_some_and(|version| state.of_version(held.marks, version) >> mine.ballot > 1);
+            let overtaken = mine.phase == Phase::Accept && held.marks >> mine.ballot > 1;
             if self.bugs.dup_refusal() && overtaken && held.answers[operation].reply == Reply::Ack {
                 let mut next = state.clone();
                 next.drives[drive].answers[operation] = Answer {
                     reply: Reply::Refuse,
-                    floor: held.floor,
+                    min_ballot: held.min_ballot,
                     ..Answer::default()
                 };
                 steps.add(next, || {
-                    format!("drive {drive} refuses a duplicate of operation {operation}'s publish that it had accepted")
+                    format!("drive {drive} refuses a duplicate of operation {operation}'s proposal that it had accepted")
                 });
             }
         }
@@ -165,29 +151,25 @@ impl Config {
         }
     }
 
-    /// Publishes on their way, whoever sent them: handled late, or twice.
-    fn late_publishes(&self, state: &State, steps: &mut Steps) {
+    /// Proposals in flight from any coordinator: handled late, or twice.
+    fn late_proposals(&self, state: &State, steps: &mut Steps) {
         for record in &state.records {
             let ballot = record.ballot;
-            let initial = state.records.len() - self.initial().len();
-            if initial < state.records.len() && self.initial().iter().any(|known| known.ballot == ballot) {
+            if ballot == INITIAL {
                 continue;
             }
             for drive in 0..self.drives {
                 let held = state.drives[drive];
                 let awaited = |operation: usize| {
                     let other = state.operations[operation];
-                    other.phase == Phase::Publish && other.ballot == ballot && held.answers[operation].reply == Reply::None
+                    other.phase == Phase::Accept && other.ballot == ballot && held.answers[operation].reply == Reply::None
                 };
                 if held.records & bit(ballot) != 0 || (0..self.operations.len()).any(awaited) {
                     continue;
                 }
                 let mut next = state.clone();
-                if self
-                    .accept(&mut next, drive, ballot)
-                    .is_some_and(|answer| answer.reply == Reply::Ack)
-                {
-                    steps.add(next, || format!("drive {drive} handles a late publish of {}", shown(ballot)));
+                if self.accept(&mut next, drive, ballot).reply == Reply::Ack {
+                    steps.add(next, || format!("drive {drive} handles a late proposal of {}", shown(ballot)));
                 }
             }
         }
@@ -195,11 +177,11 @@ impl Config {
 
     fn marks_and_drops(&self, state: &State, steps: &mut Steps) {
         for drive in 0..self.drives {
-            for ballot in descending(if self.stable_marks { state.complete } else { 0 }) {
+            for ballot in descending(if self.commit_marks { state.committed } else { 0 }) {
                 if self.may_mark(state, drive, ballot) {
                     let mut next = state.clone();
                     self.mark(&mut next, drive, ballot);
-                    steps.add(next, || format!("drive {drive} learns that {} is complete", shown(ballot)));
+                    steps.add(next, || format!("drive {drive} learns that {} is committed", shown(ballot)));
                 }
             }
             for ballot in descending(state.dropped) {

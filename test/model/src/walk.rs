@@ -42,7 +42,7 @@ impl Config {
     }
 
     fn walk_once(&self, seed: u64, steps: &mut u64) -> Option<(&'static str, Vec<usize>)> {
-        let mut chance = seed.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let mut random = seed.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mut state = self.start();
         let mut choices = Vec::new();
         while choices.len() < LONGEST {
@@ -50,14 +50,14 @@ impl Config {
             if next.is_empty() {
                 break;
             }
-            chance ^= chance << 13;
-            chance ^= chance >> 7;
-            chance ^= chance << 17;
-            let choice = (chance >> 11) as usize % next.len();
+            random ^= random << 13;
+            random ^= random >> 7;
+            random ^= random << 17;
+            let choice = (random >> 11) as usize % next.len();
             choices.push(choice);
             *steps += 1;
             let (_, after) = next.swap_remove(choice);
-            if let Some(why) = self.judge(&state, &after) {
+            if let Some(why) = self.check_invariants(&state, &after) {
                 return Some((why, choices));
             }
             state = after;

@@ -1,5 +1,4 @@
-//! Small sets of operations of which every interleaving is seen. The numbers of states are known: a rule that is changed without intent
-//! moves them.
+//! Exhaustive exploration of small histories. The state counts are pinned, so an unintended change of a rule fails the test.
 
 use openlake_model::config::Config;
 use openlake_model::explore::Limits;
@@ -24,20 +23,10 @@ fn config(drives: usize, operations: &str, flags: &str) -> Config {
 }
 
 #[test]
-fn unversioned_keys_behave_as_the_protocol_says() {
+fn small_histories_have_no_violation() {
     assert_eq!(explore(&config(3, "II", "")), 917);
     assert_eq!(explore(&config(3, "IIG", "s")), 24_068);
     let mut restarted = config(4, "PG", "iv");
     (restarted.clocks, restarted.rounds) = (vec![1, 2], 2);
     assert_eq!(explore(&restarted), 11_154);
-}
-
-#[test]
-fn versions_stay_until_they_are_removed() {
-    explore(&config(3, "VX", "j"));
-    explore(&config(3, "VK", "j"));
-    explore(&config(4, "VG", "j"));
-    let mut collected = config(3, "YCG", "l");
-    collected.rounds = 2;
-    explore(&collected);
 }

@@ -1,5 +1,5 @@
-//! Each rule that is left out must be missed: from the seed given, a random walk finds the violation within a few hundred walks. A change
-//! of the model moves the seeds; `model ... r BUG SECONDS` of README.md finds new ones.
+//! Every mutation must be detected: starting from the given seed, a random walk finds a violation within a few hundred walks. Changing
+//! the model can invalidate the seeds; `model ... r BUG SECONDS` (see README.md) finds new ones.
 
 use openlake_model::config::Config;
 use openlake_model::explore::Limits;
@@ -39,39 +39,20 @@ const CASES: &[Case] = &[
     (4, 2, "PP", &[1], 1, "i", "early_discard", &[], 1),
     (4, 2, "PPG", &[1, 2], 1, "i", "accept_older", &[], 1),
     (4, 2, "PGG", &[1], 1, "i", "skip_undecodable", &[], 1),
-    (4, 2, "PG", &[1], 1, "i", "stable_early", &[], 1),
+    (4, 2, "PG", &[1], 1, "i", "mark_early", &[], 1),
     (4, 2, "PPGGG", &[1, 2], 2, "i", "blind_retry", &[(2, 3), (3, 4)], 1),
     (4, 2, "IIG", &[1, 2], 3, "", "no_supersede_check", &[], 1),
     (3, 2, "II", &[1, 2], 1, "", "cond_read", &[], 1),
     (3, 2, "II", &[1, 2], 1, "", "cond_few", &[], 1),
     (3, 2, "II", &[1, 2], 2, "v", "volatile_promise", &[], 200),
     (3, 2, "PGG", &[1], 1, "ib", "blank_counts", &[], 500),
-    (3, 2, "PPG", &[1, 2], 1, "b", "blank_nofloor", &[], 400),
+    (3, 2, "PPG", &[1, 2], 1, "b", "blank_no_min_ballot", &[], 400),
     (3, 2, "PHGG", &[1], 1, "ib", "heal_force", &[], 2200),
     (3, 2, "PHGG", &[1], 1, "ib", "heal_early", &[], 2400),
     (4, 2, "PHGG", &[1], 1, "ib", "heal_nobarrier", &[], 7000),
     (3, 2, "DCGG", &[1], 1, "i", "gc_w", &[], 1),
-    (3, 2, "PDCGG", &[1], 1, "i", "gc_nofloor", &[], 1),
+    (3, 2, "PDCGG", &[1], 1, "i", "gc_no_min_ballot", &[], 1),
     (3, 2, "PRPGG", &[1, 2], 3, "i", "retry_knows_nothing", &[], 1),
-    (3, 2, "VGG", &[1, 2], 2, "j", "stable_drops_versions", &[], 1),
-    (3, 2, "VKGG", &[1], 1, "j", "marker_skipped", &[], 1),
-    (3, 2, "VXGG", &[1, 2], 2, "j", "removal_forgets", &[], 1),
-    (3, 2, "VVXGG", &[1, 2], 2, "j", "removal_unprepared", &[], 1),
-    (3, 2, "VVXGG", &[1, 2], 3, "k", "pointer_unsettled", &[], 1),
-    (3, 2, "VVXGG", &[1, 2], 3, "k", "top_unsettled", &[], 200),
-    (3, 2, "VYGG", &[1, 2], 2, "k", "walk_instead_of_pointer", &[], 200),
-    (3, 2, "VDGX", &[1, 2], 2, "i", "tombstone_over_versions", &[], 1000),
-    (3, 2, "VXCGG", &[1, 2], 3, "k", "gc_w", &[], 500),
-    (3, 2, "VXCGG", &[1, 2], 3, "k", "gc_nofloor", &[], 1),
-    (3, 2, "YCG", &[1, 2], 2, "l", "gc_dangling", &[], 1),
-    (4, 2, "KJXGG", &[1, 2], 3, "j", "fragment_unfrozen", &[(2, 3), (0, 1)], 1300),
-    (4, 2, "VVgG", &[1, 2], 2, "j", "republished_is_newest", &[(2, 3)], 1),
-    (4, 2, "VVGGg", &[1, 2], 3, "j", "absent_is_dead", &[], 1),
-    (3, 1, "VVXGG", &[1, 2], 3, "k", "own_older_succeeds", &[], 100),
-    (3, 2, "VVXGG", &[1, 2], 3, "j", "blind_retry", &[], 1),
-    (3, 2, "VRXGG", &[1, 2], 3, "j", "retry_knows_nothing", &[], 1),
-    (3, 2, "VVYGg", &[1, 2], 3, "k", "shards_of_any_version", &[], 1200),
-    (3, 2, "VPGG", &[1, 2], 3, "jb", "blank_refusals", &[], 14200),
 ];
 
 /// Found breadth first, with their shortest traces.
@@ -79,7 +60,7 @@ const CASES: &[Case] = &[
 const SHORT: &[Case] = &[
     (4, 2, "PGG", &[1], 1, "is", "no_writeback", &[(1, 2)], 0),
     (4, 2, "PGG", &[1], 1, "is", "r_equal", &[(1, 2)], 0),
-    (3, 1, "PIG", &[1], 1, "s", "fail_unsettled", &[(1, 2)], 0),
+    (3, 1, "PIG", &[1], 1, "s", "fail_unresolved", &[(1, 2)], 0),
 ];
 
 #[test]

@@ -1,4 +1,4 @@
-//! Drives that are replaced at one instant see each other, one that was replaced does not come back, and each rule of that is needed.
+//! Concurrent replacements detect each other, a replaced drive cannot return, and every slot ownership rule is needed.
 
 use openlake_model::slot_ownership::{Bug, Set, explore};
 

@@ -1,26 +1,26 @@
-//! A separate model: the versions of one object (protocol.md, "Object versioning"). The newest one is under the object's key, each older
-//! one under a key of its own, and every key is one register: a prepare raises its floor, and an accept below the floor is refused. How a
-//! register is made of drives, the other models check.
+//! A separate model of object versioning (protocol.md, "Object versioning"). The current version is stored under the object's key and
+//! each noncurrent version under its own. Every key is one register: a prepare raises its minimum ballot, below which accepts fail.
+//! The main model verifies that the drives implement such a register.
 //!
-//! Requests write, remove and list versions at the same time. Each step may come late or never, which is how a request is cut short. At every
-//! moment there must be an order of the requests that explains all answers, and what a list would show.
+//! Requests write, delete and list versions concurrently. Any step may happen late or never, which models a crash. In every state, some
+//! order of the requests must explain all responses and what a listing would return.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 
-/// A rule left out.
+/// A mutation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     None,
-    /// Whoever removes an older version only reads which one is the newest.
+    /// Deleting a noncurrent version reads the object's key instead of preparing it.
     RemovalOnRead,
-    /// A version is kept without another look whether it is still the newest.
-    KeptUnasked,
-    /// The version that takes the place of a removed one does not say so.
+    /// A version is preserved without rechecking that it is still current.
+    PreservedUnchecked,
+    /// The version that replaces a deleted one carries no note of the deletion.
     NoNote,
-    /// A removal takes the place of a record that tells of another removal, without finishing that.
+    /// A delete replaces a record with the note of another delete, without finishing that one.
     NoteLost,
-    /// A removal does not look whether the next older version is still there.
+    /// A delete does not verify that the next older version still exists.
     NoTouch,
 }
 
@@ -46,7 +46,7 @@ struct Newest {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Kept {
     is_there: bool,
-    floor: u8,
+    min_ballot: u8,
 }
 
 /// All versions, newest first.
@@ -59,7 +59,7 @@ struct Process {
     is_over: bool,
     /// Requests that had ended when this one began.
     before: u8,
-    /// Ballots on the object's key and on that of a kept version.
+    /// Ballots on the object's key and on that of a noncurrent version.
     ballot: u8,
     kept_ballot: u8,
     found: Newest,
@@ -70,7 +70,7 @@ struct Process {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct State {
     newest: Newest,
-    floor: u8,
+    min_ballot: u8,
     kept: [Kept; VERSIONS],
     /// When each version was first written; 0: it was not.
     order: [u8; VERSIONS],
@@ -86,13 +86,13 @@ impl State {
                 ballot: 2,
                 removed: None,
             },
-            floor: 2,
+            min_ballot: 2,
             kept: Default::default(),
             order: [0; VERSIONS],
             last_ballot: 2,
             processes: Default::default(),
         };
-        // The newest one was a kept one before, and its other record is still there.
+        // The current version was noncurrent before, and that record still exists.
         (state.kept[0].is_there, state.kept[1].is_there) = (true, true);
         (state.order[0], state.order[1]) = (1, 2);
         state
@@ -101,7 +101,7 @@ impl State {
         self.last_ballot += 1;
         self.last_ballot
     }
-    /// Whether a version may be kept while the newest one is what it is.
+    /// Whether a version may be preserved, given the current version.
     fn may_keep(&self, version: u8) -> bool {
         let order = self.order[usize::from(version)];
         self.newest
@@ -126,13 +126,13 @@ impl State {
     }
     fn prepare_kept(&mut self, version: u8) -> u8 {
         let ballot = self.ballot();
-        self.kept[usize::from(version)].floor = ballot;
+        self.kept[usize::from(version)].min_ballot = ballot;
         ballot
     }
-    /// Writes or removes a kept version. `false`: refused.
+    /// Writes or removes a noncurrent version. `false`: refused.
     fn accept_kept(&mut self, version: u8, ballot: u8, is_there: bool) -> bool {
         let kept = &mut self.kept[usize::from(version)];
-        let is_accepted = kept.floor == ballot;
+        let is_accepted = kept.min_ballot == ballot;
         if is_accepted {
             kept.is_there = is_there;
         }
@@ -195,7 +195,7 @@ fn write(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
     match process.step {
         0 => {
             process.ballot = state.ballot();
-            state.floor = process.ballot;
+            state.min_ballot = process.ballot;
             process.found = state.newest;
             process.step = if state.newest.removed.is_some() {
                 1
@@ -223,7 +223,7 @@ fn write(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
             process.kept_ballot = process.found.version.map_or(0, |found| state.prepare_kept(found));
             process.step = 4;
         }
-        4 if bug == Bug::KeptUnasked || state.newest.ballot == process.found.ballot => process.step = 5,
+        4 if bug == Bug::PreservedUnchecked || state.newest.ballot == process.found.ballot => process.step = 5,
         5 if process
             .found
             .version
@@ -231,7 +231,7 @@ fn write(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
         {
             process.step = 6
         }
-        6 if state.floor == process.ballot => {
+        6 if state.min_ballot == process.ballot => {
             state.newest = Newest {
                 version: Some(version),
                 ballot: process.ballot,
@@ -269,14 +269,14 @@ fn remove(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
         }
         1 if !is_newest(state) && state.may_keep(version) => {
             if bug != Bug::RemovalOnRead {
-                state.floor = state.ballot();
+                state.min_ballot = state.ballot();
             }
             process.step = 2;
         }
         2 if state.accept_kept(version, process.kept_ballot, false) => process.is_over = true,
         4 if state.newest.ballot == process.found.ballot => {
             process.ballot = state.ballot();
-            state.floor = process.ballot;
+            state.min_ballot = process.ballot;
             process.step = if process.next_older.is_some() && bug != Bug::NoTouch {
                 5
             } else {
@@ -293,7 +293,7 @@ fn remove(state: &mut State, process: &mut Process, version: u8, bug: Bug) {
         {
             process.step = 7
         }
-        7 if state.floor == process.ballot => {
+        7 if state.min_ballot == process.ballot => {
             state.newest = Newest {
                 version: process.next_older,
                 ballot: process.ballot,
@@ -330,8 +330,8 @@ fn is_explained(state: &State, requests: &[Request]) -> bool {
 fn search(state: &State, requests: &[Request], done: u8, stack: &[u8]) -> bool {
     let is_open = |number: usize| done >> number & 1 == 0;
     let shows = |versions: &Versions| stack.iter().rev().copied().eq(versions.iter().flatten().copied());
-    let all_told = (0..requests.len()).all(|number| !is_open(number) || !state.processes[number].is_over);
-    if all_told && shows(&state.versions()) {
+    let all_explained = (0..requests.len()).all(|number| !is_open(number) || !state.processes[number].is_over);
+    if all_explained && shows(&state.versions()) {
         return true;
     }
     (0..requests.len()).filter(|number| is_open(*number)).any(|number| {

@@ -1,4 +1,4 @@
-//! Decisions on the answers to a publish.
+//! Decisions on the responses to a proposal.
 
 use crate::config::Config;
 use crate::record::{Ballot, bit};
@@ -6,17 +6,17 @@ use crate::state::{Goal, Outcome, Reply, State};
 
 impl Config {
     /// W acknowledgements, or a refusal that sends the operation on.
-    pub fn decide_published(&self, state: &mut State, operation: usize, drives: &[usize], seen: Ballot) -> Option<()> {
+    pub fn decide_accepted(&self, state: &mut State, operation: usize, drives: &[usize], seen: Ballot) -> Option<()> {
         let mine = state.operations[operation];
         let acknowledged = |drive: &&usize| state.drives[**drive].answers[operation].reply == Reply::Ack;
         let acks = drives.iter().filter(acknowledged).count();
         if acks >= self.write_quorum {
-            state.complete |= bit(mine.ballot);
+            state.committed |= bit(mine.ballot);
             return self.goal_reached(state, operation, seen);
         }
         if acks == drives.len() {
-            let early = self.bugs.stable_early() && acks > 0 && state.complete & bit(mine.ballot) == 0;
-            state.complete |= if early { bit(mine.ballot) } else { 0 };
+            let early = self.bugs.mark_early() && acks > 0 && state.committed & bit(mine.ballot) == 0;
+            state.committed |= if early { bit(mine.ballot) } else { 0 };
             return early.then_some(());
         }
         let last = usize::from(mine.proposed).checked_sub(1);
@@ -44,7 +44,7 @@ impl Config {
             Goal::Own | Goal::Overwritten => self.finish(state, operation, Outcome::Success, mine.goal_value),
             Goal::Value => self.finish(state, operation, Outcome::Value, mine.goal_value),
             Goal::Failure => self.finish(state, operation, Outcome::Failure, 0),
-            Goal::Settle | Goal::None => return self.prepare_above(state, operation, seen),
+            Goal::Resolve | Goal::None => return self.prepare_above(state, operation, seen),
         }
         Some(())
     }

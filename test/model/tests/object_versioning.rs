@@ -1,6 +1,6 @@
-//! Versions of an object are written, removed and listed at the same time, and cut short anywhere; each rule about that is needed.
+//! Concurrent writes, deletes and listings of versions are linearizable despite crashes, and every versioning rule is needed.
 
-use openlake_model::kept_versions::{Bug, Request, explore};
+use openlake_model::object_versioning::{Bug, Request, explore};
 
 const WRITE: Request = Request::Write;
 const LIST: Request = Request::List;
@@ -29,7 +29,7 @@ fn each_rule_about_versions_is_needed() {
     for (bug, requests) in [
         (Bug::RemovalOnRead, vec![NEWEST, OLDER]),
         (Bug::NoTouch, vec![NEWEST, OLDER]),
-        (Bug::KeptUnasked, vec![WRITE, NEWEST, WRITE]),
+        (Bug::PreservedUnchecked, vec![WRITE, NEWEST, WRITE]),
         (Bug::NoNote, vec![WRITE, NEWEST, LIST, WRITE]),
         (Bug::NoteLost, vec![NEWEST, LIST, OLDER, WRITE]),
     ] {
