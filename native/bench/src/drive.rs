@@ -1,7 +1,7 @@
 //! Measures one drive without any network. The results are compared with a baseline of the raw disk from the same run.
 
+mod baseline;
 mod content;
-mod floor;
 mod load;
 pub(crate) mod phase;
 
@@ -35,7 +35,7 @@ pub fn run_drive(options: &DriveBenchOptions, engine: EngineKind) -> Result<Driv
 
 async fn measure(runtime: &Runtime, options: &DriveBenchOptions) -> Result<DriveReport, String> {
     let mut phases = Vec::new();
-    phases.extend(floor::measure(runtime, options).await?);
+    phases.extend(baseline::measure(runtime, options).await?);
     let drive = open(runtime, options, Adoption::FormatNew, options.cache_bytes).await?;
     let load = load::Load::new(runtime, &drive, options);
     phases.push(timed("put", load.put_all()).await?);

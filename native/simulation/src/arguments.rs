@@ -5,20 +5,20 @@ use openlake_simulation::shape::Shape;
 use openlake_simulation::theme::Theme;
 
 const USAGE: &str = "\
-Simulates whole clusters, one seed after the other, and checks what they promise.
+Simulates one cluster per seed, with injected faults, and checks its consistency and durability guarantees.
 
-  --drive           simulate a single drive instead, its lives and deaths
-  --incast          measure instead what many senders do to one port, with and without pacing
+  --drive           simulate a single drive instead, with crashes and restarts
+  --incast          measure incast instead: many senders to one port, with and without pacing
   --seed FIRST      first seed (default: 1)
-  --seeds N         how many (default: 100)
-  --minutes M       stop after so many minutes (default: no limit)
+  --seeds N         number of seeds (default: 100)
+  --minutes M       time limit in minutes (default: none)
   --shape K+M@NODES[xSETS]
-                    instead of the shape that each seed draws, e.g. 2+2@4 or 4+2@6x2
-  --cut-after N     cut the drive's power after N writes of its device, in each of two lives, and at no other time
-  --large-rows      with --drive: small drives, nearly full, whose index is larger than what it describes
-  --sweep N         run every seed of --drive once for each of its first N writes
-  --mutation NAME   leave out a rule of the protocol, e.g. NoWriteBack, to see that it is found
-  --theme THEME     about this, instead of what each seed draws: Mixed, Rivals, Restless, Replacing, Uploads, PowerCuts
+                    use this cluster shape for every seed, e.g. 2+2@4 or 4+2@6x2
+  --cut-after N     cut the drive's power after N device writes, in each of two starts, and at no other time
+  --large-rows      with --drive: small, nearly full drives whose index is larger than their data
+  --sweep N         with --drive: run every seed once for each of its first N writes
+  --mutation NAME   disable a rule of the protocol, e.g. NoWriteBack, to verify that the checkers detect it
+  --theme THEME     use this workload for every seed: Mixed, Rivals, Restless, Replacing, Uploads, PowerCuts
   --tls             links between nodes run over TLS
   --repeat          run each seed twice and compare the hashes of their events
   --keep-going      do not stop at the first seed that fails

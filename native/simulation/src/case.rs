@@ -1,4 +1,4 @@
-//! What a seed is run as: a whole cluster, or a drive alone.
+//! How a seed is run: as a cluster, or as a single drive.
 
 use crate::arguments::Arguments;
 use openlake_simulation::drive::plan::DrivePlan;
@@ -8,7 +8,7 @@ use openlake_simulation::simulation::{Report, run};
 use openlake_simulation::theme::Theme;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// What a seed stands for.
+/// The plan that a seed determines.
 #[derive(Debug)]
 pub enum Case {
     Cluster(Box<Plan>),

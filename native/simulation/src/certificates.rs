@@ -13,7 +13,7 @@ const NAME: &str = "simulated";
 /// # Panics
 /// When it cannot be made, which only a change of this code can cause.
 pub fn shared_certificate() -> TlsOptions {
-    let key = || KeyPair::generate_for(&PKCS_ED25519).expect("there is chance enough for a key");
+    let key = || KeyPair::generate_for(&PKCS_ED25519).expect("key generation works");
     let params = |names: &[&str]| {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let mut params = CertificateParams::new(names).expect("names are plain");
@@ -24,7 +24,7 @@ pub fn shared_certificate() -> TlsOptions {
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let ca = CertifiedIssuer::self_signed(ca, key()).expect("it signs itself");
     let own = key();
-    let certificate = params(&[NAME]).signed_by(&own, &ca).expect("the authority signs");
+    let certificate = params(&[NAME]).signed_by(&own, &ca).expect("the CA signs");
     TlsOptions {
         required: true,
         certificate: certificate.pem(),

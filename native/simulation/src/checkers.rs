@@ -37,12 +37,12 @@ pub fn check_histories(history: &History, values: &Values, now: Instant) {
                 );
                 history.problem(now, text);
             }
-            Err(other) => history.problem(now, format!("the history of key {key} cannot be judged: {other:?}")),
+            Err(other) => history.problem(now, format!("the history of key {key} cannot be checked: {other:?}")),
         }
     }
 }
 
-/// Every key can be read at every node that serves, all nodes agree, and their lists say what their reads say.
+/// Every key can be read at every serving node, all nodes agree, and their listings match their reads.
 pub fn read_everything(cluster: &mut Cluster, values: &Rc<Values>, when: &str) {
     let keys: Vec<usize> = (0..values.keys.len()).collect();
     read_keys(cluster, values, &keys, when);
@@ -186,7 +186,7 @@ fn not_redundant(cluster: &mut Cluster, values: &Rc<Values>) -> Option<String> {
 
 /// Keys whose newest version all drives of their set hold and know to be complete: such a version survives m lost drives. Others
 /// missed a publish, and wait for the healer.
-pub fn whole_keys(cluster: &mut Cluster, values: &Rc<Values>) -> Vec<usize> {
+pub fn fully_redundant_keys(cluster: &mut Cluster, values: &Rc<Values>) -> Vec<usize> {
     let mut whole = Vec::new();
     for key in 0..values.keys.len() {
         let Some(client) = Client::at(cluster, values, 0) else { continue };

@@ -1,4 +1,4 @@
-//! One client: it calls a coordinator, writes call and reply into the history, and judges every byte it gets.
+//! One client: it calls a coordinator, records call and reply in the history, and verifies every byte that it receives.
 
 mod bucket;
 mod completing;
@@ -208,9 +208,9 @@ impl Client {
         let name = self.key(key);
         let result = self.store.get(bucket, &name, None, range).await;
         let (outcome, detail) = match result {
-            Ok((info, first, length, mut body)) => match self.judge_head(key, &info) {
+            Ok((info, first, length, mut body)) => match self.verify_head(key, &info) {
                 Some(value) => {
-                    self.judge_range(key, range.as_ref(), &info, (first, length));
+                    self.verify_range(key, range.as_ref(), &info, (first, length));
                     let mut position = first;
                     let mut broken = None;
                     let mut whole = self.in_memory(&mut body, length).await;
@@ -297,7 +297,7 @@ impl Client {
         let ticket = self.history.begin(self.runtime.now(), key, &self.name, Action::Read, "head");
         let (outcome, detail) = match self.store.head(bucket, &self.key(key), None).await {
             Ok(info) => (
-                self.judge_head(key, &info).map(|value| Outcome::Found(Some(value))),
+                self.verify_head(key, &info).map(|value| Outcome::Found(Some(value))),
                 format!("{}", info.version),
             ),
             Err(error) => self.outcome_of_failed_read(key, &error),
@@ -331,7 +331,7 @@ impl Client {
         }
     }
 
-    fn judge_head(&self, key: usize, info: &ObjectInfo) -> Option<Value> {
+    fn verify_head(&self, key: usize, info: &ObjectInfo) -> Option<Value> {
         self.values
             .of_head(info)
             .map_err(|wrong| self.problem(format!("head of key {key}: {wrong}")))
@@ -339,7 +339,7 @@ impl Client {
     }
 
     /// The served range must be the one asked for, cut at the size.
-    fn judge_range(&self, key: usize, range: Option<&Range>, info: &ObjectInfo, served: (u64, u64)) {
+    fn verify_range(&self, key: usize, range: Option<&Range>, info: &ObjectInfo, served: (u64, u64)) {
         let expected = match range {
             None => (0, info.size),
             Some(&Range::FromTo(first, last)) => (first, info.size.min(last.saturating_add(1)).saturating_sub(first)),

@@ -1,4 +1,4 @@
-//! A cluster in one thread: a simulated world with a node per machine, started, broken and mended from outside.
+//! A cluster in one thread: a simulated world with a node per machine, which the test starts, breaks and repairs.
 
 mod drives;
 mod lost_index;
@@ -40,7 +40,7 @@ struct Machine {
     starts: usize,
 }
 
-/// A whole cluster and its world.
+/// A cluster and its world.
 pub struct Cluster {
     pub(crate) world: SimWorld,
     shape: Shape,
@@ -136,7 +136,7 @@ impl Cluster {
     pub fn set_healing(&mut self, healing: HealOptions) {
         self.healing = healing;
     }
-    /// Whom to tell when a node begins to serve from now on.
+    /// Whom to notify from now on when a node begins to serve.
     pub fn on_serving(&mut self, listener: ServingListener) {
         self.listener = listener;
     }
@@ -239,18 +239,18 @@ impl Cluster {
     fn forget(&mut self, node: usize) {
         let machine = &mut self.machines[node];
         machine.serving.take();
-        // What is still under way of the process holds on to the old list.
+        // Tasks of the process that are still running keep the old list.
         machine.drives = Rc::default();
         (machine.runtime, machine.state) = (None, Rc::default());
     }
-    /// Lets a node stand still.
+    /// Pauses a node.
     pub fn pause(&mut self, node: usize) {
-        self.event(&format!("node {node} stands still"));
+        self.event(&format!("node {node} is paused"));
         self.world.pause_node(node as u32);
     }
-    /// Lets a node that stands still go on.
+    /// Resumes a paused node.
     pub fn resume(&mut self, node: usize) {
-        self.event(&format!("node {node} goes on"));
+        self.event(&format!("node {node} resumes"));
         self.world.resume_node(node as u32);
     }
     /// Opens or closes the way from one node to another, in this direction only.
@@ -266,9 +266,9 @@ impl Cluster {
         }
     }
     /// Sets how often a piece of a stream breaks its connection instead of arriving.
-    pub fn set_reset_chance(&mut self, chance: f64) {
-        self.event(&format!("connections break with a chance of {chance}"));
-        self.world.change_options(|options| options.reset_probability = chance);
+    pub fn set_reset_probability(&mut self, probability: f64) {
+        self.event(&format!("connections break with a probability of {probability}"));
+        self.world.change_options(|options| options.reset_probability = probability);
     }
     pub(crate) fn slots_of(&self, node: usize) -> Vec<SlotId> {
         let mut slots = Vec::new();
@@ -281,7 +281,7 @@ impl Cluster {
         }
         slots
     }
-    /// Ends a node's process in order, as a rolling restart does, and starts it anew.
+    /// Stops a node's process gracefully, as a rolling restart does, and starts it again.
     pub fn restart(&mut self, node: usize) {
         self.event(&format!("node {node} is restarted in order"));
         if let (Some(serving), false) = (self.serving(node), self.machines[node].drives_fail.get()) {

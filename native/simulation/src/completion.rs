@@ -1,5 +1,5 @@
-//! Completions of uploads as one write each: whoever repeats an unfinished CompleteMultipartUpload, and however often, the object is
-//! written at most once, between the first call and the first reply that says so.
+//! Completions of uploads as one write each: however often any client repeats an unfinished CompleteMultipartUpload, the object is written
+//! at most once, between the first call and the first reply that confirms it.
 //!
 //! The pool outlives the clients: when a client dies in the middle, others complete what it began, from other nodes, at the same time as
 //! each other and as all other writes.
@@ -11,7 +11,7 @@ use openlake_object::{BucketView, CompletePart};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// A completion that began and has no reply yet that says what became of it.
+/// A completion that has begun and has no conclusive reply yet.
 pub struct Completion {
     pub bucket: BucketView,
     pub key: usize,
@@ -20,12 +20,12 @@ pub struct Completion {
     pub part: CompletePart,
     /// What the part holds, and how it is sent.
     pub sent: (Value, Upload),
-    /// Taken by the reply that tells.
+    /// Taken by the first conclusive reply.
     pub(crate) ticket: RefCell<Option<Ticket>>,
     pub(crate) done: Cell<bool>,
     pub(crate) calls: Cell<usize>,
     pub(crate) ended: Cell<usize>,
-    /// Somebody called Abort.
+    /// A client called Abort.
     pub(crate) abort_begun: Cell<bool>,
     /// Abort was answered with success.
     pub(crate) aborted: Cell<bool>,
@@ -53,7 +53,7 @@ impl Completions {
 }
 
 impl Completion {
-    /// Of `upload`, as the write that `ticket` stands for.
+    /// Of `upload`, as the write that `ticket` represents.
     pub fn new(
         (bucket, key, when): (BucketView, usize, When),
         upload: [u8; 16],
@@ -75,7 +75,7 @@ impl Completion {
             aborted: Cell::default(),
         }
     }
-    /// Whether a reply said that it took effect.
+    /// Whether a reply confirmed that it took effect.
     pub fn is_done(&self) -> bool {
         self.done.get()
     }

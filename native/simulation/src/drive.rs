@@ -1,7 +1,8 @@
-//! One drive alone: random histories on its public interface, with ends at every moment, judged by a model of the acceptor.
+//! A single drive: random histories on its public interface, with crashes at any moment, checked against a model of the acceptor.
 //!
-//! A cluster hides much of what one drive does wrong, as others answer in its place. Here nothing is hidden: what the drive said once
-//! binds it in all its later lives. A seed decides everything: the device, the load, when and how each life ends.
+//! A cluster masks many errors of one drive, as others answer in its place. Here nothing is masked: every answer of the drive must still
+//! hold in all its later lives (a life lasts from opening to closing or crash). A seed determines everything: the device, the load, when
+//! and how each life ends.
 
 pub mod audit;
 pub mod checks;

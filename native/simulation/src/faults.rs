@@ -1,5 +1,5 @@
-//! Faults by schedule: what breaks, when, and when it is mended. All of them are fair: none takes more than the protocol says
-//! that it survives, so whatever the checkers find is a bug.
+//! The fault schedule: what breaks, when, and when it is repaired. All faults are fair: none exceeds what the protocol tolerates, so
+//! whatever the checkers find is a bug.
 //!
 //! A node that loses its power or its process keeps its drives, so any number may fail at once: safety must hold, only
 //! availability may suffer.
@@ -15,7 +15,7 @@ pub enum Fault {
     PowerCut,
     /// The process dies: what it wrote stays.
     Kill,
-    /// The process stands still and goes on later.
+    /// The process is paused and resumed later.
     Pause,
     /// Two nodes cannot reach each other, or only in one direction.
     Partition,
@@ -23,7 +23,7 @@ pub enum Fault {
     Isolation,
     /// A wall clock is a little wrong.
     Clock,
-    /// A wall clock is far ahead or behind: the node must be refused by all others, and harm nobody. One node at a time.
+    /// A wall clock is far ahead or behind: the node must be refused by all others, and cause no harm. One node at a time.
     FarClock,
     /// Connections break every now and then.
     Resets,
@@ -55,12 +55,12 @@ pub struct FaultPlan {
     pub kinds: Vec<Fault>,
     /// Mean time between two faults.
     pub interval_ms: u64,
-    /// Longest time until a fault is mended.
+    /// Longest time until a fault is repaired.
     pub outage_ms: u64,
     /// The same for partitions and wrong clocks.
     pub estrangement_ms: u64,
-    /// Most nodes that are down or stand still at a time.
-    pub nodes_away: usize,
+    /// Most nodes that are down or paused at a time.
+    pub nodes_unavailable: usize,
     /// How wrong a clock may be, in milliseconds. Two of them may differ by twice that: beyond 5 s drives refuse one another's ballots.
     pub clock_error_ms: i64,
     /// Most nodes whose drives were replaced and are not filled yet.
@@ -68,15 +68,15 @@ pub struct FaultPlan {
 }
 
 impl FaultPlan {
-    /// A plan for a cluster of `nodes` nodes that can write while `writable_away` of them are away.
-    pub fn random(random: &mut Random, nodes: usize, writable_away: usize) -> FaultPlan {
+    /// A plan for a cluster of `nodes` nodes that can write while `writable_unavailable` of them are unavailable.
+    pub fn random(random: &mut Random, nodes: usize, writable_unavailable: usize) -> FaultPlan {
         let kinds = if random.percent(10) {
             Vec::new()
         } else {
             ALL.into_iter().filter(|_| random.percent(55)).collect()
         };
-        let nodes_away = if random.percent(50) {
-            writable_away.max(1)
+        let nodes_unavailable = if random.percent(50) {
+            writable_unavailable.max(1)
         } else {
             random.between(1, nodes as u64) as usize
         };
@@ -86,16 +86,16 @@ impl FaultPlan {
             interval_ms: random.between(100, 2000),
             outage_ms,
             estrangement_ms: outage_ms,
-            nodes_away,
+            nodes_unavailable,
             clock_error_ms: if random.percent(50) { 1_200 } else { 4_500 },
             nodes_blank: 0,
         }
     }
 }
 
-/// A mending to come.
+/// A scheduled repair.
 #[derive(Clone, Copy, Debug)]
-enum Mend {
+enum Repair {
     Restart(usize),
     Resume(usize),
     Reconnect(usize, usize),
@@ -105,33 +105,33 @@ enum Mend {
     Drives(usize),
 }
 
-/// Breaks and mends a cluster.
+/// Injects and repairs faults.
 pub struct Faults {
     plan: FaultPlan,
     random: Random,
     next_ms: u64,
-    mends: Vec<(u64, Mend)>,
-    /// Not to be touched by another fault until mended.
-    away: Vec<bool>,
+    repairs: Vec<(u64, Repair)>,
+    /// Not to be touched by another fault until repaired.
+    unavailable: Vec<bool>,
     far_clock_after_ms: u64,
-    usual_reset_chance: f64,
+    usual_reset_probability: f64,
     /// Nodes with blank drives, until they are filled.
     blank: Vec<usize>,
 }
 
 impl Faults {
     /// A schedule that begins now.
-    pub fn new(plan: FaultPlan, mut random: Random, cluster: &Cluster, usual_reset_chance: f64) -> Faults {
+    pub fn new(plan: FaultPlan, mut random: Random, cluster: &Cluster, usual_reset_probability: f64) -> Faults {
         let next_ms = cluster.now_ms() + random.between(0, 2 * plan.interval_ms);
-        let away = vec![false; cluster.nodes()];
+        let unavailable = vec![false; cluster.nodes()];
         Faults {
             plan,
             random,
             next_ms,
-            mends: Vec::new(),
-            away,
+            repairs: Vec::new(),
+            unavailable,
             far_clock_after_ms: 0,
-            usual_reset_chance,
+            usual_reset_probability,
             blank: Vec::new(),
         }
     }
@@ -139,7 +139,7 @@ impl Faults {
     /// Lets simulated time pass until `until_ms`, with faults.
     pub fn run(&mut self, cluster: &mut Cluster, until_ms: u64) {
         loop {
-            let due = self.mends.iter().map(|(at, _)| *at).min().unwrap_or(u64::MAX);
+            let due = self.repairs.iter().map(|(at, _)| *at).min().unwrap_or(u64::MAX);
             let fault = if self.plan.kinds.is_empty() { u64::MAX } else { self.next_ms };
             let next = due.min(fault);
             if next >= until_ms {
@@ -148,7 +148,7 @@ impl Faults {
             }
             cluster.run_for(Duration::from_millis(next.saturating_sub(cluster.now_ms())));
             if due <= fault {
-                self.mend(cluster, next);
+                self.repair(cluster, next);
             } else {
                 self.next_ms = next + self.random.between(1, 2 * self.plan.interval_ms);
                 self.break_something(cluster, next);
@@ -156,33 +156,33 @@ impl Faults {
         }
     }
 
-    /// Mends everything at once.
-    pub fn mend_all(&mut self, cluster: &mut Cluster) {
-        self.mend(cluster, u64::MAX);
+    /// Repairs everything at once.
+    pub fn repair_all(&mut self, cluster: &mut Cluster) {
+        self.repair(cluster, u64::MAX);
     }
 
-    fn mend(&mut self, cluster: &mut Cluster, now_ms: u64) {
-        let (due, later): (Vec<_>, Vec<_>) = self.mends.iter().partition(|(at, _)| *at <= now_ms);
-        self.mends = later;
-        for (_, mend) in due {
-            match mend {
-                Mend::Restart(node) => {
-                    self.away[node] = false;
+    fn repair(&mut self, cluster: &mut Cluster, now_ms: u64) {
+        let (due, later): (Vec<_>, Vec<_>) = self.repairs.iter().partition(|(at, _)| *at <= now_ms);
+        self.repairs = later;
+        for (_, repair) in due {
+            match repair {
+                Repair::Restart(node) => {
+                    self.unavailable[node] = false;
                     cluster.start(node);
                 }
-                Mend::Resume(node) => {
-                    self.away[node] = false;
+                Repair::Resume(node) => {
+                    self.unavailable[node] = false;
                     cluster.resume(node);
                 }
-                Mend::Reconnect(from, to) => cluster.set_connected(from, to, true),
-                Mend::Clock(node) => cluster.set_clock_offset_ms(node, 0),
-                Mend::FarClock(node) => {
-                    self.away[node] = false;
+                Repair::Reconnect(from, to) => cluster.set_connected(from, to, true),
+                Repair::Clock(node) => cluster.set_clock_offset_ms(node, 0),
+                Repair::FarClock(node) => {
+                    self.unavailable[node] = false;
                     cluster.set_clock_offset_ms(node, 0);
                 }
-                Mend::Resets => cluster.set_reset_chance(self.usual_reset_chance),
-                Mend::Drives(node) => {
-                    self.away[node] = false;
+                Repair::Resets => cluster.set_reset_probability(self.usual_reset_probability),
+                Repair::Drives(node) => {
+                    self.unavailable[node] = false;
                     cluster.set_drives_failed(node, false);
                     cluster.kill(node);
                     cluster.start(node);
@@ -199,84 +199,86 @@ impl Faults {
             Fault::Partition | Fault::Clock => self.plan.estrangement_ms,
             _ => self.plan.outage_ms,
         };
-        let mended_ms = now_ms + self.random.between(1, longest_ms);
+        let repaired_ms = now_ms + self.random.between(1, longest_ms);
         match fault {
             Fault::Wipe if self.may_not_wipe(cluster, node) => {}
             Fault::PowerCut | Fault::Kill | Fault::Pause | Fault::Drives | Fault::Wipe => {
-                if self.away[node] || self.away.iter().filter(|away| **away).count() >= self.plan.nodes_away {
+                if self.unavailable[node]
+                    || self.unavailable.iter().filter(|unavailable| **unavailable).count() >= self.plan.nodes_unavailable
+                {
                     return;
                 }
-                self.away[node] = true;
-                let mend = match fault {
+                self.unavailable[node] = true;
+                let repair = match fault {
                     Fault::PowerCut => {
                         cluster.cut_power(node);
-                        Mend::Restart(node)
+                        Repair::Restart(node)
                     }
                     Fault::Wipe => {
                         self.blank.push(node);
                         cluster.wipe(node);
-                        Mend::Restart(node)
+                        Repair::Restart(node)
                     }
                     Fault::Kill => {
                         cluster.kill(node);
-                        Mend::Restart(node)
+                        Repair::Restart(node)
                     }
                     Fault::Drives => {
                         cluster.set_drives_failed(node, true);
-                        Mend::Drives(node)
+                        Repair::Drives(node)
                     }
                     _ => {
                         cluster.pause(node);
-                        Mend::Resume(node)
+                        Repair::Resume(node)
                     }
                 };
-                self.mends.push((mended_ms, mend));
+                self.repairs.push((repaired_ms, repair));
             }
             Fault::Partition => {
-                self.disconnect(cluster, node, other, mended_ms);
+                self.disconnect(cluster, node, other, repaired_ms);
                 if self.random.percent(50) {
-                    self.disconnect(cluster, other, node, mended_ms);
+                    self.disconnect(cluster, other, node, repaired_ms);
                 }
             }
             Fault::Isolation => {
                 for other in (0..cluster.nodes()).filter(|other| *other != node) {
-                    self.disconnect(cluster, node, other, mended_ms);
-                    self.disconnect(cluster, other, node, mended_ms);
+                    self.disconnect(cluster, node, other, repaired_ms);
+                    self.disconnect(cluster, other, node, repaired_ms);
                 }
             }
             Fault::Clock => {
                 let limit_ms = self.plan.clock_error_ms;
                 let offset = self.random.below(2 * limit_ms as u64) as i64 - limit_ms;
                 cluster.set_clock_offset_ms(node, offset);
-                self.mends.push((mended_ms, Mend::Clock(node)));
+                self.repairs.push((repaired_ms, Repair::Clock(node)));
             }
-            // Of two clocks nobody can tell which one is wrong.
-            Fault::FarClock if now_ms < self.far_clock_after_ms || self.away[node] || cluster.nodes() < 3 => {}
+            // With two clocks it is impossible to determine which one is wrong.
+            Fault::FarClock if now_ms < self.far_clock_after_ms || self.unavailable[node] || cluster.nodes() < 3 => {}
             Fault::FarClock => {
-                // Others remember what its clock said until they hear it again.
-                self.far_clock_after_ms = mended_ms + 3_000;
-                self.away[node] = true;
+                // Others keep its last clock reading until they get a new one.
+                self.far_clock_after_ms = repaired_ms + 3_000;
+                self.unavailable[node] = true;
                 let offset = 3_600_000;
                 cluster.set_clock_offset_ms(node, if self.random.percent(50) { offset } else { -offset });
-                self.mends.push((mended_ms, Mend::FarClock(node)));
+                self.repairs.push((repaired_ms, Repair::FarClock(node)));
             }
-            Fault::Restart if self.away[node] => {}
+            Fault::Restart if self.unavailable[node] => {}
             Fault::Restart => cluster.restart(node),
             Fault::Resets => {
-                cluster.set_reset_chance(0.02);
-                self.mends.push((mended_ms, Mend::Resets));
+                cluster.set_reset_probability(0.02);
+                self.repairs.push((repaired_ms, Repair::Resets));
             }
         }
     }
 
-    /// What nobody may lose is not taken away.
+    /// Data that no node may lose is not removed.
     fn may_not_wipe(&mut self, cluster: &Cluster, node: usize) -> bool {
         self.blank.retain(|blank| !cluster.is_filled(*blank));
         self.blank.contains(&node) || self.blank.len() >= self.plan.nodes_blank
     }
 
-    fn disconnect(&mut self, cluster: &mut Cluster, from: usize, to: usize, mended_ms: u64) {
+    fn disconnect(&mut self, cluster: &mut Cluster, from: usize, to: usize, repaired_ms: u64) {
         cluster.set_connected(from, to, false);
-        self.mends.push((mended_ms, Mend::Reconnect(from, to)));
+        self.repairs.push((repaired_ms, Repair::Reconnect(from, to)));
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::rc::Rc;
 
-/// An operation under way, to be ended once.
+/// An operation in flight, to be ended once.
 #[derive(Debug)]
 #[must_use]
 pub struct Ticket(usize);
@@ -51,7 +51,7 @@ impl History {
     pub fn event(&self, now: Instant, text: &str) {
         let mut state = self.0.borrow_mut();
         state.events += 1;
-        // FNV-1a over time and text, events told apart by their number.
+        // FNV-1a over time and text; events are distinguished by their number.
         let mut hash = state.hash ^ state.events;
         for byte in now.0.to_le_bytes().iter().chain(text.as_bytes()) {
             hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
@@ -99,7 +99,7 @@ impl History {
         Ticket(state.entries.len() - 1)
     }
 
-    /// The reply; `None`: it had no effect and says nothing.
+    /// The reply; `None`: it had no effect and carries no information.
     pub fn end(&self, now: Instant, ticket: Ticket, outcome: Option<Outcome>, detail: &str) {
         let text = {
             let mut state = self.0.borrow_mut();
@@ -120,7 +120,7 @@ impl History {
         self.event(now, &text);
     }
 
-    /// The history of one key, and the entry numbers that its indices stand for.
+    /// The history of one key, and the entry numbers of its indices.
     pub fn of_key(&self, key: usize) -> (Vec<Operation>, Vec<usize>) {
         let state = self.0.borrow();
         let mine = state
@@ -131,7 +131,7 @@ impl History {
         mine.map(|(number, entry)| (entry.operation, number)).unzip()
     }
 
-    /// Lines that tell entries to people.
+    /// Human-readable lines for entries.
     pub fn describe(&self, numbers: &[usize]) -> String {
         let state = self.0.borrow();
         let mut text = String::new();

@@ -1,19 +1,19 @@
 //! Incast: many nodes send to one at the same time, through a port with a speed and a shallow buffer. Shows what pacing does about it.
 //!
-//! The links, turns and windows are the product's. Its drives are stood in for by one that has every block after a moment, so that the network
-//! is all that limits.
+//! The links, grants and receive windows are the product's. Its drives are replaced by a stub that returns every block after a short delay,
+//! so that the network is the only bottleneck.
 
-mod stand_in;
+mod stub;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::{Answer, Key, Request, Space, Want, WriteId};
 use openlake_io::{PortCounts, Runtime, SimOptions, SimPort, SimWorld};
 use openlake_peer::{Mesh, PortStatus, SharedPort, SlotId, Urgency};
-use stand_in::{BLOCK_BYTES, start};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
+use stub::{BLOCK_BYTES, start};
 
 /// 100 Gb/s, and what a switch of 32 ports has for each of them.
 const PORT: SimPort = SimPort {
@@ -24,9 +24,9 @@ const PORT: SimPort = SimPort {
 const NETWORK_DELAY: (Duration, Duration) = (Duration::from_micros(5), Duration::from_micros(20));
 /// Blocks that a client reads or stores at once.
 const BLOCKS: u64 = 8;
-/// Whoever waits for longer waits in vain.
+/// A request that takes longer has failed.
 const LONGEST: Duration = Duration::from_secs(60);
-/// One of so many clients gives up before it has all.
+/// One in this many clients gives up before it has everything.
 const GIVES_UP: usize = 16;
 
 /// Who wants the bytes that arrive at the port.
@@ -55,7 +55,7 @@ pub struct Incast {
 pub enum Pacing {
     /// As with the first version of the protocol: memory is the only limit.
     Off,
-    /// So many bytes may be under way.
+    /// A fixed receive window of this many bytes.
     Fixed(u64),
     /// The port finds out how many.
     On,
@@ -152,12 +152,12 @@ impl Clients {
             self.left.set(left);
             let began = runtime.now();
             let piece = join_all((0..BLOCKS).map(|index| self.move_block(node, index)));
-            let patience = if left.is_multiple_of(GIVES_UP) {
+            let timeout = if left.is_multiple_of(GIVES_UP) {
                 Duration::from_micros(runtime.random_u64() % 1000)
             } else {
                 LONGEST
             };
-            if runtime.timeout(patience, piece).await.is_ok() {
+            if runtime.timeout(timeout, piece).await.is_ok() {
                 self.pieces.borrow_mut().push(runtime.now().since(began));
             }
             self.ended.set(self.ended.get() + 1);
@@ -199,7 +199,7 @@ impl Clients {
             if let Ok(Answer::Blocks(_) | Answer::Staged { .. }) = mesh.call(slot, None, request, LONGEST).await {
                 return grant.into_iter().for_each(|grant| grant.arrived());
             }
-            // So much was lost that the link is taken for dead. It comes back.
+            // After heavy loss the link is considered dead. It reconnects.
             runtime.sleep(Duration::from_millis(50)).await;
         }
     }

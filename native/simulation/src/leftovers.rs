@@ -1,4 +1,4 @@
-//! The space of objects in parts comes back: soon after one was replaced or deleted, no drive holds any of its parts.
+//! The space of multipart objects is reclaimed: soon after one was replaced or deleted, no drive holds any of its parts.
 
 use crate::client::{Client, Upload};
 use crate::cluster::Cluster;
@@ -17,7 +17,7 @@ use std::time::Duration;
 const SOON: Duration = Duration::from_secs(60);
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Writes an object in parts over some keys, then something else, or nothing. Notes a problem if parts of the first one stay.
+/// Writes a multipart object over some keys, then something else, or nothing. Reports a problem if parts of the first one remain.
 pub fn replace_uploads(cluster: &mut Cluster, values: &Rc<Values>, random: &mut Random) {
     for key in 0..values.keys.len().min(2) {
         let node = random.below(cluster.nodes() as u64) as usize;

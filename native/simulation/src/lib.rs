@@ -1,4 +1,5 @@
-//! Whole clusters in one thread: real drives, links and coordinators over a simulated world, with faults and checkers.
+//! Deterministic simulation of clusters in one thread: real drives, links and coordinators over a simulated world, with faults and
+//! checkers.
 //!
 //! A seed decides everything: shape, load, faults, and the order in which things happen. The same seed gives the same events, so
 //! whatever is found can be replayed.

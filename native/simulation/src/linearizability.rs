@@ -1,14 +1,14 @@
-//! Whether the history of one key can be explained: is there one order of its operations, each between its call and its reply, in
-//! which every reply is right?
+//! Checks that the history of one key is linearizable: is there one order of its operations, each between its call and its reply, in which
+//! every reply is correct?
 //!
-//! The search of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memo ("Testing for linearizability",
-//! 2017): take any operation that may come next, apply it, go on; remember (set of operations taken, state), as two ways to the same
-//! point have the same future. An operation of unknown outcome may take effect at any time after its call, or never.
+//! The search of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993) with Lowe's memoization ("Testing for linearizability",
+//! 2017): take any operation that may come next, apply it, continue; cache (set of operations taken, state), as two paths to the same point
+//! have the same future. An operation of unknown outcome may take effect at any time after its call, or never.
 //!
-//! Three facts keep the search small. Every put writes a value of its own, so a value with readers left must not be overwritten.
-//! An operation of unknown outcome whose value nobody names is taken only just before one whose reply it makes right: before anything else
-//! it makes no difference, and before a write nobody ever sees it. Of each kind of them the first will do. A read, or a write whose condition
-//! failed, that may come next and is right now can be taken at once: it changes nothing, so in whatever order explains the rest it may as
+//! Three observations keep the search small. Every put writes a unique value, so a value with readers left must not be overwritten. An
+//! operation of unknown outcome whose value is never observed is taken only just before one whose reply it explains: before anything else
+//! it makes no difference, and before a write it is never seen. Of each kind of them the first will do. A read, or a write whose condition
+//! failed, that may come next and is correct now can be taken at once: it changes nothing, so in whatever order explains the rest it may as
 //! well come first.
 
 use std::collections::{BTreeMap, HashSet};
@@ -34,7 +34,7 @@ pub enum Action {
     Read,
 }
 
-/// What it was told.
+/// What the client received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The write took effect.
@@ -43,7 +43,7 @@ pub enum Outcome {
     ConditionFailed,
     /// What a read found.
     Found(Option<Value>),
-    /// No reply, or one that says nothing: it may take effect at any time from the call on, or never.
+    /// No reply, or an inconclusive one: it may take effect at any time from the call on, or never.
     Unknown,
 }
 
@@ -56,7 +56,7 @@ pub struct Operation {
     pub outcome: Outcome,
 }
 
-/// Why a history is wrong, or could not be judged.
+/// Why a history is wrong, or could not be checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Violation {
     /// No order explains the replies. `explained`: the most operations that one order could take, in that order (indices).
@@ -139,7 +139,7 @@ impl Search {
                 ) => {
                     users.entry(value).or_default().push(index);
                 }
-                // A condition that may have held, or did not, still tells its value from others.
+                // A condition that may have held, or did not, still distinguishes its value from others.
                 (
                     Action::Put {
                         when: When::Holds(value), ..
@@ -208,7 +208,7 @@ impl Search {
         Some(false)
     }
 
-    /// Operation `index` is not right in this state: it may be behind one that nobody saw.
+    /// Operation `index` is not correct in this state: it may follow one that was never observed.
     fn explore_behind(&mut self, hidden: &[usize], index: usize, state: State) -> Option<bool> {
         for &before in hidden {
             let between = self.apply(before, state);
@@ -248,8 +248,8 @@ impl Search {
         words
     }
 
-    /// Operations that may come next, called before the first reply of those that are left: those of known outcome or of values that
-    /// somebody names, known outcomes first; and the first of each kind of the others.
+    /// Operations that may come next, called before the first reply of those that are left: those of known outcome or of observed values,
+    /// known outcomes first; and the first of each kind of the others.
     fn candidates(&self) -> (Vec<usize>, Vec<usize>) {
         let mut first_reply = u64::MAX;
         for (index, operation) in self.operations.iter().enumerate() {

@@ -10,7 +10,7 @@ use openlake_simulation::simulation::Report;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
-/// The first problems say most.
+/// The first problems are the most informative.
 const PROBLEMS_PRINTED: usize = 10;
 
 fn print_failure(report: &Report, replay: &str) {
@@ -43,7 +43,7 @@ fn main() -> ExitCode {
             move || (runtime.now().0 - started) as f64 / 1e9
         }
         Err(error) => {
-            eprintln!("no clock: {error}");
+            eprintln!("cannot start the I/O engine: {error}");
             return ExitCode::FAILURE;
         }
     };
@@ -62,7 +62,7 @@ fn main() -> ExitCode {
             if again.hash != report.hash {
                 report
                     .problems
-                    .push(format!("a second run had other events: hash {:016x}", again.hash));
+                    .push(format!("a second run produced different events: hash {:016x}", again.hash));
             }
         }
         ran += 1;
@@ -95,7 +95,7 @@ fn main() -> ExitCode {
         }
     }
     println!(
-        "\n{ran} runs, seeds from {} on, {simulated_s:.0} s of simulated time in {:.0} s",
+        "\n{ran} runs, starting at seed {}, {simulated_s:.0} s of simulated time in {:.0} s",
         arguments.first,
         clock()
     );

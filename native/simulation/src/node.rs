@@ -20,7 +20,7 @@ use std::time::Duration;
 /// A coordinator's memory for the bodies of clients: little, so that they meet its end.
 pub const BODY_BYTES: usize = 1 << 20;
 
-/// What a node is told by its configuration.
+/// A node's configuration.
 #[derive(Clone)]
 pub struct NodeOptions {
     pub cluster: [u8; 16],
@@ -41,12 +41,12 @@ pub struct NodeOptions {
     pub disks_err: bool,
     /// Filled with the drives once they are open.
     pub drives: Rc<RefCell<Vec<Drive>>>,
-    /// Filled with what tells how far joining has come.
+    /// Receives the progress of joining.
     pub state: Rc<RefCell<Option<Arc<NodeState>>>>,
     pub healing: HealOptions,
     /// Links run over TLS by it; none: without.
     pub tls: Option<TlsOptions>,
-    /// Bulk goes by it; none: over the links.
+    /// The fabric for bulk transfers; none: they use the links.
     pub memory: Option<SimMemory>,
 }
 

@@ -1,4 +1,4 @@
-//! What a seed stands for: shape of the cluster, load, faults.
+//! What a seed determines: shape of the cluster, load, faults.
 
 mod themed;
 
@@ -26,7 +26,7 @@ pub struct Plan {
     pub load_ms: u64,
     pub mix: Mix,
     pub faults: FaultPlan,
-    /// Speeds of disks and links, and what goes wrong with them by chance.
+    /// Speeds of disks and links, and their random faults.
     pub world: SimOptions,
     /// How often a disk operation fails while there is load.
     pub disk_error_probability: f64,
@@ -34,7 +34,7 @@ pub struct Plan {
     pub encrypted: bool,
     /// The bucket keeps versions.
     pub versioned: bool,
-    /// How bulk fares that goes by RDMA; none: it goes over the links.
+    /// Faults of bulk transfers by RDMA; none: they use the links.
     pub transfers: Option<SimTransferFaults>,
     /// A bug to be found.
     pub mutation: Option<Mutation>,
@@ -58,7 +58,7 @@ impl Plan {
         let mix = Mix {
             pause_ms: random.between(1, 120),
             bulk_bytes: random.between(100_000, 700_000),
-            impatience: if random.percent(30) { random.between(1, 20) } else { 0 },
+            abandon_percent: if random.percent(30) { random.between(1, 20) } else { 0 },
             load: Load::Mixed,
             replaces_bucket: random.percent(25),
             changes_setting: Random::new(seed ^ 0x5e77_1465).percent(35),
@@ -74,7 +74,11 @@ impl Plan {
             cores: random.between(1, 3) as usize,
             load_ms: random.between(2_000, 8_000),
             mix,
-            faults: with_wipes(FaultPlan::random(&mut random, shape.nodes, shape.writable_away()), seed, shape),
+            faults: with_wipes(
+                FaultPlan::random(&mut random, shape.nodes, shape.writable_unavailable()),
+                seed,
+                shape,
+            ),
             world: world(&mut random),
             disk_error_probability: if random.percent(15) { 0.000_2 } else { 0.0 },
             encrypted: false,
@@ -94,7 +98,7 @@ fn with_wipes(mut faults: FaultPlan, seed: u64, shape: Shape) -> FaultPlan {
     faults
 }
 
-/// Two of five clusters have RDMA. Of those, every other one has bad cards.
+/// Two of five clusters have RDMA. Of those, every other one has faulty NICs.
 fn transfers(seed: u64) -> Option<SimTransferFaults> {
     let mut random = Random::new(seed ^ 0x00d4_a1f4);
     if !random.percent(40) {

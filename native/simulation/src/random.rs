@@ -1,4 +1,4 @@
-//! Chance that a seed decides: SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
+//! Seeded randomness: SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
 
 /// A stream of pseudo-random numbers.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ impl Random {
     pub fn percent(&mut self, percent: u64) -> bool {
         self.below(100) < percent
     }
-    /// One of `choices`, each as likely as its weight says. The weights must not all be 0.
+    /// One of `choices`, with a probability proportional to its weight. The weights must not all be 0.
     pub fn weighted<T: Copy>(&mut self, choices: &[(u64, T)]) -> Option<T> {
         let mut ticket = self.below(choices.iter().map(|(weight, _)| weight).sum());
         for &(weight, choice) in choices {
@@ -47,7 +47,7 @@ impl Random {
     pub fn pick<'items, T>(&mut self, items: &'items [T]) -> Option<&'items T> {
         items.get(self.below(items.len() as u64) as usize)
     }
-    /// `count` different numbers below `limit`, in random order (fewer if there are not so many).
+    /// `count` different numbers below `limit`, in random order (fewer if there are not that many).
     pub fn choose(&mut self, limit: usize, count: usize) -> Vec<usize> {
         let mut all: Vec<usize> = (0..limit).collect();
         let count = count.min(limit);

@@ -9,7 +9,7 @@ use openlake_object::place;
 use openlake_peer::SlotId;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What is missing of a key's redundancy; `None`: nothing.
 pub async fn missing(client: &Client, serving: &Serving, key: usize) -> Option<String> {
@@ -24,7 +24,7 @@ pub async fn missing(client: &Client, serving: &Serving, key: usize) -> Option<S
     let layout = serving.mesh.layout();
     let set = place(key.bucket, key.placement_name(), &layout.sets).and_then(|position| layout.sets.get(position))?;
     let slots = set.slots.len() as u8;
-    let ask = async |slot: u8, request: Request| serving.mesh.call(SlotId { set: set.id, slot }, None, request, PATIENCE).await;
+    let ask = async |slot: u8, request: Request| serving.mesh.call(SlotId { set: set.id, slot }, None, request, TIMEOUT).await;
     let mut states: Vec<KeyState> = Vec::new();
     for slot in 0..slots {
         let want = Want::Heads;

@@ -27,7 +27,7 @@ impl Shape {
         self.slots().div_ceil(self.nodes)
     }
     /// How many nodes can be away while all sets take writes.
-    pub fn writable_away(self) -> usize {
+    pub fn writable_unavailable(self) -> usize {
         (self.slots() - self.write_quorum()) / self.slots_per_node()
     }
     /// How many nodes may be lost at any time without losing an acknowledged write.
@@ -39,7 +39,7 @@ impl Shape {
         usize::from(self.data).max(self.slots() - self.write_quorum() + 1)
     }
     /// How many nodes may be lost once everything is fully redundant.
-    pub fn losable_when_whole(self) -> usize {
+    pub fn losable_when_healthy(self) -> usize {
         (self.slots() - self.read_quorum()) / self.slots_per_node()
     }
 }

@@ -1,4 +1,4 @@
-//! One run: a cluster comes up, works under faults, is mended, and must then keep every promise.
+//! One run: a cluster starts, works under faults, is repaired, and must then meet every guarantee.
 
 use crate::checkers;
 use crate::client::Client;
@@ -92,23 +92,23 @@ impl Run<'_> {
         self.employ_clients(cluster, random.bits());
         let until_ms = cluster.now_ms() + self.plan.load_ms;
         let mut faults = Faults::new(self.plan.faults.clone(), random.split(), cluster, self.plan.world.reset_probability);
-        cluster.set_disk_error_chance(self.plan.disk_error_probability);
+        cluster.set_disk_error_probability(self.plan.disk_error_probability);
         faults.run(cluster, until_ms);
         self.shift.end();
-        faults.mend_all(cluster);
+        faults.repair_all(cluster);
         cluster.repair_nics();
-        cluster.set_reset_chance(0.0);
-        cluster.set_disk_error_chance(0.0);
-        self.all_serve(cluster, "after all faults were mended")?;
+        cluster.set_reset_probability(0.0);
+        cluster.set_disk_error_probability(0.0);
+        self.all_serve(cluster, "after all faults were repaired")?;
         (0..cluster.nodes())
             .filter(|&node| cluster.lacks_drives(node))
             .collect::<Vec<_>>()
             .into_iter()
             .for_each(|node| cluster.restart(node));
-        self.all_serve(cluster, "after all faults were mended")?;
+        self.all_serve(cluster, "after all faults were repaired")?;
         self.clients_end(cluster)?;
         cluster.run_for(CALM);
-        checkers::read_everything(cluster, &self.values, "after all faults were mended");
+        checkers::read_everything(cluster, &self.values, "after all faults were repaired");
         checkers::wait_until_healed(cluster, &self.values);
         checkers::read_everything(cluster, &self.values, "after everything was healed");
         versions::read_all(cluster, &self.values, "after everything was healed");
@@ -123,19 +123,19 @@ impl Run<'_> {
             self.lose(cluster, random, self.plan.shape.losable(), &all, "nodes as may be lost at any time")?;
         }
         if random.percent(60) {
-            // Links to nodes that were away have to come up first, or they miss the writes.
+            // Links to nodes that were unavailable have to come up first, or they miss the writes.
             cluster.run_for(CALM);
             checkers::write_everything(cluster, &self.values, random);
             cluster.run_for(CALM);
-            let whole = checkers::whole_keys(cluster, &self.values);
-            self.history.count_many("keys whole", whole.len());
-            self.history.count_many("keys not whole", self.values.keys.len() - whole.len());
+            let redundant = checkers::fully_redundant_keys(cluster, &self.values);
+            self.history.count_many("keys fully redundant", redundant.len());
+            self.history.count_many("keys degraded", self.values.keys.len() - redundant.len());
             self.lose(
                 cluster,
                 random,
-                self.plan.shape.losable_when_whole(),
-                &whole,
-                "nodes as may be lost when all is whole",
+                self.plan.shape.losable_when_healthy(),
+                &redundant,
+                "nodes as may be lost when all keys are fully redundant",
             )?;
         }
         if random.percent(60) {
@@ -149,8 +149,8 @@ impl Run<'_> {
     /// Bits rot on as many nodes as may be lost: no wrong byte is served, and everything stays readable, also after restarts.
     fn rot(&self, cluster: &mut Cluster, random: &mut Random) -> Option<()> {
         let nodes = random.choose(cluster.nodes(), self.plan.shape.losable());
-        // Damage to the last batches of a log looks like a torn end, which nothing but a later root can tell apart. So
-        // each drive is closed in order first, which writes one; all that matters then lies before it.
+        // Damage to the last batches of a log looks like a torn write, and only a later root distinguishes the two. So each drive is closed
+        // cleanly first, which writes one; all that matters is then before it.
         nodes.iter().for_each(|&node| cluster.restart(node));
         self.all_serve(cluster, "after restarts in order")?;
         cluster.run_for(CALM);
@@ -222,7 +222,7 @@ impl Run<'_> {
         Some(())
     }
 
-    /// Nothing is under way any more: what a client repeats until it has its answer may change a key as late as that.
+    /// Nothing is in flight any more: a request that a client retries until it is answered may change a key as late as that.
     fn clients_end(&self, cluster: &mut Cluster) -> Option<()> {
         let until = cluster.now().0 + LONGEST_TASK.as_nanos() as u64;
         while self.shift.is_anyone_working() && cluster.now().0 < until {
@@ -269,7 +269,7 @@ impl Run<'_> {
         cluster.on_serving(listener);
     }
 
-    /// Takes `count` nodes away, reads `keys`, brings them back.
+    /// Stops `count` nodes, reads `keys`, and starts them again.
     fn lose(&self, cluster: &mut Cluster, random: &mut Random, count: usize, keys: &[usize], what: &str) -> Option<()> {
         if count == 0 {
             return Some(());

@@ -11,8 +11,8 @@ pub enum Theme {
     Mixed,
     /// Many coordinators write, delete and read one key over slow links with wrong clocks, while nodes stop and ways close.
     Rivals,
-    /// Processes end all the time while conditional writes race over slow links with wrong clocks: what a drive must remember of a round, it
-    /// has to remember over a restart in the middle of it.
+    /// Processes crash all the time while conditional writes race over slow links with wrong clocks: a drive's state for a round has to
+    /// survive a restart in the middle of it.
     Restless,
     /// Drives are replaced all the time, under writes of few keys over slow links with wrong clocks: messages of the lost drive are still on
     /// their way while its successor is being filled.

@@ -1,5 +1,5 @@
-//! Values that describe themselves: every byte of a body follows from the value's number and the byte's position, so that any
-//! range of any body can be judged alone. The number also travels in the metadata, thus a head names its value too.
+//! Self-describing values: every byte of a body follows from the value's number and the byte's position, so that any range of any body can
+//! be verified on its own. The number is also in the metadata, so a head identifies its value too.
 
 use crate::linearizability::Value;
 use crate::random::mix;
@@ -34,7 +34,7 @@ pub fn content(value: Value, offset: u64, length: usize) -> Vec<u8> {
     bytes
 }
 
-/// The position of the first byte of `bytes` (which stand at `offset`) that is not the value's.
+/// The position of the first wrong byte in `bytes`, which start at `offset` of the value.
 pub fn first_wrong_byte(value: Value, offset: u64, bytes: &[u8]) -> Option<u64> {
     let expected = content(value, offset, bytes.len());
     let wrong = expected.iter().zip(bytes).position(|(expected, found)| expected != found)?;
@@ -64,7 +64,7 @@ pub fn value_of(metadata: &Metadata) -> Option<Value> {
     metadata.get(VALUE_HEADER)?.parse().ok()
 }
 
-/// A body that arrives in pieces; it may break off or turn out wrong at its end.
+/// A body that arrives in pieces; it may be interrupted or fail its check at the end.
 pub struct ValueBody {
     value: Value,
     length: u64,

@@ -1,4 +1,4 @@
-//! All values of a run: their sizes and ETags, to judge what reads and lists say; and the keys they are written under.
+//! All values of a run: their sizes and ETags, to verify reads and listings; and the keys they are written under.
 
 use crate::completion::Completions;
 use crate::linearizability::Value;
@@ -54,14 +54,14 @@ impl Values {
     pub fn setting(&self) -> usize {
         self.keys.len()
     }
-    /// What a number in the history stands for.
+    /// What a number in the history represents.
     pub fn name(&self, number: usize) -> String {
         self.keys
             .get(number)
             .map_or("the bucket's setting".to_owned(), |key| format!("{key:?}"))
     }
 
-    /// Somebody begins to delete the bucket.
+    /// A client begins to delete the bucket.
     pub fn note_bucket_deleted(&self) {
         self.bucket_deleted.set(true);
     }
@@ -70,7 +70,7 @@ impl Values {
         self.bucket_deleted.get()
     }
 
-    /// A client heard of a version of its own. Nobody removes versions.
+    /// A client learned the id of a version that it wrote. Versions are never removed.
     pub fn note_version(&self, key: usize, version: VersionId, value: Value) {
         if version != VersionId::Null {
             self.versions.borrow_mut().push((key, version, value));
@@ -89,7 +89,7 @@ impl Values {
         number
     }
 
-    /// Says under which size and ETag a value is stored.
+    /// Records the size and ETag of a stored value.
     pub fn set(&self, value: Value, size: u64, etag: ([u8; 16], u16)) {
         self.known.borrow_mut().insert(value, Known { size, etag });
         self.by_etag.borrow_mut().insert(etag, value);
@@ -100,7 +100,7 @@ impl Values {
         self.known.borrow().get(&value).map(|known| known.etag)
     }
 
-    /// The value that a list's row stands for.
+    /// The value of a listing's row.
     ///
     /// # Errors
     /// What is wrong with the row.
@@ -115,7 +115,7 @@ impl Values {
         Ok(value)
     }
 
-    /// The value that a head stands for.
+    /// The value of a head.
     ///
     /// # Errors
     /// What is wrong with the head.

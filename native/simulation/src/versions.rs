@@ -1,4 +1,4 @@
-//! Older versions stay: whatever clients were told of, and nobody removed, can be read by its id.
+//! Noncurrent versions are retained: every version whose id a client received, and that was not removed, can be read by that id.
 
 use crate::client::Client;
 use crate::cluster::{Cluster, RECOVERY_TIMEOUT};

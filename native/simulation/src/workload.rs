@@ -17,11 +17,11 @@ pub struct Mix {
     pub pause_ms: u64,
     /// Largest bulk body.
     pub bulk_bytes: u64,
-    /// Percentage of operations that the client walks away from.
-    pub impatience: u64,
+    /// Percentage of operations that the client abandons.
+    pub abandon_percent: u64,
     /// What clients do.
     pub load: Load,
-    /// The bucket is deleted and made anew now and then.
+    /// The bucket is occasionally deleted and created again.
     pub replaces_bucket: bool,
     /// A setting of the bucket is read and written now and then, which gives the bucket new revisions under all other requests.
     pub changes_setting: bool,
@@ -92,7 +92,7 @@ const STEPS: &[(u64, Step)] = &[
     (4, Step::ChangeTags),
 ];
 
-/// Weights where conditions are to be judged as often as possible.
+/// Weights that evaluate conditions as often as possible.
 const CONDITIONAL_STEPS: &[(u64, Step)] = &[
     (2, Step::PutSmall),
     (30, Step::PutAbsent),
@@ -139,7 +139,7 @@ pub struct Shift {
 }
 
 impl Shift {
-    /// Nobody begins anything new.
+    /// No new operations begin.
     pub fn end(&self) {
         self.over.set(true);
     }
@@ -172,12 +172,14 @@ pub async fn work(client: Client, mut random: Random, mix: Mix, shift: Rc<Shift>
     while !at_work.0.over.get() {
         let pause = random.between(0, mix.pause_ms * 1000);
         client.runtime.sleep(Duration::from_micros(pause)).await;
-        let patience = Duration::from_micros(random.between(100, 300_000));
-        let impatient = random.percent(mix.impatience);
+        let timeout = Duration::from_micros(random.between(100, 300_000));
+        let impatient = random.percent(mix.abandon_percent);
         let step = step(&client, &mut random, &mix, &mut seen);
         if impatient {
-            if client.runtime.timeout(patience, step).await.is_err() {
-                client.history.event(client.runtime.now(), &format!("{} walks away", client.name));
+            if client.runtime.timeout(timeout, step).await.is_err() {
+                client
+                    .history
+                    .event(client.runtime.now(), &format!("{} abandons its request", client.name));
             }
         } else {
             step.await;
@@ -216,7 +218,7 @@ async fn step(client: &Client, random: &mut Random, mix: &Mix, seen: &mut BTreeM
         Step::PutAbsent => put(When::Absent, either).await,
         Step::PutMatch => match known {
             Some(when) => put(when, either).await,
-            None => remember(seen, key, client.head(key).await),
+            None => record_read(seen, key, client.head(key).await),
         },
         Step::PutBroken => {
             put(
@@ -230,9 +232,9 @@ async fn step(client: &Client, random: &mut Random, mix: &Mix, seen: &mut BTreeM
         }
         Step::Delete => drop(client.delete(key, When::Always).await),
         Step::DeleteMatch => drop(client.delete(key, known.unwrap_or(When::Always)).await),
-        Step::Get => remember(seen, key, client.get(key, None).await),
-        Step::GetRange => remember(seen, key, client.get(key, Some(range(random, mix))).await),
-        Step::Head => remember(seen, key, client.head(key).await),
+        Step::Get => record_read(seen, key, client.get(key, None).await),
+        Step::GetRange => record_read(seen, key, client.get(key, Some(range(random, mix))).await),
+        Step::Head => record_read(seen, key, client.head(key).await),
         Step::List => {
             let _ = client.list(listing(random)).await;
         }
@@ -246,7 +248,7 @@ async fn step(client: &Client, random: &mut Random, mix: &Mix, seen: &mut BTreeM
             let tries: Vec<u64> = (0..random.below(4)).map(|_| random.bits()).collect();
             let _ = client.multipart(key, when, upload, abort, again, &tries).await;
         }
-        Step::ChangeTags => remember(seen, key, client.change_tags(key).await),
+        Step::ChangeTags => record_read(seen, key, client.change_tags(key).await),
         Step::ReplaceBucket => client.replace_bucket().await,
         Step::UseSetting => client.use_setting(random).await,
         Step::CompleteAgain => {
@@ -261,7 +263,7 @@ async fn step(client: &Client, random: &mut Random, mix: &Mix, seen: &mut BTreeM
     }
 }
 
-fn remember(seen: &mut BTreeMap<usize, Value>, key: usize, read: Option<Option<Value>>) {
+fn record_read(seen: &mut BTreeMap<usize, Value>, key: usize, read: Option<Option<Value>>) {
     match read {
         Some(Some(value)) => drop(seen.insert(key, value)),
         Some(None) => drop(seen.remove(&key)),

@@ -84,7 +84,7 @@ fn a_node_serves_while_one_of_its_drives_rebuilds_its_index() {
     cluster.kill(NODE);
     cluster.lose_index(NODE, DRIVE);
 
-    // Reads take long enough that the rebuild is still under way when the drives were opened; then the drive hangs in it.
+    // Reads take long enough that the rebuild is still running when the drives were opened; then the drive hangs in it.
     cluster.set_read_delay(Duration::from_millis(20));
     cluster.start(NODE);
     let opening = |cluster: &Cluster| cluster.joining().iter().any(|(_, waits)| waits == "opening its drives");

@@ -117,7 +117,7 @@ impl Scene {
     /// Whether every object can be read with the shards of the first `count` nodes and as few others as possible.
     fn is_readable(&mut self, count: usize) -> bool {
         let shape = self.cluster.shape();
-        for node in (count..shape.nodes).take(shape.losable_when_whole()) {
+        for node in (count..shape.nodes).take(shape.losable_when_healthy()) {
             self.cluster.cut_power(node);
         }
         let serving = self.cluster.serving(0).expect("node 0 serves");

@@ -1,5 +1,5 @@
-//! Deleting the bucket under everybody's feet. It succeeds only while no key is there, so for the keys it is no event: their histories go
-//! on in the bucket that takes its place. A write that slipped into the old one would be missing from them.
+//! Deleting the bucket during the load. That succeeds only while it is empty, so it is no event for the keys: their histories continue in
+//! the bucket that replaces it. A write that slipped into the old one would be missing from them.
 
 use crate::client::Client;
 use crate::linearizability::{Action, Outcome, When};
@@ -7,7 +7,7 @@ use crate::values::BUCKET;
 use openlake_object::{BucketView, StoreError};
 
 impl Client {
-    /// Deletes all keys, then the bucket, then makes it anew.
+    /// Deletes all keys, then the bucket, and creates it again.
     pub async fn replace_bucket(&self) {
         for key in 0..self.values.keys.len() {
             self.delete(key, When::Always).await;
@@ -40,7 +40,7 @@ impl Client {
         }
     }
 
-    /// Makes the bucket again; `None` while it cannot be done, or somebody else was faster.
+    /// Creates the bucket again; `None` while that is impossible, or if another client was faster.
     pub(crate) async fn create_bucket(&self) -> Option<BucketView> {
         let created = self.store.create_bucket(BUCKET).await;
         self.history

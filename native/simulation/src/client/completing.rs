@@ -54,7 +54,7 @@ impl Client {
         let alone = completion.calls.get() == 1;
         let tells = match outcome {
             Some(Outcome::Done) => true,
-            // What failed or had no effect does so for all calls only if none is under way; and calls before that had no known outcome may
+            // What failed or had no effect does so for all calls only if none is in flight; and calls before that had no known outcome may
             // have had an effect, unless a condition was judged after them.
             Some(Outcome::ConditionFailed) => completion.calls.get() == completion.ended.get(),
             None => alone,

@@ -44,12 +44,12 @@ impl Client {
             match result {
                 Ok(page) => {
                     self.history.count("list page");
-                    self.judge_page(&listing, &after, &page, tickets);
+                    self.verify_page(&listing, &after, &page, tickets);
                     match page.next {
                         None => return true,
                         Some(next) if next > after => after = next,
                         Some(next) => {
-                            self.problem(format!("a list after {after:?} goes on after {next:?}"));
+                            self.problem(format!("a list after {after:?} continues after {next:?}"));
                             return false;
                         }
                     }
@@ -86,7 +86,7 @@ impl Client {
             .collect()
     }
 
-    fn judge_page(&self, listing: &Listing, after: &Bytes, page: &ListPage, tickets: Vec<(usize, Ticket)>) {
+    fn verify_page(&self, listing: &Listing, after: &Bytes, page: &ListPage, tickets: Vec<(usize, Ticket)>) {
         let now = self.runtime.now();
         let mut names: Vec<&Bytes> = page.rows.iter().map(|row| &row.key).chain(&page.prefixes).collect();
         names.sort_unstable();

@@ -16,7 +16,7 @@ const PART_NUMBER: u16 = 3;
 const LATE_US: u64 = 100_000;
 
 impl Client {
-    /// Uploads a value as one part and completes or aborts. `again`: sends the part twice, and once more while Complete is under way. `tries`: a random number for each time that
+    /// Uploads a value as one part and completes or aborts. `again`: sends the part twice, and once more while Complete is in flight. `tries`: a random number for each time that
     /// Complete is repeated while its outcome is unknown.
     ///
     /// Returns the upload's id, if it became the object.

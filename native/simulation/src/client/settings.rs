@@ -28,7 +28,7 @@ impl Client {
         }
     }
 
-    /// `None`: nobody could tell.
+    /// `None`: the outcome is unknown.
     pub async fn read_setting(&self) -> Option<Found> {
         let ticket = self.begin_setting(Action::Read);
         let result = self.store.read_applied_bucket_settings(BUCKET, NAME).await;
@@ -37,7 +37,7 @@ impl Client {
             Ok(Some(settings)) => match settings.text.parse() {
                 Ok(value) => Some(Some((value, settings.etag))),
                 Err(_) => {
-                    self.problem(format!("the setting says {:?}", settings.text));
+                    self.problem(format!("the setting is {:?}", settings.text));
                     None
                 }
             },

@@ -1,11 +1,11 @@
-//! Changes of an object's tags. For the history such a change is a read: it says which value it found, and leaves it there.
+//! Changes of an object's tags. For the history such a change is a read: it reports the value that it found, and leaves it unchanged.
 
 use crate::client::Client;
 use crate::linearizability::{Action, Outcome, Value};
 use openlake_object::{Metadata, StoreError};
 
 impl Client {
-    /// Gives the object a tag that it did not have. Returns its value, if the reply said something.
+    /// Adds a new tag to the object. Returns the object's value, if the reply was conclusive.
     pub async fn change_tags(&self, key: usize) -> Option<Option<Value>> {
         let bucket = self.bucket().await?;
         let now = || self.runtime.now();

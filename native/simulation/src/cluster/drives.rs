@@ -7,7 +7,7 @@ use openlake_drive::{Drive, DriveState};
 use openlake_peer::SlotId;
 use std::path::PathBuf;
 
-/// Where the drive lies that was taken out of a slot.
+/// The path of the drive that was removed from a slot.
 fn spare_path(slot: SlotId) -> PathBuf {
     PathBuf::from(format!("/spare-{}-slot-{}", slot.set, slot.slot))
 }
@@ -40,16 +40,16 @@ impl Cluster {
     pub fn open_drives(&self, node: usize) -> Vec<Drive> {
         self.machines[node].drives.borrow().clone()
     }
-    /// What a node says of its healing.
+    /// The healing status that a node reports.
     pub fn healing(&self, node: usize) -> String {
         match self.serving(node) {
             Some(serving) => format!("{:?}", serving.store.heal_status()),
             None => "does not serve".to_owned(),
         }
     }
-    /// Exchanges the drives of a node for those that lie beside it, blank ones at first; its process ends.
+    /// Swaps the drives of a node with its spare ones, which are blank at first; its process ends.
     pub fn exchange_drives(&mut self, node: usize) {
-        self.event(&format!("the drives of node {node} are exchanged for those beside it"));
+        self.event(&format!("the drives of node {node} are swapped with its spares"));
         self.history.count("drives exchanged");
         self.forget(node);
         self.world.stop_node(node as u32);
@@ -76,7 +76,7 @@ impl Cluster {
     }
     /// Lets a drive hang from now on, or no longer.
     pub fn set_drive_hangs(&mut self, node: usize, drive: usize, hangs: bool) {
-        self.event(&format!("drive {drive} of node {node} {}", if hangs { "hangs" } else { "goes on" }));
+        self.event(&format!("drive {drive} of node {node} {}", if hangs { "hangs" } else { "resumes" }));
         self.machines[node].drives_fail.set(hangs);
         let path = drive_path(self.slots_of(node)[drive]);
         match hangs {
@@ -85,10 +85,10 @@ impl Cluster {
         }
     }
     /// Sets how often a disk operation fails.
-    pub fn set_disk_error_chance(&mut self, chance: f64) {
-        self.event(&format!("disk operations fail with a chance of {chance}"));
-        self.disks_err = chance > 0.0;
-        self.world.change_options(|options| options.disk_error_probability = chance);
+    pub fn set_disk_error_probability(&mut self, probability: f64) {
+        self.event(&format!("disk operations fail with a probability of {probability}"));
+        self.disks_err = probability > 0.0;
+        self.world.change_options(|options| options.disk_error_probability = probability);
     }
     /// Flips `count` bytes of a node's drives that are not zero: bits rot where something is.
     pub fn rot(&mut self, node: usize, count: usize, random: &mut Random) {

@@ -24,7 +24,7 @@ impl Cluster {
         }
         self.world.stop_node(node as u32);
     }
-    /// How long every read of a disk takes from now on, beside what it takes anyway.
+    /// Additional latency of every disk read from now on.
     pub fn set_read_delay(&mut self, delay: Duration) {
         self.world
             .change_options(|options| (options.read_stall_probability, options.read_stall) = (1.0, delay));

@@ -1,4 +1,4 @@
-//! What a drive holds at the beginning of a life, with nothing under way: all of it is asked for, and judged.
+//! Reads and verifies everything that a drive holds at the beginning of a life, while no request is in flight.
 
 use super::checks::{Expected, check_blocks};
 use super::plan::{DrivePlan, Trouble};
@@ -9,7 +9,7 @@ use openlake_drive::{Answer, Concern, Covers, DriveState, Key, KeyState, Kind, R
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// What a drive said of all keys.
+/// The state that a drive reported for all keys.
 pub type Contents = BTreeMap<Key, KeyState>;
 
 /// Whether a drive may be in this state when nothing was damaged: its device failed, or the filesystem has no space.
@@ -23,7 +23,7 @@ pub fn is_excused(state: &DriveState, plan: &DrivePlan) -> bool {
     }
 }
 
-/// Asks for everything and holds it against the model. `expected`: what the drive said before it was closed in peace.
+/// Reads everything and compares it with the model. `expected`: what the drive reported before a clean shutdown.
 pub async fn audit(shift: Rc<Shift>, expected: Option<Contents>) {
     let state = shift.drive.status().state;
     let is_damaged = shift.plan.is_doubtful();
@@ -120,7 +120,7 @@ fn compare(shift: &Shift, expected: &Contents, found: &Contents) {
     }
 }
 
-/// Scans everything, in pages of all sizes: the rows are the keys with records, in the states that reads tell.
+/// Scans everything, in pages of all sizes: the rows are the keys with records, in the states that reads return.
 async fn scan_all(shift: &Shift, contents: &Contents) {
     let mut keys = 0;
     for (bucket, space) in BUCKETS.iter().flat_map(|bucket| SPACES.iter().map(|space| (*bucket, *space))) {
@@ -138,7 +138,7 @@ async fn scan_all(shift: &Shift, contents: &Contents) {
         let Some(found) = scan(shift, bucket, space, limit).await else {
             continue;
         };
-        // A scan does not know promises for keys; floors are compared by reads.
+        // A scan does not return promises; minimum ballots are compared by reads.
         let same = |(one, other): (&ScanRow, &ScanRow)| {
             (&one.name, &one.state.records, one.state.committed, one.state.backfilling)
                 == (&other.name, &other.state.records, other.state.committed, other.state.backfilling)
@@ -154,9 +154,12 @@ async fn scan_all(shift: &Shift, contents: &Contents) {
             shift.check("at the start", Err(text));
         }
     }
-    let told = shift.drive.status().keys;
-    if told != keys as u64 {
-        shift.check("at the start", Err(format!("the status tells of {told} keys, {keys} have records")));
+    let reported = shift.drive.status().keys;
+    if reported != keys as u64 {
+        shift.check(
+            "at the start",
+            Err(format!("the status reports {reported} keys, {keys} have records")),
+        );
     }
 }
 

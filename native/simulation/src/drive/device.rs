@@ -17,7 +17,7 @@ pub const PATH: &str = "/drive";
 
 /// Bytes of a block device in front of the drive's data, and behind it.
 const END_BYTES: u64 = 1 << 20;
-/// So many events in one wait are a loop that waits for nothing.
+/// This many events in one wait indicate a busy loop.
 const BUSY_EVENTS: u64 = 300_000;
 
 /// The machine.
@@ -79,30 +79,30 @@ impl Device {
         let (runtime, options, tuning) = (runtime.clone(), self.options.clone(), self.plan.tuning);
         async move { Drive::open_tuned(&runtime, options, tuning).await }
     }
-    /// Runs a future until it is done; `None` when it is not within `patience` of simulated time.
-    pub fn run<T: 'static>(&self, runtime: &Runtime, future: impl Future<Output = T> + 'static, patience: Duration) -> Option<T> {
+    /// Runs a future until it is done; `None` if that takes more than `timeout` of simulated time.
+    pub fn run<T: 'static>(&self, runtime: &Runtime, future: impl Future<Output = T> + 'static, timeout: Duration) -> Option<T> {
         let result = Rc::new(RefCell::new(None));
         let target = result.clone();
         runtime.spawn(async move {
             let value = future.await;
             *target.borrow_mut() = Some(value);
         });
-        self.run_until(|| result.borrow().is_some(), patience);
+        self.run_until(|| result.borrow().is_some(), timeout);
         result.take()
     }
     /// Steps until the condition holds, then true; false when the time has passed, or when events come without end and no time passes.
-    pub fn run_until(&self, mut condition: impl FnMut() -> bool, patience: Duration) -> bool {
+    pub fn run_until(&self, mut condition: impl FnMut() -> bool, timeout: Duration) -> bool {
         let last = self.world.events() + BUSY_EVENTS;
-        self.world.run_until(|| condition() || self.world.events() > last, patience) && self.world.events() <= last
+        self.world.run_until(|| condition() || self.world.events() > last, timeout) && self.world.events() <= last
     }
     /// Whether events come one upon the other just now.
     pub fn is_busy(&self) -> bool {
-        // A world in which nothing happens any more, as around a failed drive, stands still and is not busy.
+        // A world without further events, as with a failed drive, is idle and not busy.
         let (from, events) = (self.now(), self.world.events());
         self.step(1_000);
         self.world.events() >= events + 1_000 && self.now().0 - from.0 < 10_000_000
     }
-    /// Lets so many events happen.
+    /// Runs the given number of events.
     pub fn step(&self, count: u64) {
         let end = self.world.events() + count;
         while self.world.events() < end && self.world.step() {}
@@ -111,7 +111,7 @@ impl Device {
     pub fn writes(&self) -> u64 {
         self.world.writes_completed(NODE)
     }
-    /// Lets the device complete so many writes, unless that takes more than so many events.
+    /// Lets the device complete the given number of writes, up to a limit of events.
     pub fn step_writes(&self, count: u64, most_events: u64) {
         let (end, last) = (self.writes() + count, self.world.events() + most_events);
         while self.writes() < end && self.world.events() < last && self.world.step() {}
@@ -120,13 +120,13 @@ impl Device {
     pub fn now(&self) -> Instant {
         self.world.now()
     }
-    /// Reads stall, where the plan says so, or not: a start that reads all there is would take for ever.
+    /// Enables the plan's read stalls, or disables them: a start that reads the entire device would take too long.
     pub fn set_read_stalls(&self, on: bool) {
-        let chance = if on { self.plan.world.read_stall_probability } else { 0.0 };
-        self.world.change_options(|options| options.read_stall_probability = chance);
+        let probability = if on { self.plan.world.read_stall_probability } else { 0.0 };
+        self.world.change_options(|options| options.read_stall_probability = probability);
     }
-    /// Device errors by chance, from now on.
-    pub fn set_error_chance(&self, chance: f64) {
-        self.world.change_options(|options| options.disk_error_probability = chance);
+    /// Random device errors, from now on.
+    pub fn set_error_probability(&self, probability: f64) {
+        self.world.change_options(|options| options.disk_error_probability = probability);
     }
 }

@@ -9,13 +9,13 @@ use openlake_io::Runtime;
 use std::time::Duration;
 
 /// Longest that either may take.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Verifies a drive that nobody has open.
+/// Verifies a closed drive.
 pub fn verify(device: &Device, runtime: &Runtime, plan: &DrivePlan, history: &History) {
     history.count("images verified");
     let (runtime_of_task, path) = (runtime.clone(), device.path());
-    let done = device.run(runtime, async move { offline::verify(&runtime_of_task, &path).await }, PATIENCE);
+    let done = device.run(runtime, async move { offline::verify(&runtime_of_task, &path).await }, TIMEOUT);
     let text = match done {
         _ if !plan.is_sound() => return,
         Some(Ok(found)) if found.error_count == 0 => {
@@ -29,14 +29,14 @@ pub fn verify(device: &Device, runtime: &Runtime, plan: &DrivePlan, history: &Hi
     history.problem(device.now(), format!("verifying the image: {text}"));
 }
 
-/// Forgets all checkpoints of a drive that nobody has open and makes its index anew.
+/// Discards all checkpoints of a closed drive and rebuilds its index.
 pub fn rebuild(device: &Device, runtime: &Runtime, plan: &DrivePlan, history: &History) {
     history.count("indexes rebuilt");
     let (runtime_of_task, path, memory) = (runtime.clone(), device.path(), plan.index_bytes);
     let done = device.run(
         runtime,
         async move { offline::rebuild_index_within(&runtime_of_task, &path, memory).await },
-        PATIENCE,
+        TIMEOUT,
     );
     let text = match done {
         _ if !plan.is_sound() => return,

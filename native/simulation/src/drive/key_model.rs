@@ -1,7 +1,7 @@
-//! What a drive has said of one key so far, and what it must therefore say later (protocol.md, "Acceptor state").
+//! What a drive has reported of one key so far, and what it must therefore report later (protocol.md, "Acceptor state").
 //!
-//! The model does not know what the drive decided on requests that were never answered: such a record may be held or not, until the
-//! drive tells, and then for good. All else is exact: which records it lists, under which head, its mark and its floor.
+//! The model does not know what the drive decided on requests that were never answered: such a record may be held or not, until the drive
+//! reports it, and then permanently. All else is exact: which records it lists, under which head, its commit mark and its minimum ballot.
 
 use super::payload::Payload;
 use openlake_drive::{Ballot, Head, KeyState, Kind, Record, Shard};
@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub enum Fate {
     /// Held or not.
     Open,
-    /// Acknowledged, or told of.
+    /// Acknowledged, or reported.
     Held,
-    /// Refused, or found missing when nothing was under way: never to be seen, unless it is sent again.
+    /// Refused, or found missing when nothing was in flight: must never appear, unless it is sent again.
     Never,
 }
 
@@ -25,11 +25,11 @@ pub struct Attempt {
     pub record: Record,
     pub payload: Payload,
     pub fate: Fate,
-    /// Requests under way or without a final answer.
+    /// Requests in flight or without a final answer.
     pub unanswered: u32,
 }
 
-/// A promise that was told, with what it listed.
+/// A promise that was given, with what it listed.
 #[derive(Clone, Debug)]
 struct Promise {
     ballot: Ballot,
@@ -47,7 +47,7 @@ pub struct Before {
     dropped: Option<Ballot>,
 }
 
-/// More promises than these are covered by the floor.
+/// Further promises are covered by the minimum ballot.
 const PROMISES_KEPT: usize = 16;
 
 /// The model of one key.
@@ -56,20 +56,21 @@ pub struct KeyModel {
     pub attempts: BTreeMap<Ballot, Attempt>,
     /// Ballots that were sent as committed.
     marks: BTreeSet<Ballot>,
-    /// Highest mark told in this life.
+    /// Highest commit mark reported in this life.
     pub committed: Option<Ballot>,
     /// Highest mark that survives any end.
     durable_committed: Option<Ballot>,
     /// Marks that took effect in this life, and when.
     marked: Vec<(Ballot, Instant)>,
     promises: Vec<Promise>,
-    /// Tombstones up to this one were told to go; whether they are gone yet is open.
+    /// Tombstones up to this one may be collected; whether they are gone yet is unknown.
     going: Option<Ballot>,
     /// Up to this, nothing is held any more.
     dropped: Option<Ballot>,
-    /// Highest floor told by a promise, a refusal or an acknowledgement. Others are hints: they may rest on what is not durable yet.
+    /// Highest minimum ballot reported by a promise, a refusal or an acknowledgement. Others are hints: they may rest on what is not
+    /// durable yet.
     pub min_ballot: Ballot,
-    /// The device is unfaithful, so the drive may have lost anything; it still must not tell what was never sent.
+    /// The device is unfaithful, so the drive may have lost anything; it still must not report what was never sent.
     pub is_doubtful: bool,
 }
 
@@ -99,7 +100,7 @@ impl KeyModel {
         let (ballot, attempt) = self.attempts.iter().rfind(|(_, attempt)| attempt.fate == Fate::Held)?;
         (attempt.record.kind == Kind::Tombstone && self.marks.contains(ballot)).then_some(*ballot)
     }
-    /// A tombstone is told to go.
+    /// Collection of a tombstone is requested.
     pub fn drop_sent(&mut self, ballot: Ballot) {
         self.going = self.going.max(Some(ballot));
     }
@@ -108,7 +109,7 @@ impl KeyModel {
         self.dropped = self.dropped.max(Some(ballot));
         self.min_ballot = self.min_ballot.max(ballot);
     }
-    /// Whether a version may be gone because its key's tombstone was told to go.
+    /// Whether a version may be gone because collection of its key's tombstone was requested.
     pub fn may_be_gone(&self, ballot: Ballot) -> bool {
         self.going >= Some(ballot)
     }
@@ -156,12 +157,12 @@ impl KeyModel {
             return Err(format!("{ballot} was acknowledged, but {} was promised without it", promise.ballot));
         }
         if is_first && ballot < before.min_ballot {
-            return Err(format!("{ballot} was accepted below the floor {}", before.min_ballot));
+            return Err(format!("{ballot} was accepted below min_ballot {}", before.min_ballot));
         }
         self.min_ballot = self.min_ballot.max(ballot);
         Ok(())
     }
-    /// `ballot` was refused, for this floor and mark.
+    /// `ballot` was refused, with this minimum ballot and commit mark.
     ///
     /// # Errors
     /// It had to be taken, or was held.
@@ -171,7 +172,7 @@ impl KeyModel {
         }
         if ballot >= min_ballot && committed < Some(ballot) {
             return Err(format!(
-                "{ballot} was refused for the floor {min_ballot} and the mark {committed:?}"
+                "{ballot} was refused for min_ballot {min_ballot} and the mark {committed:?}"
             ));
         }
         self.check_mark(before, committed)?;
@@ -188,9 +189,9 @@ impl KeyModel {
     /// It was forbidden, or says something wrong.
     pub fn promised(&mut self, ballot: Ballot, before: &Before, state: &KeyState) -> Result<(), String> {
         if ballot < before.min_ballot && !self.is_doubtful {
-            return Err(format!("{ballot} was promised below the floor {}", before.min_ballot));
+            return Err(format!("{ballot} was promised below min_ballot {}", before.min_ballot));
         }
-        self.told(before, state)?;
+        self.reported(before, state)?;
         self.min_ballot = self.min_ballot.max(ballot);
         if self.promises.len() == PROMISES_KEPT {
             self.promises.remove(0);
@@ -214,21 +215,21 @@ impl KeyModel {
     ///
     /// # Errors
     /// What is wrong with the list.
-    pub fn told(&mut self, before: &Before, state: &KeyState) -> Result<(), String> {
-        let told: Vec<Ballot> = state.records.iter().map(|head| head.ballot).collect();
-        if !told.is_sorted_by(|newer, older| newer > older) {
-            return Err(format!("the records are not listed newest first: {told:?}"));
+    pub fn reported(&mut self, before: &Before, state: &KeyState) -> Result<(), String> {
+        let reported: Vec<Ballot> = state.records.iter().map(|head| head.ballot).collect();
+        if !reported.is_sorted_by(|newer, older| newer > older) {
+            return Err(format!("the records are not listed newest first: {reported:?}"));
         }
-        // What is promised for a collected key is kept beside the rows, where a read does not look.
+        // The promise for a collected key is stored outside the rows, where a read does not look.
         if self.going.is_none() {
             self.check_min_ballot(before, state.min_ballot)?;
         }
         self.check_mark(before, state.committed)?;
-        if state.committed.is_some_and(|committed| told.last() != Some(&committed)) && !self.is_doubtful {
-            return Err(format!("the mark is {:?}, the records are {told:?}", state.committed));
+        if state.committed.is_some_and(|committed| reported.last() != Some(&committed)) && !self.is_doubtful {
+            return Err(format!("the mark is {:?}, the records are {reported:?}", state.committed));
         }
         for head in &state.records {
-            let attempt = self.attempts.get(&head.ballot).ok_or(format!("nobody sent {}", head.ballot))?;
+            let attempt = self.attempts.get(&head.ballot).ok_or(format!("{} was never sent", head.ballot))?;
             if attempt.fate == Fate::Never && !self.is_doubtful {
                 return Err(format!("{} was refused or lost, and is listed", head.ballot));
             }
@@ -237,14 +238,14 @@ impl KeyModel {
             }
             check_head(attempt, head).map_err(|text| format!("the head of {}: {text}", head.ballot))?;
         }
-        let missing = |ballot: &&Ballot| Some(**ballot) >= state.committed && !told.contains(ballot) && !self.may_be_gone(**ballot);
+        let missing = |ballot: &&Ballot| Some(**ballot) >= state.committed && !reported.contains(ballot) && !self.may_be_gone(**ballot);
         if let Some(missing) = before.held.iter().find(missing).filter(|_| !self.is_doubtful) {
             return Err(format!(
-                "{missing} was acknowledged or told of, and is missing: {told:?}, mark {:?}, unknown up to {:?}",
+                "{missing} was acknowledged or reported, and is missing: {reported:?}, mark {:?}, unknown up to {:?}",
                 state.committed, state.backfilling
             ));
         }
-        for ballot in told {
+        for ballot in reported {
             if let Some(attempt) = self.attempts.get_mut(&ballot) {
                 attempt.fate = Fate::Held;
             }
@@ -252,15 +253,16 @@ impl KeyModel {
         self.committed = self.committed.max(state.committed);
         Ok(())
     }
-    /// Floors never fall in a life. An unfaithful device may take a promise with the last batch of a life, and nothing on it tells so.
+    /// The minimum ballot never decreases within a life. An unfaithful device may lose a promise with the last batch of a life, without a
+    /// trace.
     fn check_min_ballot(&self, before: &Before, min_ballot: Ballot) -> Result<(), String> {
         (min_ballot >= before.min_ballot)
             .then_some(())
-            .ok_or(format!("the floor fell from {} to {min_ballot}", before.min_ballot))
+            .ok_or(format!("min_ballot fell from {} to {min_ballot}", before.min_ballot))
     }
     fn check_mark(&self, before: &Before, committed: Option<Ballot>) -> Result<(), String> {
         if committed.is_some_and(|committed| !self.marks.contains(&committed)) && !self.is_doubtful {
-            return Err(format!("nobody said that {committed:?} is committed"));
+            return Err(format!("{committed:?} was never committed"));
         }
         (committed >= before.committed || self.is_doubtful || self.going >= before.committed)
             .then_some(())
@@ -276,7 +278,7 @@ impl KeyModel {
         }
         self.committed = self.durable_committed;
     }
-    /// What the drive tells first in a new life, with nothing under way: from now on this is how its last life ended.
+    /// The drive's first report in a new life, with nothing in flight: from now on this is the final state of its previous life.
     ///
     /// # Errors
     /// What cannot be.
@@ -285,7 +287,7 @@ impl KeyModel {
             self.min_ballot = self.min_ballot.min(state.min_ballot);
         }
         let before = self.before();
-        let result = self.told(&before, state);
+        let result = self.reported(&before, state);
         self.durable_committed = self.durable_committed.max(state.committed);
         self.min_ballot = self.min_ballot.max(state.min_ballot);
         if self.going.is_some() && !state.records.iter().any(|head| Some(head.ballot) <= self.going) {
@@ -303,14 +305,14 @@ impl KeyModel {
     pub fn was_marked_above(&self, ballot: Ballot) -> bool {
         self.marks.last() > Some(&ballot)
     }
-    /// Records that may be held beside those known complete.
+    /// Records that may be held in addition to those known to be complete.
     pub fn uncommitted(&self) -> usize {
         let uncommitted = |(ballot, attempt): &(&Ballot, &Attempt)| attempt.fate != Fate::Never && Some(**ballot) > self.committed;
         self.attempts.iter().filter(uncommitted).count()
     }
 }
 
-/// Whether a head says what was sent.
+/// Whether a head matches what was sent.
 fn check_head(attempt: &Attempt, head: &Head) -> Result<(), String> {
     let sent = &attempt.record;
     let is_inline = match sent.shard {

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, HashMap};
 
 /// A drive refuses ballots this far ahead of its clock, milliseconds.
 pub const CLOCK_LIMIT_MS: u64 = 5_000;
-/// Ballots that are to be refused for their clock lie so far ahead that no waiting makes them good, milliseconds.
+/// How far ahead the ballots are that must be refused for their clock, so that no waiting makes them valid, in milliseconds.
 const FAR_MS: u64 = 3_600_000;
-/// Floors rise this far above what was sent: the bound of promises, milliseconds.
+/// Minimum ballots rise this far above what was sent: the bound of promises, in milliseconds.
 const BOUND_AHEAD_MS: u64 = 1_000;
 
 /// The model of a drive.
@@ -22,9 +22,9 @@ pub struct Model {
     last_id: u64,
     ballots: u32,
     highest_sent: Ballot,
-    /// Clock of a ballot up to which floors may have risen after a power cut.
+    /// Clock of a ballot up to which minimum ballots may have risen after a power cut.
     risen: u64,
-    /// The device is unfaithful: only what is told is judged, not what is missing.
+    /// The device is unfaithful: only what is reported is checked, not what is missing.
     pub is_doubtful: bool,
 }
 
@@ -71,7 +71,7 @@ impl Model {
     pub fn payload(&self, write_id: WriteId) -> Option<Payload> {
         self.payloads.get(&write_id).copied()
     }
-    /// A ballot around what the key has seen, never used before: mostly above, sometimes below its floor, rarely too far ahead.
+    /// An unused ballot near those that the key has seen: mostly above, sometimes below its minimum ballot, rarely too far ahead.
     pub fn new_ballot(&mut self, key: &Key, now_ms: u64, random: &mut Random) -> Ballot {
         let min_ballot = self.key(key).min_ballot;
         self.ballots += 1;
@@ -91,12 +91,12 @@ impl Model {
         }
         ballot
     }
-    /// A drive begins a life after power cuts: where the end of its log cannot be read, its floors rise above all that might have been
-    /// promised there.
+    /// A drive begins a life after power cuts: where the end of its log cannot be read, its minimum ballots rise above all that might have
+    /// been promised there.
     pub fn begin_after_cut(&mut self, now_ms: u64) {
         self.risen = ((now_ms + CLOCK_LIMIT_MS) << 16) | 0xffff;
     }
-    /// Whether a floor that the drive told follows from what it was sent.
+    /// Whether a minimum ballot that the drive reported follows from what it was sent.
     ///
     /// # Errors
     /// It rose for no reason.
@@ -105,7 +105,7 @@ impl Model {
         let limit = limit.max(self.risen);
         (self.is_doubtful || min_ballot.clock <= limit)
             .then_some(())
-            .ok_or_else(|| format!("the floor is {min_ballot}, but nothing above {} was ever sent", self.highest_sent))
+            .ok_or_else(|| format!("min_ballot is {min_ballot}, but nothing above {} was ever sent", self.highest_sent))
     }
     /// A record sent for a key, to be sent again.
     pub fn sent_before(&self, key: &Key, random: &mut Random) -> Option<(Record, Payload)> {
@@ -134,12 +134,12 @@ impl Model {
         if !rows.is_sorted_by(|first, second| first.name < second.name) {
             return Err("the rows of a scan are not in order".to_owned());
         }
-        let told: BTreeMap<&Bytes, &ScanRow> = rows.iter().map(|row| (&row.name, row)).collect();
+        let reported: BTreeMap<&Bytes, &ScanRow> = rows.iter().map(|row| (&row.name, row)).collect();
         for (key, known) in before {
             let is_covered = until.is_none_or(|until| key.name <= *until);
             let model = self.key(key);
             let must_be_there = known.held.iter().any(|ballot| !model.may_be_gone(*ballot)) && !model.is_doubtful;
-            if is_covered && must_be_there && !told.contains_key(&key.name) {
+            if is_covered && must_be_there && !reported.contains_key(&key.name) {
                 return Err(format!("a scan does not list {key:?}, which holds {:?}", known.held));
             }
         }
@@ -156,8 +156,8 @@ impl Model {
             }
             let known = before.get(&key).unwrap_or(&nothing);
             self.key(&key)
-                .told(known, &row.state)
-                .map_err(|text| format!("a scan says of {key:?}: {text}"))?;
+                .reported(known, &row.state)
+                .map_err(|text| format!("scan result for {key:?}: {text}"))?;
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! The bugs of a drive that its simulation must find, each with the theme whose seeds find it best: for the rest of the seeds are not
-//! needed to show that the first so many find it.
+//! The mutations of a drive that its simulation must detect, each with the theme whose seeds detect it best, so that the test needs only
+//! the first few seeds of that theme.
 
 use super::plan::DrivePlan;
 use super::simulation::run;

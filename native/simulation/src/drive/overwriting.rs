@@ -9,7 +9,7 @@ const SECTOR_BYTES: usize = 512;
 const TABLE_SECTORS: usize = 34;
 const MIB: u64 = 1 << 20;
 
-/// Writes over the start or the end of a device; says what was done.
+/// Overwrites the start or the end of a device; returns a description.
 pub fn write_over_an_end(device: &Device, random: &mut Random) -> String {
     let size = device.size_bytes();
     let length = random.between(1, 256) * 4096;

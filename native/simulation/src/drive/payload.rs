@@ -1,4 +1,4 @@
-//! Bytes of shards: a few numbers stand for all of them, so that a model can hold thousands.
+//! Shard contents, generated from a few numbers, so that a model can hold thousands.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! What a seed stands for: the device, the drive's sizes, the load, and what goes wrong.
+//! What a seed determines: the device, the drive's sizes, the load, and the faults.
 
 use super::theme::Theme;
 use crate::random::Random;
@@ -28,7 +28,7 @@ pub enum Action {
     /// The end of a tombstone that is all the drive holds of its key.
     Collect,
     Prepare,
-    /// `committed` of a version that is held, or of one that is under way.
+    /// `committed` of a version that is held, or of one that is in flight.
     Mark,
     Read,
     /// Blocks of a version by its write id.
@@ -64,7 +64,7 @@ pub enum Trouble {
     Errors(f64),
     /// The filesystem is full before the drive has its capacity.
     NoSpace,
-    /// The device lies or forgets: the drive may lose what it acknowledged, but must never give out anything else.
+    /// The device ignores flushes or loses data: the drive may lose what it acknowledged, but must never return wrong data.
     Damage(Damage),
 }
 
@@ -75,20 +75,20 @@ pub enum Damage {
     MisdirectedWrites,
     StaleReads,
     BitRot,
-    LyingFlushes,
+    IgnoredFlushes,
 }
 
 impl Damage {
     /// Lets a device do it this often.
-    pub fn set(self, options: &mut SimOptions, chance: f64) {
+    pub fn set(self, options: &mut SimOptions, probability: f64) {
         let field = match self {
             Damage::LostWrites => &mut options.lost_write_probability,
             Damage::MisdirectedWrites => &mut options.misdirected_write_probability,
             Damage::StaleReads => &mut options.stale_read_probability,
             Damage::BitRot => &mut options.bit_rot_probability,
-            Damage::LyingFlushes => &mut options.ignored_flush_probability,
+            Damage::IgnoredFlushes => &mut options.ignored_flush_probability,
         };
-        *field = chance;
+        *field = probability;
     }
 }
 
@@ -97,7 +97,7 @@ const DAMAGES: [Damage; 5] = [
     Damage::MisdirectedWrites,
     Damage::StaleReads,
     Damage::BitRot,
-    Damage::LyingFlushes,
+    Damage::IgnoredFlushes,
 ];
 
 /// What workers do.
@@ -105,7 +105,7 @@ const DAMAGES: [Damage; 5] = [
 pub struct Load {
     pub workers: u64,
     pub keys: u64,
-    /// The first so many of them are asked about in `hot_percent` of all requests.
+    /// This many of them are the target of `hot_percent` of all requests.
     pub hot_keys: u64,
     pub hot_percent: u64,
     /// All others are written once before anything else.
@@ -136,10 +136,10 @@ pub struct DrivePlan {
     /// Most events of the world in a life under load.
     pub life_events: u64,
     pub trouble: Trouble,
-    /// How often an image is verified before a life begins, and how often its index is made anew.
+    /// How often an image is verified before a life begins, and how often its index is rebuilt.
     pub verify_percent: u64,
     pub rebuild_percent: u64,
-    /// The power is cut after so many writes of the device, and at no other time.
+    /// The power is cut after this many writes of the device, and at no other time.
     pub cut_after_writes: Option<u64>,
     /// A bug to be found.
     pub mutation: Option<Mutation>,
@@ -195,7 +195,7 @@ impl DrivePlan {
             self.world.disk_capacity_bytes = self.capacity_bytes / 4 * 3;
         }
     }
-    /// The same load from a blank drive on, cut after so many writes of the device: one point of a sweep over all of them.
+    /// The same load from a blank drive on, cut after a given number of writes of the device: one point of a sweep over all of them.
     pub fn cut_after(self, writes: u64) -> DrivePlan {
         DrivePlan {
             cut_after_writes: Some(writes),

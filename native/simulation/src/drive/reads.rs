@@ -30,12 +30,15 @@ impl Worker {
         };
         let mut result = {
             let mut model = self.shift.model.borrow_mut();
-            model.key(key).told(&before, &state).and(model.check_min_ballot(state.min_ballot))
+            model
+                .key(key)
+                .reported(&before, &state)
+                .and(model.check_min_ballot(state.min_ballot))
         };
         let newest = state.records.first().filter(|head| head.kind == Kind::Data && want != Want::Heads);
         match (newest, shard) {
             (Some(head), Some(shard)) if head.write_id == shard.write_id => {
-                result = result.and(self.judge_bytes(head, &shard, first, count));
+                result = result.and(self.verify_bytes(head, &shard, first, count));
             }
             (None, None) => {}
             (head, shard) => {
@@ -48,7 +51,7 @@ impl Worker {
         self.shift.check(&text, result);
     }
 
-    fn judge_bytes(&self, head: &Head, shard: &ShardBytes, first: u32, count: u32) -> Result<(), String> {
+    fn verify_bytes(&self, head: &Head, shard: &ShardBytes, first: u32, count: u32) -> Result<(), String> {
         let payload = self
             .shift
             .model
@@ -91,7 +94,7 @@ impl Worker {
             Answer::Gone if committed > Some(record.ballot) || !before.held.contains(&record.ballot) => Ok(()),
             Answer::Gone if self.shift.plan.is_doubtful() => Ok(()),
             Answer::Gone if self.shift.model.borrow_mut().key(key).may_be_gone(record.ballot) => Ok(()),
-            // Marked meanwhile by somebody else.
+            // Marked in the meantime by another worker.
             Answer::Gone if self.shift.model.borrow_mut().key(key).was_marked_above(record.ballot) => Ok(()),
             Answer::Failed(_) => Ok(()),
             other => Err(brief(&other)),
@@ -156,7 +159,7 @@ impl Worker {
                 .get(ballot)
                 .is_none_or(|attempt| attempt.fate == Fate::Never && !self.shift.plan.is_doubtful())
         });
-        let wrong = wrong.map(|(key, ballot)| format!("{} {ballot} is said to be unresolved", show(key)));
+        let wrong = wrong.map(|(key, ballot)| format!("{} {ballot} is reported as unresolved", show(key)));
         let wrong = wrong.or((found.len() > limit).then(|| "more unresolved keys than asked for".to_owned()));
         drop(model);
         if let Some(text) = wrong {

@@ -28,7 +28,7 @@ pub fn key(number: u64) -> Key {
     }
 }
 
-/// A record of a payload, its bytes to be found as `shard` says.
+/// A record of a payload, whose bytes are at `shard`.
 pub fn record(ballot: Ballot, write: (WriteId, Payload), shard: Shard, load: &Load, random: &mut Random) -> Record {
     let (write_id, payload) = write;
     let metadata = Payload {
@@ -70,7 +70,7 @@ pub fn record(ballot: Ballot, write: (WriteId, Payload), shard: Shard, load: &Lo
     }
 }
 
-/// A record that says that the key was deleted.
+/// A tombstone.
 pub fn tombstone(ballot: Ballot, write_id: WriteId, random: &mut Random) -> Record {
     Record {
         ballot,

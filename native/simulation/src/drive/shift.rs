@@ -1,4 +1,4 @@
-//! What the workers of one life share: the drive, the model it is judged by, and the notes of what was asked and answered.
+//! What the workers of one life share: the drive, the model that checks it, and the log of requests and answers.
 
 use super::model::Model;
 use super::plan::DrivePlan;
@@ -23,9 +23,9 @@ pub struct Shift {
     pub fills: bool,
     /// No new requests are to be made.
     pub stop: Cell<bool>,
-    /// The drive was told to close: it may answer so.
+    /// The drive was asked to close: it may answer so.
     pub closing: Cell<bool>,
-    /// The drive said that it is full.
+    /// The drive reported that it is full.
     pub was_full: Cell<bool>,
     /// Workers that have not ended.
     pub working: Cell<u64>,
@@ -65,9 +65,9 @@ impl Shift {
 pub fn brief(answer: &Answer) -> String {
     match answer {
         Answer::State { state, shard } => {
-            let told: Vec<String> = state.records.iter().map(|head| head.ballot.to_string()).collect();
+            let reported: Vec<String> = state.records.iter().map(|head| head.ballot.to_string()).collect();
             format!(
-                "{told:?} committed {:?} floor {} shard {}",
+                "{reported:?} committed {:?} min_ballot {} shard {}",
                 state.committed,
                 state.min_ballot,
                 shard.is_some()

@@ -1,4 +1,4 @@
-//! One run: a drive lives several lives on one device, and must keep in each what it said in those before.
+//! One run: a drive is restarted several times on one device, and its earlier answers must hold after each restart.
 
 use super::audit::{Contents, audit, is_excused, read_all};
 use super::device::{Device, NODE};
@@ -18,7 +18,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// Longest that anything may take.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// Marks older than this are durable: they are written within half a second, the device's delays come on top.
 const MARKS_DURABLE: Duration = Duration::from_secs(2);
 
@@ -27,7 +27,7 @@ const MARKS_DURABLE: Duration = Duration::from_secs(2);
 enum End {
     PowerCut,
     Kill,
-    /// Closed while requests are under way.
+    /// Closed while requests are in flight.
     Close,
     /// Closed when all is quiet.
     Peace,
@@ -96,10 +96,10 @@ impl Run<'_> {
             let runtime = device.start();
             device.set_read_stalls(false);
             if let Trouble::Damage(damage) = self.plan.trouble {
-                let chance = if self.random.percent(50) { 0.01 } else { 0.1 };
-                // A drive is formatted once, and everybody would notice if that failed.
-                let chance = if life == 0 { 0.0 } else { chance };
-                device.world.change_options(|options| damage.set(options, chance));
+                let probability = if self.random.percent(50) { 0.01 } else { 0.1 };
+                // A drive is formatted once, and any failure of that is obvious.
+                let probability = if life == 0 { 0.0 } else { probability };
+                device.world.change_options(|options| damage.set(options, probability));
             }
             if let Some(writes) = self.plan.cut_after_writes {
                 self.cut_life(device, &runtime, writes)?;
@@ -113,16 +113,16 @@ impl Run<'_> {
             let drive = self.open(device, &runtime)?;
             let shift = self.shift(&runtime, drive);
             self.audit(device, &shift)?;
-            if let Trouble::Errors(chance) = self.plan.trouble {
-                device.set_error_chance(chance);
+            if let Trouble::Errors(probability) = self.plan.trouble {
+                device.set_error_probability(probability);
             }
             device.set_read_stalls(true);
             self.work(device, &shift);
-            let shift = self.mend(device, shift)?;
+            let shift = self.repair(device, shift)?;
             device.set_read_stalls(false);
             let end = self.choose_end();
             self.end(device, &shift, end)?;
-            device.set_error_chance(0.0);
+            device.set_error_probability(0.0);
         }
         self.write_over(device);
         let runtime = device.start();
@@ -172,7 +172,7 @@ impl Run<'_> {
     }
 
     fn open(&mut self, device: &Device, runtime: &Runtime) -> Option<Drive> {
-        let opened = device.run(runtime, device.open(runtime), PATIENCE);
+        let opened = device.run(runtime, device.open(runtime), TIMEOUT);
         let drive = match opened {
             Some(Ok(drive)) => drive,
             Some(Err(OpenError::Unavailable(_))) if self.plan.trouble == Trouble::NoSpace && self.boot == 0 => {
@@ -209,7 +209,7 @@ impl Run<'_> {
         let (opening, keeper) = (device.open(runtime), runtime.clone());
         runtime.spawn(async move {
             let drive = opening.await;
-            keeper.sleep(PATIENCE).await;
+            keeper.sleep(TIMEOUT).await;
             drop(drive);
         });
         device.step(self.random.below(400));
@@ -237,7 +237,7 @@ impl Run<'_> {
         });
         device
             .world
-            .run_until(|| opened.borrow().is_some() || device.writes() >= last, PATIENCE);
+            .run_until(|| opened.borrow().is_some() || device.writes() >= last, TIMEOUT);
         if let Some(drive) = opened.take() {
             let shift = self.shift(runtime, drive);
             self.audit(device, &shift)?;
@@ -257,7 +257,7 @@ impl Run<'_> {
             self.model.borrow_mut().begin_after_cut(shift.runtime.wall_ms());
         }
         let expected = self.contents.take();
-        let done = device.run(&shift.runtime, audit(shift.clone(), expected), PATIENCE);
+        let done = device.run(&shift.runtime, audit(shift.clone(), expected), TIMEOUT);
         if done.is_none() {
             self.history
                 .problem(device.now(), "looking at everything is not done in time".to_owned());
@@ -290,20 +290,20 @@ impl Run<'_> {
         }
     }
 
-    /// A drive that failed is opened anew in the same process once its device takes writes again, and works on.
-    fn mend(&mut self, device: &Device, shift: Rc<Shift>) -> Option<Rc<Shift>> {
+    /// A drive that failed is reopened in the same process once its device accepts writes again, and continues.
+    fn repair(&mut self, device: &Device, shift: Rc<Shift>) -> Option<Rc<Shift>> {
         if !matches!(shift.drive.status().state, DriveState::Failed(_)) {
             return Some(shift);
         }
-        device.set_error_chance(0.0);
+        device.set_error_probability(0.0);
         self.calm(device, &shift)?;
         let (runtime, drive) = (shift.runtime.clone(), shift.drive.clone());
-        let is_mended = device.run(&runtime, async move { drive.takes_writes_again().await }, PATIENCE);
-        if is_mended != Some(true) {
+        let is_repaired = device.run(&runtime, async move { drive.takes_writes_again().await }, TIMEOUT);
+        if is_repaired != Some(true) {
             self.history.problem(device.now(), "a sound device takes no writes".to_owned());
             return None;
         }
-        self.history.count("drives opened anew");
+        self.history.count("drives reopened");
         shift.drive.abandon();
         drop(shift);
         self.contents = None;
@@ -333,12 +333,12 @@ impl Run<'_> {
         }
         if end == End::Peace && self.plan.is_sound() && !shift.was_full.get() {
             let reading = shift.clone();
-            self.contents = device.run(&shift.runtime, async move { read_all(&reading).await }, PATIENCE);
+            self.contents = device.run(&shift.runtime, async move { read_all(&reading).await }, TIMEOUT);
         }
         if matches!(end, End::Close | End::Peace) {
             shift.closing.set(true);
             let drive = shift.drive.clone();
-            let closed = device.run(&shift.runtime, async move { drive.close().await }, PATIENCE);
+            let closed = device.run(&shift.runtime, async move { drive.close().await }, TIMEOUT);
             if closed.is_none() {
                 self.history
                     .problem(device.now(), "closing the drive is not done in time".to_owned());
@@ -366,7 +366,7 @@ impl Run<'_> {
     /// All requests end; then time passes.
     fn calm(&mut self, device: &Device, shift: &Rc<Shift>) -> Option<()> {
         shift.stop.set(true);
-        if !device.run_until(|| shift.working.get() == 0, PATIENCE) {
+        if !device.run_until(|| shift.working.get() == 0, TIMEOUT) {
             let text = format!("{} requests never end", shift.working.get());
             self.history.problem(device.now(), text);
             return None;

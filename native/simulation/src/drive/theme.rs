@@ -13,7 +13,7 @@ pub enum Theme {
     Churn,
     /// The same under readers whose reads take as long as the log needs to come around.
     SlowReaders,
-    /// Many writers of large records: several batches are under way whenever a checkpoint begins.
+    /// Many writers of large records: several batches are in flight whenever a checkpoint begins.
     Flood,
     /// Large shards in place, written and dropped: bulk segments fill and become empty, under many small checkpoints.
     Bulky,

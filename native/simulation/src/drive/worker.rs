@@ -112,7 +112,7 @@ impl Worker {
                 .key(key)
                 .promised(ballot, &before, &state)
                 .and(model.check_min_ballot(state.min_ballot)),
-            Answer::Refuse { min_ballot, .. } if min_ballot <= ballot => Err(format!("refused for the floor {min_ballot}")),
+            Answer::Refuse { min_ballot, .. } if min_ballot <= ballot => Err(format!("refused for min_ballot {min_ballot}")),
             Answer::Refuse { min_ballot, committed, .. } => {
                 let justified = model.check_min_ballot(min_ballot);
                 model.key(key).refused(ballot, &before, min_ballot, committed).and(justified)

@@ -122,7 +122,7 @@ impl Worker {
         if record.kind == Kind::Tombstone {
             return;
         }
-        // Somebody else may be supplying the same bytes, and come to a part of them.
+        // Another worker may be supplying the same bytes, and reach a part of them.
         let block = 1_usize << record.coding.block_shift;
         if self.random.percent(30) && (12..=30).contains(&record.coding.block_shift) && payload.length > block {
             let request = Request::Stage {
@@ -188,7 +188,7 @@ impl Worker {
             Answer::ResolveFirst => {
                 let uncommitted = model.key(key).uncommitted();
                 model.key(key).not_taken(ballot);
-                // A drive that lost marks holds versions again that it had dropped, until they are settled anew.
+                // A drive that lost commit marks holds versions again that it had dropped, until they are resolved again.
                 (uncommitted >= 8 || self.shift.plan.is_doubtful())
                     .then_some(())
                     .ok_or(format!("settle first, with {uncommitted} records"))

@@ -53,7 +53,7 @@ fn rivals(plan: &mut Plan, random: &mut Random) {
     plan.load_ms = 8_000;
     plan.mix.load = Load::Contended;
     plan.mix.pause_ms = random.between(1, 60);
-    plan.mix.impatience = random.between(0, 25);
+    plan.mix.abandon_percent = random.between(0, 25);
     let others = [Fault::Kill, Fault::Pause, Fault::Isolation, Fault::Clock, Fault::PowerCut];
     let mut kinds: Vec<Fault> = others.into_iter().filter(|_| random.percent(60)).collect();
     kinds.push(Fault::Partition);
@@ -62,8 +62,8 @@ fn rivals(plan: &mut Plan, random: &mut Random) {
         interval_ms: random.between(50, 400),
         outage_ms: random.between(20, 1_500),
         estrangement_ms: random.between(50, 2_000),
-        nodes_away: if random.percent(60) {
-            plan.shape.writable_away().max(1)
+        nodes_unavailable: if random.percent(60) {
+            plan.shape.writable_unavailable().max(1)
         } else {
             plan.shape.nodes
         },
@@ -84,7 +84,7 @@ fn restless(plan: &mut Plan, random: &mut Random) {
         interval_ms: random.between(100, 600),
         outage_ms: random.between(5, 60),
         estrangement_ms: 1_000,
-        nodes_away: 1,
+        nodes_unavailable: 1,
         clock_error_ms: 2_400,
         nodes_blank: 0,
     };
@@ -107,7 +107,7 @@ fn replacing(plan: &mut Plan, random: &mut Random) {
         interval_ms: random.between(60, 500),
         outage_ms: random.between(5, 400),
         estrangement_ms: random.between(50, 1_500),
-        nodes_away: plan.shape.nodes,
+        nodes_unavailable: plan.shape.nodes,
         clock_error_ms: 2_400,
         nodes_blank: plan.shape.losable(),
     };
@@ -125,7 +125,7 @@ fn uploads(plan: &mut Plan, random: &mut Random) {
     plan.mix.load = Load::Uploads;
     plan.mix.pause_ms = random.between(1, 80);
     plan.mix.bulk_bytes = 60_000;
-    plan.mix.impatience = random.between(5, 30);
+    plan.mix.abandon_percent = random.between(5, 30);
     let others = [Fault::Kill, Fault::Pause, Fault::Isolation, Fault::Clock];
     let mut kinds: Vec<Fault> = others.into_iter().filter(|_| random.percent(60)).collect();
     kinds.push(Fault::Partition);
@@ -134,7 +134,7 @@ fn uploads(plan: &mut Plan, random: &mut Random) {
         interval_ms: random.between(60, 500),
         outage_ms: random.between(20, 1_500),
         estrangement_ms: random.between(50, 2_500),
-        nodes_away: plan.shape.writable_away().max(1),
+        nodes_unavailable: plan.shape.writable_unavailable().max(1),
         clock_error_ms: 2_400,
         nodes_blank: 0,
     };
@@ -152,7 +152,7 @@ fn power_cuts(plan: &mut Plan, random: &mut Random) {
         interval_ms: random.between(20, 200),
         outage_ms: random.between(20, 400),
         estrangement_ms: 1_000,
-        nodes_away: plan.shape.nodes,
+        nodes_unavailable: plan.shape.nodes,
         clock_error_ms: 1_200,
         nodes_blank: 0,
     };

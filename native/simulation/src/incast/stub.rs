@@ -1,5 +1,5 @@
-//! The nodes of an incast: one that reads, and many with a stand-in for a drive. Each of these knows only the reader, as they have nothing to
-//! say to each other.
+//! The nodes of an incast: one reader, and many with a stub for a drive. Each of these knows only the reader, as they do not communicate
+//! with each other.
 
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Block, KeyState, Request, ShardBytes};
@@ -17,12 +17,12 @@ pub const BLOCK_BYTES: usize = 128 << 10;
 /// Reading one from a drive takes this, and up to as much again.
 const DRIVE_MICROSECONDS: u64 = 80;
 
-struct StandIn {
+struct Stub {
     runtime: Runtime,
     block: Bytes,
 }
 
-impl SlotServer for StandIn {
+impl SlotServer for Stub {
     fn handle(&self, request: Request) -> Answering {
         let (runtime, bytes) = (self.runtime.clone(), self.block.clone());
         Box::pin(async move {
@@ -82,7 +82,8 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
     })
 }
 
-/// Starts node 0, whose port is given, and so many others that speak up to `version`. Returns all of them once they are linked.
+/// Starts node 0, whose port is given, and the other nodes, which support protocol versions up to `version`. Returns all of them once they
+/// are linked.
 pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>) -> Vec<(Runtime, Mesh)> {
     let versions = Versions {
         newest: version,
@@ -93,7 +94,7 @@ pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>)
         let runtime = world.start_node(node, address(node).ip());
         let drive = LocalDrive {
             slot: SlotId { set: node, slot: 0 },
-            drive: Some(Rc::new(StandIn {
+            drive: Some(Rc::new(Stub {
                 runtime: runtime.clone(),
                 block: block.clone(),
             })),

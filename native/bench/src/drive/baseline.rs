@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use openlake_io::{Durability, File, OpenOptions, Runtime};
 use std::cell::{Cell, RefCell};
 
-const FILE: &str = "floor";
+const FILE: &str = "baseline";
 const SMALL_BYTES: u64 = 4096;
 const LARGE_BYTES: u64 = 1 << 20;
 /// More than the disk's own cache holds.
@@ -31,29 +31,29 @@ pub(super) async fn measure(runtime: &Runtime, options: &DriveBenchOptions) -> R
     let file = runtime.open(&path, &create).await.map_err(failed)?;
     let writes = options.bulk_count.max(LEAST_LARGE_WRITES);
     file.allocate(0, writes * LARGE_BYTES).await.map_err(failed)?;
-    let floor = Floor {
+    let baseline = Baseline {
         runtime,
         file,
         path: path.display().to_string(),
     };
     let mut phases = vec![
-        timed("raw 1 MiB writes", floor.write_large(writes)).await?,
-        timed("raw durable 4 KiB writes", floor.write_small(options.concurrency)).await?,
-        timed("raw 4 KiB reads", floor.read_small(writes * LARGE_BYTES, options.concurrency)).await?,
+        timed("raw 1 MiB writes", baseline.write_large(writes)).await?,
+        timed("raw durable 4 KiB writes", baseline.write_small(options.concurrency)).await?,
+        timed("raw 4 KiB reads", baseline.read_small(writes * LARGE_BYTES, options.concurrency)).await?,
     ];
     phases.iter_mut().for_each(|phase| phase.floor = true);
-    drop(floor);
+    drop(baseline);
     runtime.remove(&path).await.map_err(failed)?;
     Ok(phases)
 }
 
-struct Floor<'floor> {
-    runtime: &'floor Runtime,
+struct Baseline<'baseline> {
+    runtime: &'baseline Runtime,
     file: File,
     path: String,
 }
 
-impl Floor<'_> {
+impl Baseline<'_> {
     async fn repeat<W, F>(&self, count: u64, in_flight: usize, work: W) -> Result<OperationReport, String>
     where
         W: Fn(u64) -> F,
