@@ -100,11 +100,11 @@ fn early_reads(mutation: Option<Mutation>) -> Vec<u64> {
 }
 
 #[test]
-fn a_setting_that_was_read_is_in_force() {
+fn a_setting_that_was_read_is_in_effect() {
     assert_eq!(early_reads(None), []);
 }
 
 #[test]
-fn a_setting_that_is_read_before_it_is_in_force_is_found() {
+fn a_setting_that_is_read_before_it_is_in_effect_is_found() {
     assert_ne!(early_reads(Some(Mutation::SettingNotApplied)), []);
 }

@@ -19,7 +19,7 @@ fn hold(plan: &DrivePlan) {
 }
 
 #[test]
-fn drives_keep_what_they_said_through_all_ends() {
+fn answers_of_drives_hold_across_all_crashes() {
     (1..=60).for_each(|seed| hold(&DrivePlan::from_seed(seed)));
 }
 

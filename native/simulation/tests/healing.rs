@@ -159,7 +159,7 @@ fn a_large_shard_is_rebuilt_with_one_request_to_each_source_for_several_stripes(
 }
 
 #[test]
-fn a_fill_goes_on_where_it_was_interrupted() {
+fn a_fill_resumes_where_it_was_interrupted() {
     let (mut cluster, bucket) = filled(1_500, 100, usual_healing());
     cluster.wipe(1);
     cluster.start(1);
@@ -186,7 +186,7 @@ fn a_fill_goes_on_where_it_was_interrupted() {
 }
 
 #[test]
-fn a_node_that_was_away_is_told_what_it_missed() {
+fn a_node_that_was_down_receives_what_it_missed() {
     let quiet = HealOptions {
         compare_every: Duration::from_secs(100_000),
         ..usual_healing()
@@ -232,7 +232,7 @@ fn a_node_that_was_away_is_told_what_it_missed() {
 }
 
 #[test]
-fn rotten_blocks_are_found_by_the_scrub_and_written_anew() {
+fn rotten_blocks_are_found_by_the_scrub_and_rewritten() {
     let (mut cluster, bucket) = filled(40, u64::MAX, usual_healing());
     // In order: what rots then is not the end of a log.
     cluster.restart(0);
@@ -254,7 +254,7 @@ fn rotten_blocks_are_found_by_the_scrub_and_written_anew() {
 }
 
 #[test]
-fn a_damaged_drive_without_others_in_its_set_waits_for_nobody() {
+fn a_damaged_drive_without_others_in_its_set_does_not_wait() {
     let lone = Shape {
         data: 1,
         parity: 0,

@@ -198,7 +198,7 @@ fn writes_within(cluster: &mut Cluster, node: usize, bucket: BucketView, time: D
 }
 
 #[test]
-fn a_node_a_year_ahead_harms_nobody_and_writes_again_when_its_clock_is_right() {
+fn a_node_a_year_ahead_is_harmless_and_writes_again_when_its_clock_is_right() {
     let (mut cluster, bucket) = cluster(1, Duration::from_micros(100));
     assert!(writes_within(&mut cluster, 3, bucket, Duration::from_secs(1)));
     cluster.set_clock_offset_ms(3, YEAR_MS);

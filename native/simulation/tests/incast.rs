@@ -49,7 +49,7 @@ fn problem_with(mutation: Mutation, load: Load) -> Option<&'static str> {
 }
 
 #[test]
-fn turns_that_are_lost_are_noticed() {
+fn lost_grants_are_detected() {
     assert!(problem_with(Mutation::LeakedGrant, Load::Reads).is_some());
 }
 

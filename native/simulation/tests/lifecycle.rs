@@ -86,7 +86,7 @@ fn left(cluster: &mut Cluster, node: usize, bucket: BucketView) -> [usize; 2] {
 }
 
 #[test]
-fn another_node_goes_on_when_the_one_dies_that_removes_objects() {
+fn another_node_continues_when_the_one_dies_that_removes_objects() {
     let mut halfway = 0;
     for seed in 0..4 {
         let lines = Lines::default();

@@ -150,7 +150,7 @@ fn the_traces_of_known_bugs_are_wrong() {
 }
 
 #[test]
-fn two_puts_of_one_value_cannot_be_judged() {
+fn two_puts_of_one_value_cannot_be_checked() {
     assert_eq!(
         check(&in_turn(&[(put(1), Outcome::Done), (put(1), Outcome::Done)])),
         Err(Violation::RepeatedValue(1))
@@ -344,7 +344,7 @@ proptest! {
     }
 
     #[test]
-    fn a_changed_reply_is_judged_as_brute_force_does(
+    fn a_changed_reply_is_classified_as_brute_force_does(
         steps in proptest::collection::vec((0_u8..16, 0_u64..64, 0_u8..6, 0_u64..20, 0_u64..6, 1_u64..6), 2..7),
         changed in 0_usize..7,
         value in 0_u64..7,

@@ -55,7 +55,7 @@ fn a_forgotten_complete_is_found() {
 }
 
 #[test]
-fn parts_of_replaced_objects_that_nobody_removes_are_found() {
+fn parts_of_replaced_objects_that_are_never_removed_are_found() {
     find(Mutation::PartsForgotten);
 }
 

@@ -156,7 +156,7 @@ fn most_unknown(shape: Shape, count: usize, disturbed: bool, seeds: std::ops::Ra
 }
 
 #[test]
-fn two_drives_replaced_at_once_take_turns() {
+fn two_drives_replaced_at_once_are_filled_one_after_the_other() {
     switch_on(None);
     assert_eq!(most_unknown(shape(2, 2), 2, false, 1..7), 1);
     assert_eq!(most_unknown(shape(2, 2), 2, true, 11..17), 1);

@@ -269,7 +269,7 @@ fn what_the_new_drive_lacks_is_unknown() {
 }
 
 #[test]
-fn what_the_lost_drive_acknowledged_is_completed_by_nobody_later() {
+fn what_the_lost_drive_acknowledged_is_never_completed_later() {
     assert!(an_acknowledgement_of_the_lost_drive(None));
     assert!(!an_acknowledgement_of_the_lost_drive(Some(Mutation::HealWithoutBarrier)));
     assert!(!an_acknowledgement_of_the_lost_drive(Some(Mutation::HealBeforeAdoption)));
@@ -284,7 +284,7 @@ fn the_new_drive_takes_nothing_that_the_lost_one_would_have_refused() {
 }
 
 #[test]
-fn a_drive_that_was_replaced_while_it_was_away_answers_nothing() {
+fn a_drive_that_was_replaced_while_it_was_unavailable_answers_nothing() {
     assert!(a_replaced_drive_that_is_put_back(None));
     assert!(!a_replaced_drive_that_is_put_back(Some(Mutation::ServeUnasked)));
     switch_on(None);

@@ -142,7 +142,7 @@ fn records_stay_readable_nodes_start_and_revoked_keys_stay_refused() {
 
 /// The copies that a set has missed must not count when the records' home set fails next.
 #[test]
-fn changes_go_on_while_the_drives_of_a_set_hang_and_outlast_the_next_outage() {
+fn changes_continue_while_the_drives_of_a_set_hang_and_outlast_the_next_outage() {
     let mut cluster = start(Shape {
         nodes: 4,
         ..separate_sets(3)

@@ -137,7 +137,7 @@ impl Scene {
 }
 
 #[test]
-fn an_object_beyond_repair_keeps_no_replaced_drive_from_being_filled() {
+fn an_unrecoverable_object_keeps_no_replaced_drive_from_being_filled() {
     let mut scene = Scene::new();
     // What drive 2 had of it nobody will ever know: it may have made the version complete.
     scene.cluster.wipe(2);

@@ -37,7 +37,7 @@ fn a_link_in_place_of_the_folder_is_not_followed_either() {
 }
 
 #[test]
-fn pipes_and_sockets_are_no_objects_and_keep_nobody_waiting() {
+fn pipes_and_sockets_are_no_objects_and_do_not_block() {
     let world = World::new();
     let _socket = std::os::unix::net::UnixListener::bind(world.path("socket")).expect("a socket");
     assert_eq!(world.get("socket").err(), Some(StoreError::NoSuchKey));

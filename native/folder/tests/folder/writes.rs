@@ -21,7 +21,7 @@ fn an_etag_lasts_until_the_file_is_edited() {
 }
 
 #[test]
-fn conditions_hold_for_files_that_nobody_put() {
+fn conditions_hold_for_files_not_written_through_s3() {
     let world = World::new();
     assert_eq!(
         world.put_if("a", b"x", Condition::Exists).err(),
@@ -69,7 +69,7 @@ fn a_key_with_a_slash_at_its_end_is_a_folder() {
 }
 
 #[test]
-fn a_new_file_has_the_rights_of_the_old_one_and_nothing_else_is_left() {
+fn a_new_file_has_the_permissions_of_the_old_one_and_nothing_else_is_left() {
     let world = World::new();
     std::fs::write(world.path("tool"), "old").expect("written");
     std::fs::set_permissions(world.path("tool"), std::fs::Permissions::from_mode(0o750)).expect("set");
@@ -101,7 +101,7 @@ fn what_a_killed_process_left_is_removed_and_uploads_stay() {
 }
 
 #[test]
-fn a_folder_that_is_away_is_an_error_and_no_empty_bucket() {
+fn a_missing_folder_is_an_error_and_no_empty_bucket() {
     let world = World::new();
     world.put("a", b"x").expect("stored");
     std::fs::rename(world.path(""), world.outside().join("moved")).expect("moved");
