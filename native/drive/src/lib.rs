@@ -27,11 +27,11 @@
 //!   (`log`) in the same step in which the row takes the version in. The log's writer makes the batch durable, then `parts/effects.rs`
 //!   notifies the affected parts, and the request is answered.
 //! - **A read** finds the version in the index (`queries/read.rs`) and its bytes in the cache or on the device (`shards/read.rs`).
-//! - **A start** (`recovery/open.rs`) reads the superblock, the newest checkpoint and the log behind it, or, without a checkpoint, all of the log.
-//!   Then it begins a new boot in the log and starts the tasks of log, capacity, checkpoints, cleaner and marks.
+//! - **A start** (`recovery/open.rs`) reads the superblock, the newest checkpoint and the log behind it, or, without a checkpoint, all of
+//!   the log. Then it begins a new boot in the log and starts the tasks of log, capacity, checkpoints, cleaner and marks.
 //!
-//! All calls are made on the runtime (core) that owns the drive; each is decided atomically per key, and acknowledged only when a power cut can
-//! no longer undo it.
+//! All calls are made on the runtime (core) that owns the drive; each is decided atomically per key, and acknowledged only when a power cut
+//! can no longer undo it.
 
 #![forbid(unsafe_code)]
 

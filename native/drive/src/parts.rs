@@ -1,5 +1,5 @@
-//! The parts of an open drive, and how they are wired. Each owns its fields, and knows only those below it; a failure of one, and what becomes
-//! durable in the log, reaches the others from here.
+//! The parts of an open drive, and how they are wired. Each owns its fields, and knows only those below it; a failure of one, and what
+//! becomes durable in the log, reaches the others from here.
 
 pub mod close;
 pub mod effects;

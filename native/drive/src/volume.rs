@@ -140,7 +140,8 @@ impl Volume {
         self.take_back(true);
         self.space_mut().allocate(bytes, supply)
     }
-    /// Takes bulk space for what the drive keeps of its own: from the reserve if need be, but for `withheld_segments`. `Full`: there is none.
+    /// Takes bulk space for what the drive keeps of its own: from the reserve if need be, but for `withheld_segments`. `Full`: there is
+    /// none.
     pub async fn allocate_own(self: &Rc<Volume>, bytes: u64, withheld_segments: u32) -> Result<Vec<Extent>, Answer> {
         loop {
             for all in [false, true] {

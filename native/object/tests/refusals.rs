@@ -148,8 +148,8 @@ fn a_write_whose_lease_would_come_too_late_had_no_effect_if_it_cannot_be_adopted
             runtime.sleep(Duration::from_millis(10)).await;
             let before = world.newest(&key);
             busy.iter().for_each(|slot| world.drive(*slot, |drive| drive.is_leased = true));
-            // Held by two of four drives it may be completed by a reader. Held by one it never was, but what one drive gives back whole could
-            // be later, beside a blank drive: nothing is published above it while the others' turn lasts.
+            // Held by two of four drives it may be completed by a reader. Held by one it never was, but what one drive gives back whole
+            // could be later, beside a blank drive: nothing is published above it while the others' turn lasts.
             let is_honest = |result: &Result<(), StoreError>, is_complete: bool| match busy.len() {
                 2 => matches!(result, Err(StoreError::Unknown(_))),
                 3 if is_complete => matches!(result, Err(StoreError::Unknown(_))),

@@ -45,8 +45,8 @@ struct Course {
     runs_out_of_time: bool,
 }
 
-/// A DELETE is taken by slot 0 and refused by the others. Before its writer hears of that, a reader completes it, and another write follows.
-/// What the writer tells its client, and what the key holds then.
+/// A DELETE is taken by slot 0 and refused by the others. Before its writer hears of that, a reader completes it, and another write
+/// follows. What the writer tells its client, and what the key holds then.
 async fn delete_and_overwrite(runtime: openlake_io::Runtime, course: Course) -> (Result<(), StoreError>, Result<Vec<u8>, StoreError>) {
     let world = World::new(&runtime, 1, 1, 2, 2);
     let bucket = world.store(3).create_bucket("photos").await.expect("create");

@@ -17,8 +17,8 @@ fn rewrites_version(record: &Record, shard: &ShardPayload) -> bool {
     is_shared || record.settles() || matches!(record.shard, Shard::Copied(_))
 }
 
-/// Whether a tombstone is a delete marker that replaces nothing: a noncurrent one, or one for a key without versions. It frees no space and is
-/// never collected, so it counts as growth. Unlike `deletes_nothing`, it is not limited by the allowance for additions.
+/// Whether a tombstone is a delete marker that replaces nothing: a noncurrent one, or one for a key without versions. It frees no space and
+/// is never collected, so it counts as growth. Unlike `deletes_nothing`, it is not limited by the allowance for additions.
 fn adds_marker(key: &Key, record: &Record) -> bool {
     let is_new_key = key.space == Space::Version || record.base == Some(Ballot::ZERO);
     is_new_key && !record.metadata.is_empty() && record.origin == record.ballot

@@ -15,8 +15,8 @@ use std::time::Duration;
 /// Maximum size of one write of zeros: small compared with a segment, large enough to be efficient.
 pub(crate) const ZEROS_BYTES: usize = 1 << 20;
 
-/// Containers flushed at the same time. The kernel has some threads of this core for all of its drives, and each flush takes one: a device that
-/// hangs must not take them all.
+/// Containers flushed at the same time. The kernel has some threads of this core for all of its drives, and each flush takes one: a device
+/// that hangs must not take them all.
 const FLUSHES: usize = 4;
 
 /// On a filesystem without space for a container another try is made after this time.

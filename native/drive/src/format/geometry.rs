@@ -5,8 +5,8 @@
 
 use crate::format::batch::PAGE_BYTES;
 
-/// Segments grow with the drive, so that there are at most this many, which a start must look at. From 16 TiB on they are as large as they get,
-/// and their number grows: 28,610 for 30.72 TB.
+/// Segments grow with the drive, so that there are at most this many, which a start must look at. From 16 TiB on they are as large as they
+/// get, and their number grows: 28,610 for 30.72 TB.
 const SEGMENTS_LIMIT: u64 = 16_384;
 const SMALLEST_SEGMENT_BYTES: u64 = 4 << 20;
 const LARGEST_SEGMENT_BYTES: u64 = 1 << 30;

@@ -20,8 +20,8 @@ pub(crate) struct RunWriter {
 }
 
 impl RunWriter {
-    /// A run of about `expected_entries`, with the drive's salt and a random number for the run; `level` as in [`Run`]. It takes no segment when
-    /// only `withheld_segments` are free.
+    /// A run of about `expected_entries`, with the drive's salt and a random number for the run; `level` as in [`Run`]. It takes no segment
+    /// when only `withheld_segments` are free.
     pub fn new(volume: &Rc<Volume>, salt: u64, run: u64, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
         RunWriter {
             encoder: RunEncoder::new(RunSeed { salt, run }, expected_entries),

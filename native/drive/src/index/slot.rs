@@ -61,8 +61,8 @@ impl Slot {
         let is_idle = |entry: &Rc<Entry>| entry.is_durable() && Rc::strong_count(entry) == 1;
         is_written && row.entries().iter().all(is_idle) && !self.is_shard_held_elsewhere()
     }
-    /// Whether a retired version, or a request, has a set of extents of this row. Read again, the row would get another set for the shard, and
-    /// that one could free it under them.
+    /// Whether a retired version, or a request, has a set of extents of this row. Read again, the row would get another set for the shard,
+    /// and that one could free it under them.
     fn is_shard_held_elsewhere(&self) -> bool {
         let sets = || self.row.entries().iter().filter_map(|entry| entry.extents.as_ref());
         sets().any(|set| Rc::strong_count(set) > sets().filter(|other| Rc::ptr_eq(set, other)).count())

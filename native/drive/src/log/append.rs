@@ -4,8 +4,8 @@
 //! timer: a batch leaves at once when nothing is in flight, otherwise it grows until a completion, so load makes its own groups. A
 //! segment is opened only when its predecessor is durable to the end.
 //!
-//! Records without a waiting request, the cleaner's copies, never make a batch leave before it is worth a write. Each alone in a page, as they
-//! come where every row is read from the device first, they would take as much as what they were copied out of, and be cleaned again.
+//! Records without a waiting request, the cleaner's copies, never make a batch leave before it is worth a write. Each alone in a page, as
+//! they come where every row is read from the device first, they would take as much as what they were copied out of, and be cleaned again.
 
 use crate::format::{
     AcceptorState, BATCH_HEADER_BYTES, BATCH_LIMIT_BYTES, BatchKind, DriveSeed, LogEnd, PAGE_BYTES, Place, SEGMENT_OPEN_BYTES, SegmentOpen,
@@ -207,8 +207,8 @@ impl<E> Log<E> {
         self.hurries = true;
         Ok(ordinal)
     }
-    /// Appends a record that [`Log::has_room`] allowed and that no request waits for: it leaves with others that some request waits for, in a
-    /// batch that is worth a write, or when [`Log::wait`] asks for it.
+    /// Appends a record that [`Log::has_room`] allowed and that no request waits for: it leaves with others that some request waits for, in
+    /// a batch that is worth a write, or when [`Log::wait`] asks for it.
     pub fn append_or_wait(&mut self, bytes: usize, encode: impl FnOnce(&mut [u8])) -> Result<u64, LogFailed> {
         if self.failed || BATCH_HEADER_BYTES + bytes > self.limit_bytes {
             return Err(LogFailed);

@@ -1,5 +1,5 @@
-//! Writes zeros ahead into segments that the log will use: a durable write into written space is two to seven times cheaper than one that must
-//! first convert unwritten extents of the filesystem.
+//! Writes zeros ahead into segments that the log will use: a durable write into written space is two to seven times cheaper than one that
+//! must first convert unwritten extents of the filesystem.
 //!
 //! Never on the log's path: a segment that the log reaches first is used as it is.
 

@@ -30,7 +30,8 @@ pub async fn identify(runtime: &Runtime, path: &Path) -> Result<Identified, Open
     evaluate(&location).await
 }
 
-/// Brings back what was overwritten at either end of a drive that no process has open; returns a text about what that was. `None`: nothing was.
+/// Brings back what was overwritten at either end of a drive that no process has open; returns a text about what that was. `None`: nothing
+/// was.
 pub async fn repair(runtime: &Runtime, path: &Path) -> Result<Option<String>, OpenError> {
     let location = Location::hold(runtime, path).await?;
     let damaged = |text: String| OpenError::Damaged(format!("{}: {text}", path.display()));

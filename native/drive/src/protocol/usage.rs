@@ -4,8 +4,8 @@ use crate::protocol::key::Space;
 use crate::protocol::key_state::Head;
 use crate::protocol::record::Kind;
 
-/// Begins the metadata of a current version that is also still stored as a noncurrent one, as after an undelete. It is an encoded pair without
-/// a value. The two records count as one version.
+/// Begins the metadata of a current version that is also still stored as a noncurrent one, as after an undelete. It is an encoded pair
+/// without a value. The two records count as one version.
 pub const RESTORED_MARK: &[u8] = b"\x01\x11\x00openlake-restored\x00\x00";
 
 /// Only versions that are known to be committed count; a tombstone, also a delete marker, counts as nothing.

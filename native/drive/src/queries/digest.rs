@@ -9,8 +9,8 @@ use openlake_checksum::Crc64;
 const PAGE_ROWS: u32 = 1024;
 
 impl Queries {
-    /// The sum of a hash per key over the key and the newest ballot known to be committed; keys without such a one are left out. So the order
-    /// does not matter, and what is still on its way makes no difference for long.
+    /// The sum of a hash per key over the key and the newest ballot known to be committed; keys without such a one are left out. So the
+    /// order does not matter, and what is still on its way makes no difference for long.
     pub async fn digest(&self, bucket: u64, space: Space, from: Bytes, to: Option<Bytes>) -> Answer {
         let (mut digest, mut keys) = (0_u64, 0_u64);
         let mut from = from;

@@ -190,8 +190,8 @@ pub(crate) fn evaluate(recovered: &RecoveredDrive) -> DriveState {
     }
 }
 
-/// Starts a task of the drive. All parts live until it ends: if the checkpoints went first, a merge that is still writing after the drive was
-/// closed would take their space.
+/// Starts a task of the drive. All parts live until it ends: if the checkpoints went first, a merge that is still writing after the drive
+/// was closed would take their space.
 fn spawn(parts: &Rc<Parts>, task: impl Future<Output = ()> + 'static) {
     let all = parts.clone();
     parts.runtime.spawn(async move {

@@ -1,4 +1,5 @@
-//! The search for free runs of granules, which must stay short however many segments are full of holes: all other tasks of the core wait meanwhile.
+//! The search for free runs of granules, which must stay short however many segments are full of holes: all other tasks of the core wait
+//! meanwhile.
 
 use crate::format::Extent;
 use crate::space::allocator::Space;
@@ -11,8 +12,8 @@ const RUN_BYTES: u32 = 1 << 20;
 const EXTENTS_LIMIT: usize = 4096;
 
 impl Space {
-    /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `withheld_segments` are; `None` (nothing
-    /// taken) when there is too little, or only in too many pieces. What is `held` counts as used.
+    /// Takes at least `bytes` in as few extents as the space allows, and no free segment where only `withheld_segments` are; `None`
+    /// (nothing taken) when there is too little, or only in too many pieces. What is `held` counts as used.
     pub(super) fn allocate_withholding(&mut self, bytes: u64, withheld_segments: u32, held: Option<&Held>) -> Option<Vec<Extent>> {
         let found = self.allocate_in_open(bytes, withheld_segments, held);
         if found.is_some() || self.closed.is_empty() {

@@ -50,8 +50,8 @@ async fn refuse_what_lands(drive: &Drive, now: u64) -> (u32, (u32, u64)) {
     (left, (successor, generation))
 }
 
-/// Whether a segment that the log opened as `generation` comes back. It need not be seen to be free: the log takes the first one that is, to go
-/// on in later.
+/// Whether a segment that the log opened as `generation` comes back. It need not be seen to be free: the log takes the first one that is,
+/// to go on in later.
 async fn is_given_back(runtime: &Runtime, drive: &Drive, (segment, generation): (u32, u64)) -> bool {
     let parts = drive.parts();
     for _ in 0..100 {

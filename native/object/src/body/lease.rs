@@ -125,8 +125,8 @@ impl Lease {
         }
     }
 
-    /// If the client is too slow to keep memory that others need: what to sort by. The first one has to go first. Among equally slow ones it is
-    /// the one that would lose least, so that the others come to their end.
+    /// If the client is too slow to keep memory that others need: what to sort by. The first one has to go first. Among equally slow ones
+    /// it is the one that would lose least, so that the others come to their end.
     fn slowness(&self, now: Instant) -> Option<(Client, u64, u64)> {
         let waited = self.waited.get() + now.since(self.waits_since.get()?);
         if self.is_revoked.get() || waited < self.client.fair_pace(self.moved_in_all.get()).time {

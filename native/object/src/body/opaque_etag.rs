@@ -1,5 +1,5 @@
-//! ETags that reveal nothing of the plaintext. Lists show ETags to users who lack an object's key, and an MD5 would confirm a guess. So with
-//! SSE-C and SSE-KMS, as in S3, the ETag is not the MD5: here it is an HMAC of the MD5 under the object's data key.
+//! ETags that reveal nothing of the plaintext. Lists show ETags to users who lack an object's key, and an MD5 would confirm a guess. So
+//! with SSE-C and SSE-KMS, as in S3, the ETag is not the MD5: here it is an HMAC of the MD5 under the object's data key.
 
 use crate::body::encryption::{CUSTOMER_ALGORITHM, SERVICE_KEY};
 use crate::metadata::Metadata;

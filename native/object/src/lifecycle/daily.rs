@@ -220,8 +220,8 @@ pub(crate) fn operation_in(buckets: &Rc<Buckets>, set: u32, view: BucketView) ->
     Ok(operation)
 }
 
-/// Carries out the rules of a bucket in the set of `set`. `note` hears of each removal, and of each that failed. Also returns why something was
-/// left undone; empty: nothing was.
+/// Carries out the rules of a bucket in the set of `set`. `note` hears of each removal, and of each that failed. Also returns why something
+/// was left undone; empty: nothing was.
 pub(crate) async fn run_pass(
     bucket: &RuledBucket,
     rules: &Rules,

@@ -1,6 +1,7 @@
 //! Parses a bucket's lifecycle rules, and evaluates what they expire.
 //!
-//! The control plane writes them as text, one word and value a line (`node/s3/settings/lifecycle.ts`). Each rule begins with the line `rule`.
+//! The control plane writes them as text, one word and value a line (`node/s3/settings/lifecycle.ts`). Each rule begins with the line
+//! `rule`.
 //!
 //! ```text
 //! rule

@@ -60,8 +60,8 @@ impl UploadId<'_> {
         Err(record.unavailable("complete: concurrent requests changed the upload during every attempt"))
     }
 
-    /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another Complete,
-    /// the next try joins it.
+    /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another
+    /// Complete, the next try joins it.
     async fn try_to_complete(
         &self,
         record: &Rc<Operation>,

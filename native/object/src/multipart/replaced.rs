@@ -19,8 +19,8 @@ use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Key, ReplacedManifest, Space};
 use std::rc::Rc;
 
-/// Removes the parts that a replaced manifest named, if nothing needs them and `may_go` agrees. Returns whether that is settled; otherwise it is
-/// worth another look later.
+/// Removes the parts that a replaced manifest named, if nothing needs them and `may_go` agrees. Returns whether that is settled; otherwise
+/// it is worth another look later.
 pub(crate) async fn remove_replaced(
     coordinator: &Rc<Coordinator>,
     manifest: &ReplacedManifest,

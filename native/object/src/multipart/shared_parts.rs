@@ -12,8 +12,9 @@ use openlake_drive::Head;
 const LOOKS: u32 = 8;
 
 impl UploadId<'_> {
-    /// Notes that versions of `object` with other write ids may have this upload's parts. To be called before one is written: the parts of an
-    /// upload without this note go with the version that it became. `false`: the upload has ended otherwise, so `object` was overwritten.
+    /// Notes that versions of `object` with other write ids may have this upload's parts. To be called before one is written: the parts of
+    /// an upload without this note go with the version that it became. `false`: the upload has ended otherwise, so `object` was
+    /// overwritten.
     pub async fn share_parts(&self, object: &Head) -> Result<bool, StoreError> {
         let record = self.record()?;
         for round in 0..LOOKS {

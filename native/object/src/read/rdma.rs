@@ -1,7 +1,7 @@
 //! Has the nodes that hold an object put its blocks into the client's memory themselves, so that they cross the network once.
 //!
-//! Only full stripes go that way, and only blocks as they are stored. Whatever is missing, damaged or late is read as ever, and written by the
-//! caller. The caller may not answer before nobody writes any more: [`ClientRegion::quiet`].
+//! Only full stripes go that way, and only blocks as they are stored. Whatever is missing, damaged or late is read as ever, and written by
+//! the caller. The caller may not answer before nobody writes any more: [`ClientRegion::quiet`].
 
 use crate::read::version::{ReadError, Version};
 use crate::set::slot_mask::{SlotMask, bit};

@@ -259,8 +259,8 @@ impl StripeReader {
         Some(bytes)
     }
 
-    /// Drops what was read ahead, as the client takes nothing at present. The last `unsent` bytes that the caller got are read again too. False:
-    /// what was read to the end stays, as the version may be gone by then.
+    /// Drops what was read ahead, as the client takes nothing at present. The last `unsent` bytes that the caller got are read again too.
+    /// False: what was read to the end stays, as the version may be gone by then.
     pub fn rest(&mut self, unsent: u64) -> bool {
         if self.position >= self.end || self.failed {
             return false;

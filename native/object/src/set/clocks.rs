@@ -5,8 +5,8 @@ use futures_util::future::join_all;
 use openlake_peer::{NodeAnswer, NodeRequest};
 use std::collections::BTreeSet;
 
-/// The time of the slowest clock among the nodes of the operation's set, in milliseconds since 1970. `None`: the nodes of fewer than `least`
-/// slots answer.
+/// The time of the slowest clock among the nodes of the operation's set, in milliseconds since 1970. `None`: the nodes of fewer than
+/// `least` slots answer.
 pub(crate) async fn earliest_clock(operation: &Operation, least: usize) -> Option<u64> {
     let coordinator = &operation.coordinator;
     let places = &operation.set().slots;

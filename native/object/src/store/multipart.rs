@@ -104,7 +104,8 @@ impl Store {
     pub fn abort_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, ()> {
         Box::pin(async move { self.upload(bucket, key, upload).abort().await })
     }
-    /// Removes what uploads left behind in a bucket, in all sets. Returns from how many. `resolve_loop` does it for all buckets now and then.
+    /// Removes what uploads left behind in a bucket, in all sets. Returns from how many. `resolve_loop` does it for all buckets now and
+    /// then.
     pub fn sweep_uploads(&self, bucket: BucketView, least_age: Duration) -> Pending<'_, usize> {
         Box::pin(async move { self.sweep(bucket.id, false, least_age).await })
     }

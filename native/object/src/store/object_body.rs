@@ -105,8 +105,8 @@ impl ObjectBody {
             Source::Empty => None,
         }
     }
-    /// Gives back its memory until the next read, as the client takes nothing at present. The last `unsent` bytes did not reach the client and
-    /// are read again. False: everything was read, and the last bytes cannot be dropped.
+    /// Gives back its memory until the next read, as the client takes nothing at present. The last `unsent` bytes did not reach the client
+    /// and are read again. False: everything was read, and the last bytes cannot be dropped.
     pub fn rest(&mut self, unsent: u64) -> bool {
         let has_rested = match &mut self.source {
             Source::Payload(reader) => reader.rest(unsent),

@@ -30,8 +30,8 @@ pub(crate) fn may_share(operation: &Operation, source: &StoredBytes) -> bool {
     operation.coordinator.cluster_version() >= SHARING_SINCE && source.set == operation.set().id && source.are_of_object(&operation.key)
 }
 
-/// Stages the shards of `source` under `write_id`, if it may and a write quorum of slots holds them. Otherwise the bytes can be staged under
-/// the same write id.
+/// Stages the shards of `source` under `write_id`, if it may and a write quorum of slots holds them. Otherwise the bytes can be staged
+/// under the same write id.
 pub(crate) async fn try_share(operation: &Rc<Operation>, write_id: WriteId, source: &StoredBytes) -> Option<Staged> {
     if !may_share(operation, source) {
         return None;

@@ -81,7 +81,7 @@ pub const NO_DECODERS: &[(&str, &str)] = &[
     ("checkpoint/write.rs write_run", "writes"),
     ("format/fields.rs put", "writes"),
     ("log/append.rs append", "writes"),
-    ("log/append.rs append_patiently", "writes"),
+    ("log/append.rs append_or_wait", "writes"),
     ("device/region.rs write_page", "writes"),
 ];
 

@@ -24,7 +24,8 @@ const RECORDS_AT_ONCE: usize = 8;
 
 type Heads = BTreeMap<String, Head>;
 
-/// Repairs the copies of the records of the set at `home`, then marks them as complete. Only for clusters in which every node writes copies.
+/// Repairs the copies of the records of the set at `home`, then marks them as complete. Only for clusters in which every node writes
+/// copies.
 pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: usize) -> Result<(), StoreError> {
     let mut result = Ok(());
     for prefix in COPIED {
