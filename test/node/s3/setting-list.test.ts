@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { actionsOf } from '../../../node/policy/actions.ts';
 import { operations } from '../../../node/s3/operations.ts';
-import { readSource, sourceFiles } from '../../architecture/sources.ts';
+import { readSource } from '../../architecture/sources.ts';
 import { emptyBucket } from './memory-primitives.ts';
 import { controlRequest, memoryRouter } from './s3-fixture.ts';
 
@@ -68,15 +68,15 @@ for (const [subresource, name, body, text] of STORED) {
 
 // Without its row, the data plane would authorize a setting's requests as ListBucket, CreateBucket and DeleteBucket.
 test('the data plane requires the IAM action that each setting declares, and policies can name it', () => {
-  const rust = sourceFiles(/^native\/http\/src\/.*\.rs$/)
-    .map(readSource)
-    .join('');
-  const rows = [...rust.matchAll(/\(\s*"([\w-]+)",\s*"(s3:\w+|)",\s*"(s3:\w+|)",\s*"(s3:\w+|)",?\s*\)/g)];
+  const table = 'native/http/src/message/sub_resources.rs';
+  const rows = readSource(table).split(/^ {4}named/m);
   const declared = operations.filter((operation) => 'action' in operation);
   assert.ok(declared.length > 40, `found only ${declared.length} operations on settings`);
   for (const { name, method, selector, action } of declared) {
-    const required = rows.find((row) => row[1] === selector?.name)?.[2 + ['GET', 'PUT', 'DELETE'].indexOf(method)];
-    assert.equal(required, action ?? '', `${name}: native/http/src/access/needs.rs needs a row for "${selector?.name}" with this action`);
+    const row = rows.find((each) => each.startsWith(`("${selector?.name}")`)) ?? '';
+    const [, get, put] = /\.bucket\("(.*?)", "(.*?)"\)/.exec(row) ?? [];
+    const required = [get, put, /\.bucket_delete\("(.*?)"\)/.exec(row)?.[1] ?? put][['GET', 'PUT', 'DELETE'].indexOf(method)];
+    assert.equal(required, action ?? '', `${name}: ${table} needs a row for "${selector?.name}" with this action`);
     if (action !== undefined) assert.equal(actionsOf(action).length, 1, `${name}: node/policy/actions.ts lacks ${action}`);
   }
 });
