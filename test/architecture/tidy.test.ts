@@ -109,7 +109,7 @@ test('the repository speaks of the product alone', () => {
 
 test('the top level holds what the architecture names, documents and dotfiles', () => {
   const expected =
-    /^(package(-lock)?\.json|tsconfig\.json|operator|node|crds|helm|native|test|docs|Dockerfile\.(node|operator)|[A-Z]+\.md|\..+)$/;
+    /^(package(-lock)?\.json|tsconfig\.json|operator|node|crds|helm|native|test|docs|Dockerfile\.(node|operator)|LICENSE|[A-Z]+\.md|\..+)$/;
   const entries = new Set(sourceFiles(/./).map((path) => path.split('/')[0] as string));
   assert.deepEqual(
     [...entries].filter((entry) => !expected.test(entry)),
