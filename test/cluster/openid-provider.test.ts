@@ -89,7 +89,7 @@ test('who logs in to Dex gets keys of a role', { skip: dex === undefined && 'Dex
     assert.equal(await answersOf([config], root, (client) => client.send(command as PutObjectCommand)), 'done');
   }
 
-  writeFileSync(join(folder.path, 'authority.pem'), authority.pem);
+  writeFileSync(join(folder.path, 'ca.pem'), authority.pem);
   const shell = awsShell(folder.path, config);
   const [make = '', take = ''] = commandsOf('Single sign-on with OIDC').split(/^(?=aws sts assume-role-with)/m);
   await shell(make.replace('https://dex.example.com', provider.url));
