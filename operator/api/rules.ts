@@ -21,7 +21,7 @@ export type Rule<Self> = {
   readonly broken: (self: Self) => Violation | undefined;
 };
 
-/** A rule that compares a changed resource with what it was. */
+/** A transition rule: compares an updated resource with its previous version. */
 export type Transition<Self> = {
   readonly cel: string;
   readonly expected: string;

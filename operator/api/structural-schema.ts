@@ -35,7 +35,7 @@ function isTable(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** A choice of an integer and a string, the only one that a structural schema can express. Its bounds become a rule. */
+/** A union of integer and string, the only union that a structural schema can express. Its bounds become a validation rule. */
 function intOrString(source: Json): Json {
   const { anyOf, ...rest } = source;
   const options = anyOf as Json[];

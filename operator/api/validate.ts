@@ -29,7 +29,7 @@ export type ValidationResult =
   | { readonly kind: 'ok'; readonly cluster: OpenLakeCluster }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
-/** The resource with defaults filled in, or every problem. With `previous`, fields that may not change are checked too. */
+/** The resource with defaults filled in, or all validation errors. With `previous`, immutable fields are checked too. */
 export function validateCluster(document: unknown, previous?: OpenLakeCluster): ValidationResult {
   const { value, problems } = check(ClusterSchema, document);
   if (problems.length > 0) return { kind: 'invalid', problems };
@@ -70,7 +70,7 @@ function checkTransitions(cluster: OpenLakeCluster, previous: OpenLakeCluster): 
   ];
 }
 
-/** Lists whose entries must differ. The API server checks that by `x-kubernetes-list-type`. */
+/** Lists whose entries must be unique. The API server enforces that with `x-kubernetes-list-type`. */
 function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
   const { pools } = cluster.spec;
   const lists = [

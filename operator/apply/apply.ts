@@ -20,11 +20,11 @@ import type { ObservedCluster } from '../plan/snapshot.ts';
 export type ApplyContext = {
   readonly client: KubeClient;
   readonly cluster: ObservedCluster;
-  /** The local copy of an object; undefined if there is none. */
+  /** The cached object; undefined if there is none. */
   readonly lookup: (kind: string, name: string) => KubernetesObject | undefined;
-  /** Write all children, to undo changes that others made. */
+  /** Write all children, to correct drift. */
   readonly isFullPass: boolean;
-  /** Records what failed without ending the pass. */
+  /** Records a failure that does not abort the pass. */
   readonly warn: (event: PlannedEvent) => void;
 };
 
@@ -133,7 +133,7 @@ function withHash(object: KubernetesObject): KubernetesObject {
   return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
-/** Applying `stringData` would keep keys that are gone, so a Secret is sent in the form in which the server stores it. */
+/** Applying `stringData` would retain removed keys, so a Secret is sent with base64 `data`, as the server stores it. */
 function encodeSecret(object: KubernetesObject): KubernetesObject {
   const { stringData, ...rest } = object as KubernetesObject & { stringData?: Readonly<Record<string, string>> };
   if (stringData === undefined) return object;
@@ -158,7 +158,7 @@ async function notifyKubelet(
   }
 }
 
-/** Waits for a deletion or change of an object that may be gone already, or replaced by another one of its name. */
+/** Awaits a delete or patch of an object that may already be deleted, or recreated under the same name. */
 async function unlessGone(request: Promise<unknown>): Promise<void> {
   try {
     await request;

@@ -1,7 +1,7 @@
 /**
  * Writes the status of a resource, if it changed.
  *
- * It is refused if the resource changed since the pass read it. So of two operators that decide at the same time, only one succeeds.
+ * The write is rejected if the resource changed since the pass read it, so only one of two concurrent operators succeeds.
  */
 import { GROUP, KIND, VERSION } from '../api/cluster.ts';
 import type { ClusterStatus } from '../api/status.ts';

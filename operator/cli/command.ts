@@ -12,7 +12,7 @@ export type Command = {
   readonly help: string;
   /** Set if another program prints the help of this command. */
   readonly passesHelp?: true;
-  /** Returns the exit code. Throws UsageError for wrong arguments, and LocalError if the user can do something about the failure. */
+  /** Returns the exit code. Throws UsageError for invalid arguments, and LocalError for failures that the user can fix. */
   readonly run: (args: readonly string[]) => Promise<number>;
 };
 

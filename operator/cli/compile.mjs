@@ -1,5 +1,5 @@
 /**
- * Compiles the control plane to JavaScript, before npm makes a package of a checkout or a git address.
+ * Compiles the control plane to JavaScript before npm packs a checkout or installs from a Git URL.
  *
  * Node runs no TypeScript below node_modules, and the user's Node may be as old as 20. A checkout does not need this.
  *

@@ -35,9 +35,9 @@ const BASE_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
 };
 
 export type SplitConfig = {
-  /** What every node reads. */
+  /** The keys that every node reads. */
   readonly base: NodeConfig;
-  /** What only later nodes read. */
+  /** The keys that only nodes newer than 0.1.0 read. */
   readonly later: Table;
 };
 

@@ -28,7 +28,7 @@ import { priorityOf } from './priority.ts';
 import { chooseRevision, describeFields } from './revision.ts';
 import { tolerationsOf } from './tolerations.ts';
 
-/** A node needs up to 33 s to end: 3 s of delay, 20 s to finish requests, 10 s to close its drives. After this time it would be killed. */
+/** Shutdown takes up to 33 s: a 3 s delay, 20 s to drain requests, 10 s to close drives. After the grace period a node is killed. */
 const GRACE_SECONDS = 35;
 
 export function poolDaemonSet(input: DesiredInput, pool: PoolSpec): V1DaemonSet {
@@ -140,7 +140,7 @@ function container(input: DesiredInput, pool: PoolSpec): V1Container {
 
 const OOM_SCORE_VARIABLE = 'OOM_SCORE_ADJUST';
 
-/** Settings that belong to the pod, not to the cluster. They are no keys of the configuration, as an older node would refuse these. */
+/** Per-pod settings. They are not configuration keys, because an older node would reject unknown keys. */
 const ownVariables = [
   { name: 'STATE_DIRECTORY', value: STATE_MOUNT },
   // `kubectl port-forward` connects to loopback.
@@ -149,7 +149,7 @@ const ownVariables = [
   { name: OOM_SCORE_VARIABLE, value: '0' },
 ] as const;
 
-/** A variable of the resource replaces ours, as the API server accepts each name only once. */
+/** A variable in the resource overrides the default, because the API server rejects duplicate names. */
 function variables(given: NonNullable<ClusterSpec['pod']['env']>): { name: string; value: string }[] {
   const names = new Set(given.map(({ name }) => name));
   return [...ownVariables.filter(({ name }) => !names.has(name)), ...given].map(({ name, value }) => ({ name, value }));
@@ -173,7 +173,7 @@ function probes(network: ClusterSpec['network']): Required<Pick<V1Container, 'st
 }
 
 /**
- * Root by default, as new filesystems belong to it. Another user can read the configuration by the group that Kubernetes gives to volumes.
+ * Root by default, because root owns new filesystems. A non-root user reads the configuration through the volume's fsGroup.
  */
 function userOf({ runAsUser }: ClusterSpec['pod']): V1PodSecurityContext {
   return runAsUser ? { runAsUser, fsGroup: runAsUser } : { runAsUser: 0 };
@@ -229,10 +229,10 @@ function driveMounts(pool: PoolSpec): V1VolumeMount[] {
   return [{ name: 'drives', mountPath: directories.parent, mountPropagation: 'HostToContainer' }, ...folders];
 }
 
-/** Where the operator's chart installs its seccomp profile, below the kubelet's folder for profiles. */
+/** Where the operator's chart installs its seccomp profile, relative to the kubelet's seccomp directory. */
 const OUR_PROFILE = 'openlake/node.json';
 
-/** The profiles of container runtimes forbid io_uring. */
+/** The default seccomp profiles of container runtimes block io_uring. */
 function seccompProfile({ pod, io }: ClusterSpec): V1SeccompProfile {
   const type = pod.seccompProfile ?? (io.engine === 'Poll' ? 'RuntimeDefault' : 'Unconfined');
   return type === 'Localhost' ? { type, localhostProfile: pod.localhostProfile ?? OUR_PROFILE } : { type };

@@ -11,7 +11,7 @@ import { childMetadata, configSecretName } from './names.ts';
 import { clientService, headlessService } from './services.ts';
 
 export type Children = {
-  /** A file `<node>.toml` for each member, the part that all share, and the files that these name. */
+  /** A file `<node>.toml` for each member, the shared configuration, and the files that they reference. */
   readonly config: V1Secret & { readonly stringData: Readonly<Record<string, string>> };
   /** Hash of each node's configuration, by node name. */
   readonly configHashes: ReadonlyMap<string, string>;
@@ -20,7 +20,7 @@ export type Children = {
   readonly serviceAccount: V1ServiceAccount | undefined;
   readonly services: readonly V1Service[];
   readonly daemonSets: readonly V1DaemonSet[];
-  /** Empty if the resource turns them off. */
+  /** Empty if the resource disables them. */
   readonly guards: readonly Guard[];
 };
 

@@ -1,7 +1,7 @@
 /**
  * The layout of a cluster: which erasure sets its pools have, and which drive fills which slot.
  *
- * It is computed once and recorded in the status. Recorded sets stay as they are, so an operator of another release never moves a slot.
+ * It is computed once and recorded in the status. Recorded sets are immutable, so another operator release never moves a slot.
  */
 import { layoutHash } from '../../node/layout/hash.ts';
 import { describeSet, describeWorst, type ErasureSet, layoutPool } from '../../node/layout/layout.ts';
@@ -54,7 +54,7 @@ export function decodeSets(layout: LayoutStatus): ErasureSet[] {
   }));
 }
 
-/** The coding of a new pool; undefined if there is no default, so that the resource has to name one. */
+/** The erasure coding of a new pool; undefined if there is no default and the resource must specify one. */
 export function codingOf(pool: PoolSpec): Coding | undefined {
   if (pool.erasure === undefined) return defaultCoding(pool.nodes.count, drivesPerNode(pool));
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
@@ -72,7 +72,7 @@ function noDefault(nodes: number, drives: number): string {
 
 type PoolStatus = LayoutStatus['pools'][number];
 
-/** What a pool tolerates, by its weakest set. */
+/** The fault tolerance of a pool, which is that of its weakest set. */
 function describePool(name: string, sets: readonly ErasureSet[]): PoolStatus {
   const own = sets.filter((set) => set.pool === name);
   const worst = describeWorst(own);

@@ -7,7 +7,7 @@ export const MANAGER = 'openlake-operator';
 /** Where a pod finds the configuration files. That of a node is called NODE.toml. */
 export const CONFIG_MOUNT = '/etc/openlake';
 
-/** Where a node keeps state across restarts of its container. It is gone with the pod. */
+/** Where a node keeps state across container restarts. It is deleted with the pod. */
 export const STATE_MOUNT = '/run/openlake';
 
 export function configSecretName(cluster: { readonly metadata: { readonly name: string } }): string {
@@ -52,7 +52,7 @@ export function serviceAccountName(cluster: OpenLakeCluster): string {
   return cluster.spec.pod.serviceAccountName ?? `${cluster.metadata.name}-node`;
 }
 
-/** The labels by which objects select pods. They can't change, as selectors are immutable. */
+/** Selector labels of pods. They must never change, because selectors are immutable. */
 export function selectorLabels(cluster: OpenLakeCluster): Record<string, string> {
   return { 'app.kubernetes.io/name': 'openlake', 'app.kubernetes.io/instance': cluster.metadata.name };
 }
@@ -61,7 +61,7 @@ export function poolLabels(cluster: OpenLakeCluster, pool: string): Record<strin
   return { ...selectorLabels(cluster), [`${GROUP}/pool`]: pool };
 }
 
-/** Guard pods have another name than storage pods, so that no Service leads to them. */
+/** Guard pods have a different name label than storage pods, so that no Service selects them. */
 export function guardLabels(cluster: OpenLakeCluster, group?: string): Record<string, string> {
   const labels = { ...selectorLabels(cluster), 'app.kubernetes.io/name': 'openlake-guard' };
   return group === undefined ? labels : { ...labels, [`${GROUP}/guard`]: group };

@@ -17,7 +17,7 @@ export type PeerTlsSettings = PeerCertificates & {
   readonly name: string;
 };
 
-/** The first part of the names of these files. */
+/** The prefix of these files' names. */
 export const PEER_TLS_FILES = 'tls-';
 
 /** The table `[peer_tls]`, which is the same for every node. */
@@ -63,7 +63,7 @@ export function isReadable(text: string): boolean {
   }
 }
 
-/** The name that certificates are for if the resource names none: the Service that names every node. */
+/** The default DNS name of the certificates: that of the headless Service. */
 export function defaultPeerName({ metadata }: Pick<OpenLakeCluster, 'metadata'>): string {
   return `${metadata.name}-nodes.${metadata.namespace}.svc`;
 }

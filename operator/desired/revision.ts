@@ -17,7 +17,7 @@ export type LastTemplate = {
   readonly fields: string | undefined;
 };
 
-/** The hash of each field that takes a restart, by name. */
+/** The hash of each field whose change requires a restart, by name. */
 type Fields = ReadonlyMap<string, string>;
 
 const HASH_LENGTH = 8;
@@ -25,7 +25,7 @@ const HASH_LENGTH = 8;
 /** Names that cover several fields. All others are field names. */
 const COMBINED = ['image', 'transport.rdma', 'pools.drives', 'encryption.kms.kubernetesAuth'] as const;
 
-/** The fields that pods of the pool run with, as text for an annotation. All fields of `pod`, `io` and `network` are among them. */
+/** The restart fields of the pool, serialized for an annotation. They include all fields of `pod`, `io` and `network`. */
 export function describeFields(spec: ClusterSpec, from: { readonly pool: PoolSpec; readonly device: string | undefined }): string {
   const { pod, io, network, transport } = spec;
   const combined: Readonly<Record<(typeof COMBINED)[number], unknown>> = {

@@ -11,10 +11,10 @@ import { s3SecretName } from './s3-tls-mode.ts';
 
 export const CERT_MANAGER = 'cert-manager.io';
 
-/** On the Secret: the hash of the request from which it was made. */
+/** On the Secret: the hash of the request for which it was issued. */
 export const REQUEST_LABEL: string = `${GROUP}/certificate-request`;
 
-/** A common name has no room for more. */
+/** The maximum length of a common name. */
 const MAXIMUM_COMMON_NAME = 64;
 /** Clients keep a copy of the CA certificate, so it must be long-lived. */
 const CA_LIFETIME = '87600h';
@@ -24,7 +24,7 @@ type Spec = Readonly<Record<string, unknown>>;
 
 export type CertificateRequest = { readonly hash: string; readonly objects: readonly KubernetesObject[] };
 
-/** `members` are the nodes for whose names and addresses it is, as far as they are known. */
+/** `members` are the nodes whose names and addresses the certificate covers, as far as they are known. */
 export function certificateRequest(cluster: OpenLakeCluster, members: readonly MemberStatus[]): CertificateRequest {
   const { name } = cluster.metadata;
   const { issuerRef } = cluster.spec.tls.s3;

@@ -27,7 +27,7 @@ export function desiredS3Tls({ spec, metadata }: OpenLakeCluster, isDefault: boo
   };
 }
 
-/** The Secret that cert-manager makes if the resource names none. */
+/** The Secret that cert-manager creates if the resource references none. */
 export function s3SecretName(cluster: { readonly name: string }): string {
   return `${cluster.name}-s3-tls`;
 }

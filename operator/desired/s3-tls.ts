@@ -1,7 +1,7 @@
 /**
- * TLS with S3 clients, as part of the nodes' configuration: the table `[s3_tls]`, and the files that it names.
+ * S3 TLS, as part of the nodes' configuration: the table `[s3_tls]` and the files that it references.
  *
- * As with TLS between nodes (peer-tls.ts), the files are in the Secret with the configuration and have a hash of their content in their name.
+ * As with mTLS between nodes (peer-tls.ts), the files are in the configuration Secret and their names contain a content hash.
  */
 
 import type { S3TlsConfig } from '../../node/config/schema.ts';

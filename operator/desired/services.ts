@@ -1,13 +1,13 @@
-/** The two Services of a cluster: one for S3 clients, and a headless one that names every node. */
+/** The two Services of a cluster: one for S3 clients, and a headless one that gives every node a DNS name. */
 import type { V1Service } from '@kubernetes/client-node';
 import type { OpenLakeCluster } from '../api/cluster.ts';
 import { childMetadata, selectorLabels } from './names.ts';
 import type { Platform } from './platform.ts';
 
 /**
- * For S3 clients. It leads to nodes that are ready, first of all to the one on the client's own machine, if Kubernetes can do that.
+ * For S3 clients. It routes to ready nodes, and prefers the one on the client's own machine if Kubernetes supports that.
  *
- * The target is the name of a port, not its number: while the number changes, old and new pods are both found.
+ * The target is a named port, so that both old and new pods receive traffic while the port number changes.
  */
 export function clientService(cluster: OpenLakeCluster, platform: Platform | undefined): V1Service {
   const { service, network } = cluster.spec;
@@ -31,7 +31,7 @@ export function clientService(cluster: OpenLakeCluster, platform: Platform | und
   };
 }
 
-/** Names every node, also those that are not ready. Certificates for links between nodes are for its name by default. */
+/** Publishes DNS names for all nodes, including those that are not ready. By default, mTLS certificates are issued for its name. */
 export function headlessService(cluster: OpenLakeCluster): V1Service {
   const { network } = cluster.spec;
   return {

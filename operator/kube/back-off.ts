@@ -1,12 +1,12 @@
 /** Exponential backoff with an upper bound, and with jitter so that clients do not all retry at once. */
 
 export type BackOff = {
-  /** Counts a failure, and returns how long to wait before the next try, in milliseconds. */
+  /** Counts a failure and returns the delay before the next retry, in milliseconds. */
   readonly next: () => number;
   readonly reset: () => void;
 };
 
-/** Each wait is between half of the doubled time and all of it. */
+/** Each delay is a random 50 to 100% of the exponentially growing interval. */
 export function createBackOff(bounds: { readonly firstMs: number; readonly maximumMs: number; readonly random?: () => number }): BackOff {
   const random = bounds.random ?? Math.random;
   let failures = 0;

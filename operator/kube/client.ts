@@ -2,7 +2,7 @@
  * Requests to the API server.
  *
  * KubeConfig of @kubernetes/client-node supplies address, certificates and credentials, and reads tokens again when they rotate. The
- * library's own calls are not used: they send server-side apply with the wrong content type, and end a watch after 30 silent seconds.
+ * library's calls are not used: they send server-side apply with the wrong content type, and close a watch that is idle for 30 s.
  */
 import http from 'node:http';
 import https from 'node:https';
@@ -21,25 +21,25 @@ export type ApiRequest = {
 };
 
 export type KubeClient = {
-  /** The answer, parsed from JSON. Throws ApiError or ConnectionError. */
+  /** The response, parsed from JSON. Throws ApiError or ConnectionError. */
   readonly request: (request: ApiRequest) => Promise<unknown>;
-  /** The answer as text, for logs and for answers of pods through the API server. Throws as `request` does. */
+  /** The response as text, for logs and for requests proxied to pods. Throws like `request`. */
   readonly text: (request: ApiRequest) => Promise<string>;
   /**
    * Opens a watch, and calls `onLine` for each line with its JSON parsed. Resolves when the server ends the watch, or when nothing arrives
    * for `silenceMs`, as the connection may be dead. Throws as `request` does.
    */
   readonly stream: (request: ApiRequest, watch: { readonly silenceMs: number; readonly onLine: (line: unknown) => void }) => Promise<void>;
-  /** How far the API server's clock is ahead of ours. 0 if the difference may come from the time that an answer takes. */
+  /** Clock skew: how far the API server's clock is ahead of the local one. 0 if request latency can explain the difference. */
   readonly clockOffsetMs: () => number;
   readonly close: () => void;
 };
 
 /** For all requests except watches. */
 const REQUEST_TIMEOUT_MS = 30_000;
-/** The server's time comes in whole seconds, and the answer takes some time. */
+/** The server's time has a resolution of one second, and the response adds latency. */
 const CLOCK_TOLERANCE_MS = 3_000;
-/** Far more than an answer has: a page of 500 objects has a few MiB, a line of a watch at most 3 MiB. */
+/** Far above any real response: a page of 500 objects has a few MiB, a watch event at most 3 MiB. */
 const MAXIMUM_BODY_BYTES = 256 * 1024 * 1024;
 
 /** A client for the current cluster of the kubeconfig. */

@@ -1,10 +1,10 @@
 /** Errors of API server requests, classified by whether to retry, report, or read the object again. */
 import { messageOf } from '../../node/text/message-of.ts';
 
-/** The API server answered with an error. */
+/** The API server returned an error. */
 export class ApiError extends Error {
   readonly status: number;
-  /** The reason in the answer, such as Conflict or AlreadyExists. */
+  /** The reason in the response, such as Conflict or AlreadyExists. */
   readonly reason: string;
   /** From the header Retry-After; undefined without one. */
   readonly retryAfterMs: number | undefined;
@@ -40,7 +40,7 @@ export function isForbidden(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.status === 403 || error.status === 401);
 }
 
-/** The server refuses this object: it is invalid, or an admission policy forbids it. */
+/** The server rejects this object: it is invalid, or an admission policy denies it. */
 export function isRefused(error: unknown): error is ApiError {
   return error instanceof ApiError && (error.status === 400 || error.status === 422);
 }
@@ -54,12 +54,12 @@ export function isConflict(error: unknown): boolean {
   return error instanceof ApiError && error.status === 409;
 }
 
-/** The server no longer has the version from which to continue. Everything has to be listed again. */
+/** The resourceVersion has expired. A full relist is required. */
 export function isExpired(error: unknown): boolean {
   return error instanceof ApiError && error.status === 410;
 }
 
-/** Errors that are worth a retry. */
+/** Transient errors, which can be retried. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof ConnectionError) return true;
   return error instanceof ApiError && (error.status === 409 || error.status === 429 || error.status >= 500);

@@ -11,7 +11,7 @@ import { resourcePath, resources } from './resources.ts';
 export type OperatorEvent = { readonly type: 'Normal' | 'Warning'; readonly reason: string; readonly message: string };
 
 const REPEAT_MS = 600_000;
-/** More than all clusters have in ten minutes. */
+/** More than all clusters produce in ten minutes. */
 const MAXIMUM_CACHED = 1024;
 
 export type EventRecorder = { readonly record: (about: KubernetesObject, event: OperatorEvent) => Promise<void> };

@@ -13,9 +13,9 @@ import type { KubeClient } from './client.ts';
 import { ApiError, isExpired } from './errors.ts';
 import { type Resource, resourcePath } from './resources.ts';
 
-/** Bookmarks come about once a minute, so this is one and a half without any. */
+/** Bookmarks arrive about once a minute; this is one and a half such intervals. */
 const SILENCE_MS = 90_000;
-/** After this time the server ends a watch, and the next one starts. */
+/** The server-side timeout of a watch, after which the next one starts. */
 const WATCH_SECONDS = 300;
 const PAGE_SIZE = 500;
 
@@ -25,7 +25,7 @@ export type InformerOptions<T> = {
   readonly resource: Resource;
   readonly namespace?: string | undefined;
   readonly labelSelector?: string | undefined;
-  /** Called for each change, so it must return at once. */
+  /** Called for each change; must not block. */
   readonly onChange: (change: Change<T>) => void;
   readonly onError: (error: unknown) => void;
   readonly silenceMs?: number;

@@ -33,7 +33,7 @@ export type Leadership = {
   readonly isLeader: () => boolean;
   /** Time since the last renewal; infinite while it does not hold the Lease. */
   readonly renewedMsAgo: () => number;
-  /** Gives the Lease up, so that another operator can take it at once. */
+  /** Releases the Lease, so that another operator can acquire it immediately. */
   readonly release: () => Promise<void>;
 };
 
@@ -141,7 +141,7 @@ async function giveUp(
   await client.request({ method: 'PUT', path: resourcePath(resources.leases, lease), body });
 }
 
-/** The time format of Leases and Events. The server accepts only six digits of a second. */
+/** The MicroTime format of Leases and Events. The server requires exactly six fractional digits. */
 export function microTime(atMs: number): string {
   return new Date(atMs).toISOString().replace(/(\.\d{3})Z$/, '$1000Z');
 }

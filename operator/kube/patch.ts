@@ -17,7 +17,7 @@ export async function applyObject(client: KubeClient, object: KubernetesObject):
   return (await client.request({ method: 'PATCH', path, query, body: object, contentType: APPLY })) as KubernetesObject;
 }
 
-/** Applies the status. With `metadata.resourceVersion`, it is refused (409) if the object changed since it was read. */
+/** Applies the status. With `metadata.resourceVersion`, it fails with 409 if the object changed since it was read. */
 export async function applyStatus(client: KubeClient, object: KubernetesObject & { readonly status: unknown }): Promise<KubernetesObject> {
   const { metadata } = object;
   const path = resourcePath(resourceOf(object), { namespace: metadata?.namespace, name: metadata?.name, part: 'status' });
@@ -49,7 +49,7 @@ export async function getObject(client: KubeClient, resource: Resource, place: O
   return (await client.request({ method: 'GET', path: resourcePath(resource, place) })) as KubernetesObject;
 }
 
-/** Deletes the object with this uid. If another one has its name by now, that one stays (409). */
+/** Deletes the object with this UID. Fails with 409 if it was recreated under the same name. */
 export async function deleteObject(
   client: KubeClient,
   resource: Resource,

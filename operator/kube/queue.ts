@@ -1,11 +1,11 @@
 /**
  * The work queue: keys of resources to reconcile, each by one worker at a time.
  *
- * A key that is added while a worker has it runs once more afterwards. A key that fails waits longer each time.
+ * A key that is added while it is being processed is requeued afterwards. A key that fails is retried with exponential backoff.
  */
 import { type BackOff, createBackOff } from './back-off.ts';
 
-/** How long a key waits after its first failure, and at most. */
+/** The initial and maximum backoff of a failed key. */
 const FIRST_RETRY_MS = 5;
 const LONGEST_RETRY_MS = 300_000;
 
@@ -14,18 +14,18 @@ export type WorkResult =
   | { readonly kind: 'failed'; readonly retryAfterMs?: number | undefined };
 
 export type WorkQueue = {
-  /** Adds a key for now, even if it was added for later. */
+  /** Enqueues a key immediately, even if it is scheduled for later. */
   readonly add: (key: string) => void;
   readonly addAfter: (key: string, delayMs: number) => void;
   readonly depth: () => number;
-  /** Starts no more work, and resolves when the rest is done. */
+  /** Stops dequeuing, and resolves when the work in flight is done. */
   readonly stop: () => Promise<void>;
 };
 
 export type QueueOptions = {
   /** An error that it throws counts as `failed`. */
   readonly work: (key: string) => Promise<WorkResult>;
-  /** How many keys are worked on at a time. */
+  /** The number of concurrent workers. */
   readonly workers: number;
   readonly firstRetryMs?: number;
   readonly longestRetryMs?: number;

@@ -41,7 +41,7 @@ export function resourceOf(object: KubernetesObject): Resource {
   return found;
 }
 
-/** The path of all objects of a kind, of one with `name`, or of a part of it such as `status`. */
+/** The path of a collection, of the object `name`, or of a subresource such as `status`. */
 export function resourcePath(
   resource: Resource,
   place: { readonly namespace?: string | undefined; readonly name?: string | undefined; readonly part?: string | undefined },

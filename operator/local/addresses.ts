@@ -21,7 +21,7 @@ export type Reservation = {
 
 /** The highest x that is tried, as 127.0.0.255 is a broadcast address. */
 const LAST = 254;
-/** How often all addresses are tried, and the longest pause in between. */
+/** The number of attempts over all addresses, and the maximum delay between them. */
 const ROUNDS = 6;
 const PAUSE_MS = 300;
 

@@ -16,7 +16,7 @@ export type ControlReply = { readonly status: number; readonly message: string }
 
 const SIGNALS: readonly string[] = ['SIGTERM', 'SIGKILL', 'SIGINT', 'SIGQUIT', 'SIGABRT'];
 
-/** Answers orders on `server`. `carryOut` must not throw. */
+/** Serves control requests on `server`. `carryOut` must not throw. */
 export function serveControl(
   server: http.Server,
   options: { readonly token: string; readonly carryOut: (order: ControlOrder) => Promise<ControlReply> },
@@ -34,7 +34,7 @@ export function serveControl(
   });
 }
 
-/** Sends an order to the supervisor. Throws if it does not answer. */
+/** Sends a control request to the supervisor. Throws if it does not respond. */
 export async function sendOrder(
   order: ControlOrder,
   supervisor: { readonly control: string; readonly token: string },
@@ -45,7 +45,7 @@ export async function sendOrder(
   return { status, message: messageIn(body) };
 }
 
-/** The order in a request, or what is wrong with it. */
+/** The command in a request, or why it is invalid. */
 export function parseOrder(method: string | undefined, url: string): ControlOrder | string {
   const { pathname, searchParams } = new URL(url, 'http://supervisor');
   const match = /^\/v1\/pods\/([^/]+)\/(stop|start)$/.exec(pathname);

@@ -1,4 +1,4 @@
-/** An error that the user can do something about. Only its message is printed, without a stack. */
+/** An error that the user can fix. Only its message is printed, without a stack trace. */
 export class LocalError extends Error {
   constructor(message: string) {
     super(message);

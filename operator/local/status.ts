@@ -24,7 +24,7 @@ export type DriveReport = {
   readonly warnings: readonly string[];
   readonly setId: number | null;
   readonly slot: number | null;
-  /** Whether it takes no new data until some is deleted. */
+  /** Whether it rejects writes until data is deleted. */
   readonly full: boolean;
   readonly capacityBytes: number | null;
   readonly usedBytes: number | null;
@@ -45,7 +45,7 @@ export type NodeReport = {
   /** The I/O engine that the node uses. */
   readonly engine: string | null;
   readonly engineReason: string | null;
-  /** What S3 over RDMA goes over, or why it does not. */
+  /** The devices for S3 over RDMA, or why it is unavailable. */
   readonly rdma: RdmaView | null;
   readonly drives: readonly DriveReport[];
   readonly log: string;
@@ -53,7 +53,7 @@ export type NodeReport = {
 
 export type StatusReport = {
   readonly name: string;
-  /** `Full`: an erasure set takes no new data. All others can be read and written. */
+  /** `Full`: an erasure set rejects new data. All others can be read and written. */
   readonly phase: ClusterPhase | 'Full';
   readonly running: boolean;
   readonly dataDirectory: string;
@@ -119,7 +119,7 @@ function phaseNow(
   return fullSets(seen).length > 0 ? 'Full' : 'Ready';
 }
 
-/** Erasure sets in which too few drives take new data. */
+/** Erasure sets in which too few drives accept new data. */
 export function fullSets({ nodes, sets }: Pick<StatusReport, 'nodes' | 'sets'>): number[] {
   const drives = nodes.flatMap((node) => node.drives);
   const full = (id: number): number => drives.filter((drive) => drive.setId === id && drive.full).length;

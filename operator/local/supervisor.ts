@@ -18,7 +18,7 @@ import { checkStart } from './start/check-start.ts';
 import { type PreparedCluster, type PrepareOptions, prepareCluster } from './start/prepare-cluster.ts';
 
 export type RunOptions = PrepareOptions & {
-  /** To be made when the cluster is ready. */
+  /** Created when the cluster is ready. */
   readonly buckets: Parameters<typeof makeBuckets>[0];
   /** Aborted to stop the cluster. */
   readonly stop: AbortSignal;
@@ -27,11 +27,11 @@ export type RunOptions = PrepareOptions & {
   readonly onReady: () => void;
 };
 
-/** After this many ends before it was ever ready, a node is given up. */
+/** A node that exits this many times without ever becoming ready is not restarted. */
 const MAXIMUM_EARLY_EXITS = 3;
-/** Exit code of a node that refuses its configuration. Restarting it would not help. */
+/** Exit code of a node that rejects its configuration. Restarting it would not help. */
 const REFUSED_CONFIGURATION = 2;
-/** If no further node becomes ready for this long, the start is over. */
+/** Startup stops waiting if no further node becomes ready for this long. */
 const STARTUP_TIMEOUT_MS = 120_000;
 
 /**
@@ -58,7 +58,7 @@ class Supervisor {
   readonly #prepared: PreparedCluster;
   readonly #options: RunOptions;
   readonly #pods: readonly SupervisedPod[];
-  /** How often each pod ended before it was ready for the first time. */
+  /** How often each pod exited before it first became ready. */
   readonly #earlyExits = new Map<string, number>();
   readonly #everReady = new Set<string>();
   #state: LocalState;

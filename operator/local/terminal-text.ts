@@ -1,8 +1,8 @@
-/** Text for a terminal: without characters that control the terminal, and with commands that can be pasted into a shell. */
+/** Terminal output: escapes control characters, and formats commands that can be pasted into a shell. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-/** Control characters except tab and newline, and marks that change the direction of text. File names may contain them. */
+/** Control characters except tab and newline, and bidirectional formatting characters. File names may contain them. */
 // oxlint-disable-next-line no-control-regex
 const CONTROL_CHARACTERS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
@@ -35,7 +35,7 @@ export function openlakeCommand(words: string, directory: string): string {
   return `${name} ${words} ${typed.startsWith('-') ? `--data=${shellWord(typed)}` : `--data ${shellWord(typed)}`}`;
 }
 
-/** Whether the shell finds the command. What npm starts has it on its path, and the shell does not. */
+/** Whether the command is on the user's PATH. npm adds it to the PATH of its scripts, but not to the shell's. */
 function isInstalled(): boolean {
   if (process.env['npm_execpath'] !== undefined) return false;
   const folders = (process.env['PATH'] ?? '').split(path.delimiter).filter((folder) => folder !== '');

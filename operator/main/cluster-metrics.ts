@@ -8,7 +8,7 @@ type ClusterName = { readonly namespace: string; readonly name: string };
 export type ClusterMetrics = {
   /** Sets the values of a cluster. */
   readonly show: (cluster: ClusterName, seen: { readonly status: ClusterStatus; readonly sets: readonly SetHealth[] }) => void;
-  /** Removes a cluster, as namespace/name. Otherwise an alert on its last values would never end. */
+  /** Removes a cluster, as namespace/name. Otherwise an alert on its last values would never resolve. */
   readonly forget: (key: string) => void;
 };
 

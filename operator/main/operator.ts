@@ -21,7 +21,7 @@ import { createReconciler } from './reconcile.ts';
 const LEASE_NAME = 'openlake-operator';
 /** How often an outdated CustomResourceDefinition is checked again. */
 const DEFINITION_PERIOD_MS = 2_000;
-/** Passes mostly wait for answers of nodes, so several can run at a time. */
+/** Passes mostly wait for responses from nodes, so several can run concurrently. */
 const WORKERS = 4;
 /** Short enough that clusters do not wait for long when the API server is back. */
 const LONGEST_RETRY_MS = 60_000;

@@ -9,12 +9,12 @@ import { DEFAULT_HEALTH_ADDRESS } from './help.ts';
 export type OperatorOptions = {
   readonly config: KubeConfig;
   readonly namespaces: readonly string[];
-  /** Further namespaces, for buckets and users alone. */
+  /** Tenant namespaces, which have only buckets and users. */
   readonly tenantNamespaces?: readonly string[];
   /** The namespace of the Lease. */
   readonly leaseNamespace: string;
   readonly identity: string;
-  /** Priority class for storage pods, if the resource names none. Undefined if the chart made none. */
+  /** Priority class for storage pods, if the resource specifies none. Undefined if the chart created none. */
   readonly priorityClass: string | undefined;
   readonly healthHost: string;
   readonly healthPort: number;
@@ -28,7 +28,7 @@ export type OptionSources = {
 
 const OWN_NAMESPACE_FILE = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
 
-/** Throws an Error for wrong options. */
+/** Throws an Error for invalid options. */
 export function readOptions(args: readonly string[], sources: OptionSources): OperatorOptions {
   const { values } = parseArgs({
     args: [...args],

@@ -34,11 +34,11 @@ export type ReconcileOptions = {
   readonly isLeader: () => boolean;
 };
 
-/** How often all children are written again, to undo changes that others made. */
+/** The resync interval: how often all children are rewritten to correct drift. */
 const FULL_PASS_MS = 600_000;
-/** After this many failures in a row the status reports them. */
+/** The status reports an error after this many consecutive failures. */
 const FAILURES_TO_REPORT = 3;
-/** How often an error that needs a person is tried again. */
+/** The retry interval for errors that require an administrator. */
 const STALLED_RETRY_MS = 15_000;
 
 export function createReconciler(options: ReconcileOptions): (key: string) => Promise<WorkResult> {

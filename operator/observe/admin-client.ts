@@ -17,16 +17,16 @@ export type AdminAccess = {
   readonly timeoutMs: number;
   /** The pinned certificates of the nodes; undefined without TLS. */
   readonly tls?: AdminTls | undefined;
-  /** The clock that stamps the answers. */
+  /** The clock that timestamps the responses. */
   readonly nowMs: () => number;
 };
 
-/** What one node answered. Parts that it did not answer are undefined. */
+/** The responses of one node. Missing parts are undefined. */
 export type MemberAnswer = {
   readonly info: InfoView | undefined;
   readonly config: ConfigView | undefined;
   readonly view: NodeView | undefined;
-  /** How far healing is, if one of its drives lacks something. */
+  /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
   /** Why there is no info. */
   readonly error: string | undefined;
@@ -51,7 +51,7 @@ export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Pr
   };
 }
 
-/** Whether none of the node's own drives reports that it lacks something. */
+/** Whether none of the node's own drives reports missing data. */
 function isFullyRedundant(view: NodeView | undefined): boolean {
   const own = (view?.sets ?? []).flatMap(({ slots }) => slots.filter(({ nodeId }) => nodeId === view?.nodeId));
   return own.every(({ heal = 'Whole' }) => heal === 'Whole');
@@ -65,7 +65,7 @@ export async function fetchInfo(member: MemberStatus, access: AdminAccess): Prom
   }
 }
 
-/** Asks all members for their view of the sets and merges the answers. */
+/** Queries all members for their view of the sets and merges the responses. */
 export async function fetchSetHealth(
   cluster: { readonly members: readonly MemberStatus[]; readonly layout: LayoutStatus },
   access: AdminAccess,
@@ -85,7 +85,7 @@ async function fetchView(member: MemberStatus, access: AdminAccess): Promise<Nod
   }
 }
 
-/** Far more than an answer has: a few KiB for each set. */
+/** Far above any real response, which has a few KiB for each set. */
 const MAXIMUM_BODY_BYTES = 16 * 1024 * 1024;
 
 async function getJson(member: MemberStatus, path: string, access: AdminAccess): Promise<unknown> {

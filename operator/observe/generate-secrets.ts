@@ -6,7 +6,7 @@ import type { ClusterSecrets } from '../desired/config.ts';
 
 export type GeneratedSecrets = ClusterSecrets & { readonly clusterId: string };
 
-/** With an id of its own, so that two clusters can exchange drives. */
+/** With its own key ID, so that two clusters can exchange drives. */
 export function generateMasterKey(): string {
   return makeMasterKey(randomBytes(4).toString('hex'));
 }

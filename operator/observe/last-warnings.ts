@@ -11,7 +11,7 @@ import { resourcePath, resources } from '../kube/resources.ts';
 import type { ObservedPod } from '../plan/snapshot.ts';
 
 const PAGE = 500;
-/** The status takes messages of up to 512 characters. */
+/** The status limits messages to 512 characters. */
 const MAXIMUM_LENGTH = 400;
 
 type EventQuery = { readonly namespace: string; readonly kind: 'DaemonSet' | 'Pod' };
@@ -61,13 +61,13 @@ function isUnexplained({ running, trouble, deletedAtMs }: ObservedPod): boolean 
   return !running && deletedAtMs === undefined && (trouble === '' || trouble === 'ContainerCreating');
 }
 
-/** Of two Events from the same second the warning counts. */
+/** Of two Events with the same timestamp, the warning takes precedence. */
 function isLater(event: CoreV1Event, before: CoreV1Event): boolean {
   const [at, then] = [timeOf(event), timeOf(before)];
   return at > then || (at === then && event.type === 'Warning');
 }
 
-/** In seconds. Every writer of Events fills in another one of these fields, most of them without fractions. */
+/** In seconds. Each Event source sets a different one of these fields, most without fractions. */
 function timeOf({ series, lastTimestamp, eventTime, metadata }: CoreV1Event): number {
   const time = series?.lastObservedTime ?? lastTimestamp ?? eventTime ?? metadata.creationTimestamp;
   return time === undefined ? 0 : Math.floor(new Date(time as Date | string).getTime() / 1000);

@@ -1,4 +1,4 @@
-/** What planning needs to know of a Node: its address, labels and resources, and whether it can be a member at all. */
+/** Extracts what planning needs from a Node: its address, labels, resources and eligibility. */
 import type { V1Node } from '@kubernetes/client-node';
 import type { ObservedNode } from '../plan/snapshot.ts';
 

@@ -1,8 +1,8 @@
 /**
  * Takes the snapshot of one resource, from which a pass is planned.
  *
- * The resource itself is read from the API server, as a pass acts on what the last one wrote to its status. Most other objects come from
- * the local copies (caches.ts), and the members are asked over their admin API.
+ * The resource itself is read from the API server, because a pass acts on the status that the previous one wrote. Most other objects come
+ * from the informer caches (caches.ts), and members are queried through their admin API.
  */
 import type { KubernetesObject, V1DaemonSet, V1Secret } from '@kubernetes/client-node';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
@@ -42,11 +42,11 @@ export type ObserveOptions = {
   readonly caches: Caches;
   readonly nowMs: () => number;
   readonly leaseAgeMs: () => number;
-  /** The one that the operator's chart makes for storage pods. */
+  /** The PriorityClass that the operator's chart creates for storage pods. */
   readonly priorityClass: string | undefined;
 };
 
-/** A healthy node answers sooner, and a dead one must not delay the pass for long. */
+/** A healthy node responds sooner, and a failed one must not delay the pass for long. */
 const ANSWER_TIMEOUT_MS = 2_000;
 
 export type RawCluster = KubernetesObject & { readonly spec?: unknown; readonly status?: ClusterStatus };
@@ -124,7 +124,7 @@ type WrittenSpec = {
   };
 };
 
-/** The Secrets that the resource names, those that the operator makes or has made, and the identity of a cluster to adopt. */
+/** The Secrets that the resource references, those that the operator generates, and the identity of a cluster to adopt. */
 function observeSecrets(caches: NamespaceCaches, cluster: ObservedCluster): ObservedSecret[] {
   const spec = cluster.spec as WrittenSpec | undefined;
   const names = new Set([identitySecretName(cluster), rootSecretName(cluster), s3SecretName(cluster)]);
@@ -230,7 +230,7 @@ export function observeOthers(clusters: readonly RawCluster[], cluster: Pick<Obs
     }));
 }
 
-/** Marks a node that another cluster has: two clusters can't share its ports and drives. */
+/** Marks a node that belongs to another cluster: two clusters cannot share its ports and drives. */
 export function markTaken(node: ObservedNode, others: readonly Holder[]): ObservedNode {
   const holder = others.find((other) => other.members.some((member) => member.nodeName === node.name));
   if (holder === undefined) return node;
@@ -238,7 +238,7 @@ export function markTaken(node: ObservedNode, others: readonly Holder[]): Observ
   return { ...node, holder: name, unfit: `is a member of cluster ${name}` };
 }
 
-/** The answers of all members whose container runs, by member id. */
+/** The responses of all members whose container is running, by member ID. */
 async function askMembers(
   cluster: ObservedCluster,
   from: {

@@ -13,18 +13,18 @@ import type { S3TlsSettings } from '../desired/s3-tls.ts';
 export type AdminTls = {
   /** PEM chains whose leaf certificate a node may present. */
   readonly certificates: readonly string[];
-  /** Whether a node that speaks no TLS is refused. */
+  /** Whether a node without TLS is rejected. */
   readonly isRequired: boolean;
 };
 
-/** The nodes have the certificate for S3 clients, or still the one before. */
+/** The nodes present the current S3 certificate, or still the previous one. */
 export function adminTlsOf(settings: S3TlsSettings | undefined): AdminTls | undefined {
   if (settings === undefined) return undefined;
   const { certificate, previous, mode } = settings;
   return { certificates: previous === undefined ? [certificate] : [certificate, previous], isRequired: mode === 'require' };
 }
 
-/** A secured connection; undefined where the node speaks no TLS, and need not. Rejects with the reason when there is none. */
+/** A TLS connection; undefined if the node has no TLS and TLS is optional. Otherwise rejects with the reason. */
 export async function connectPinned(
   place: { readonly address: string; readonly port: number; readonly timeoutMs: number },
   { certificates, isRequired }: AdminTls,

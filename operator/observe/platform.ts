@@ -1,4 +1,4 @@
-/** Features that not every Kubernetes cluster has. Each pass looks again, as Kubernetes may be upgraded meanwhile. */
+/** Detects optional features of the Kubernetes cluster. Every pass repeats this, because Kubernetes may have been upgraded. */
 import type { Platform } from '../desired/platform.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isForbidden, isNotFound } from '../kube/errors.ts';
@@ -11,7 +11,7 @@ import { resources } from '../kube/resources.ts';
  */
 const PREFERS_SAME_NODE_SINCE = 34;
 
-/** `priorityClass` is the one that the operator's chart makes for storage pods. If it does not exist, pods that name it are refused. */
+/** `priorityClass` is the one that the operator's chart creates for storage pods. Pods that name a missing class are rejected. */
 export async function observePlatform(client: KubeClient, priorityClass: string | undefined): Promise<Platform> {
   const [minor, hasCertManager, hasClass] = await Promise.all([
     minorVersion(client),
@@ -32,7 +32,7 @@ async function minorVersion(client: KubeClient): Promise<number> {
   }
 }
 
-/** Whether the API server knows the resources of cert-manager. Every account may ask for that. */
+/** Whether the API server serves cert-manager's resources. Discovery needs no permission. */
 async function servesCertificates(client: KubeClient): Promise<boolean> {
   try {
     await client.request({ method: 'GET', path: `/apis/${resources.certificates.apiVersion}` });

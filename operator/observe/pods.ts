@@ -1,11 +1,11 @@
-/** What planning needs to know of a storage pod. */
+/** Extracts what planning needs from a storage pod. */
 import type { V1Pod, V1PodSpec } from '@kubernetes/client-node';
 import { CONFIG_NEWS, RESTART_FIELDS, REVISION } from '../api/annotations.ts';
 import { GROUP } from '../api/cluster.ts';
 import type { ObservedPod } from '../plan/snapshot.ts';
 
 const DEFAULT_ADMIN_PORT = 9002;
-/** How much of the end of a log is kept. The status takes messages of up to 512 characters. */
+/** The length of the log tail that is kept. The status limits messages to 512 characters. */
 const MAXIMUM_TERMINATION_MESSAGE = 300;
 
 export function observePod(pod: V1Pod): ObservedPod {
@@ -32,7 +32,7 @@ export function observePod(pod: V1Pod): ObservedPod {
   };
 }
 
-/** Resources of device plugins that the container asks for. Only these have a domain in their name. */
+/** The device plugin resources that the container requests. Only these have a domain prefix. */
 export function devicesOf(spec: V1PodSpec | undefined): string[] {
   return Object.keys(spec?.containers[0]?.resources?.limits ?? {}).filter((name) => name.includes('/'));
 }
@@ -49,7 +49,7 @@ function readySince({ status }: V1Pod): number | undefined {
   return ready === undefined || since === undefined ? undefined : asMs(since);
 }
 
-/** Since when the scheduler finds no place for it. */
+/** Since when the pod has been unschedulable. */
 function unschedulableSince({ metadata, status }: V1Pod): number | undefined {
   const condition = status?.conditions?.find(({ type, reason }) => type === 'PodScheduled' && reason === 'Unschedulable');
   const since = condition?.lastTransitionTime ?? metadata?.creationTimestamp;
@@ -85,7 +85,7 @@ function pinnedNode(pod: V1Pod): string {
   return terms[0]?.matchFields?.find((field) => field.key === 'metadata.name')?.values?.[0] ?? '';
 }
 
-/** Our own requests give times as text, while the library's types say Date. */
+/** Raw API responses have timestamps as strings, although the library types them as Date. */
 function asMs(time: Date | string): number {
   return new Date(time).getTime();
 }

@@ -16,7 +16,7 @@ export type Findings = { readonly [Type in ConditionType]?: Finding };
 export const yes = (reason: Reason, message = ''): Finding => ({ status: true, reason, message });
 export const no = (reason: Reason, message = ''): Finding => ({ status: false, reason, message });
 
-/** Longest message that the schema takes. */
+/** The maximum message length in the schema. */
 const MAXIMUM_MESSAGE = 1024;
 
 type ConditionBase = { readonly previous: readonly Condition[]; readonly generation: number; readonly nowMs: number };

@@ -65,13 +65,13 @@ export type ObservedPod = {
   readonly trouble: string;
   /** Since when it has been unschedulable; undefined if it is scheduled. */
   readonly unschedulableSinceMs?: number | undefined;
-  /** What its container logged when it ended last; empty if it never did. */
+  /** The termination message of its container's last run; empty if it never terminated. */
   readonly terminationMessage: string;
   /** The annotation that plan/children/config-refresh.ts wrote last; empty if there is none. */
   readonly configNews: string;
   /** Linux capabilities that its container adds. */
   readonly capabilities?: readonly string[];
-  /** Resources of device plugins that it asks for. */
+  /** The device plugin resources that it requests. */
   readonly devices?: readonly string[];
 };
 
@@ -91,7 +91,7 @@ export type ObservedChild = {
   readonly revision?: string | undefined;
   readonly restartFields?: string | undefined;
   readonly image?: string | undefined;
-  /** Resources of device plugins that this template asks for. */
+  /** The device plugin resources that this template requests. */
   readonly devices?: readonly string[] | undefined;
 };
 
@@ -121,12 +121,12 @@ export type NodeView = {
   readonly peers?: readonly { readonly nodeId: number; readonly connected: boolean; readonly encrypted: boolean }[] | undefined;
 };
 
-/** What the admin API of one member answered. Parts that it did not answer are undefined. */
+/** The responses of one member's admin API. Missing parts are undefined. */
 export type ObservedAnswer = {
   readonly info: InfoView | undefined;
   readonly config: ConfigView | undefined;
   readonly view: NodeView | undefined;
-  /** How far healing is, if one of its drives lacks something. */
+  /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
   readonly error: string | undefined;
 };
@@ -136,7 +136,7 @@ export type OtherCluster = {
   readonly namespace: string;
   readonly uid: string;
   readonly clusterId: string | undefined;
-  /** Whether its pods were made, or are being made. */
+  /** Whether its pods were created, or are being created. */
   readonly hasPods: boolean;
 };
 
@@ -167,7 +167,7 @@ export type Snapshot = {
   readonly generated: ClusterSecrets & { readonly clusterId: string; readonly masterKey: string };
 };
 
-/** Whether the cluster's pods were made, or are being made. From then on its nodes may hold data. */
+/** Whether the cluster's pods were created, or are being created. From then on its nodes may hold data. */
 export function hasPods(observed: readonly ObservedChild[]): boolean {
   return observed.some(({ kind }) => kind === 'DaemonSet');
 }

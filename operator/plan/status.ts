@@ -25,7 +25,7 @@ export type StatusInput = {
   readonly rdma: NonNullable<ClusterStatus['rdma']>;
   readonly certificates: NonNullable<ClusterStatus['certificates']>;
   readonly s3Certificate: ClusterStatus['s3Certificate'];
-  /** Whether nodes refuse S3 clients without TLS. */
+  /** Whether nodes reject S3 clients without TLS. */
   readonly isS3Private: boolean;
   readonly masterKeys: NonNullable<ClusterStatus['masterKeys']>;
   readonly config: ClusterStatus['config'];
@@ -187,7 +187,7 @@ function nameMembers(members: readonly MemberStatus[]): string {
   return members.map(({ id, nodeName, state, message }) => `member ${id} (${nodeName}) is ${state}: ${message ?? ''}`).join('; ');
 }
 
-/** What a deleted resource leaves, and how to get it back. */
+/** What is retained after the resource is deleted, and how to adopt it. */
 export function describeKept(clusterId: string | undefined): string {
   const how = clusterId === undefined ? '' : `: set spec.adopt to ${clusterId} in a new resource to serve it again`;
   return `the drives keep their data${how}`;

@@ -1,4 +1,4 @@
-/** Writes what a pass found out to the status of a bucket or user, if it changed, and records its Events. */
+/** Writes the outcome of a pass to the status of a bucket or user, if it changed, and records its Events. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import type { Condition } from '../api/status.ts';
 import { hashOf } from '../desired/hash.ts';

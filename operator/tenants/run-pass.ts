@@ -1,4 +1,4 @@
-/** A pass over one bucket or user: reads the resource, finds its cluster, and lets its kind do the work. */
+/** One reconcile pass for a bucket or user: reads the resource, finds its cluster, and delegates to the reconciler of its kind. */
 import type { KubernetesObject } from '@kubernetes/client-node';
 import { AwsError } from '../../node/client/aws-client.ts';
 import { check, describeProblem } from '../../node/config/check.ts';
@@ -18,7 +18,7 @@ type Place = { readonly namespace: string; readonly name: string };
 
 export type PassContext = ReportContext & { readonly caches: Caches; readonly onError: (what: string, error: unknown) => void };
 
-/** How soon a pass over a resource of a closed namespace is repeated if it could not finish. */
+/** The retry delay of an incomplete pass for a resource in a namespace that the cluster does not allow. */
 const CLOSED_RETRY_MS = 5_000;
 
 export type PassOf<Spec, Status> = {
@@ -45,7 +45,7 @@ export async function runPass<Spec extends TenantSpec, Status extends TenantStat
   return outcome === 'gone' ? { kind: 'done' } : await reportOutcome(seen, outcome, context);
 }
 
-/** `gone`: the resource was deleted, and nothing keeps it any more. */
+/** `gone`: the resource was deleted, and no finalizer retains it. */
 async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
   of: PassOf<Spec, Status>,
   seen: Seen<Spec, Status>,
@@ -68,7 +68,7 @@ async function decide<Spec extends TenantSpec, Status extends TenantStatus>(
   return { ...closed, requeueAfterMs: CLOSED_RETRY_MS };
 }
 
-/** Applies the resource, or removes what it made. */
+/** Applies the resource, or removes what it created. */
 async function work<Spec extends TenantSpec, Status extends TenantStatus>(
   of: PassOf<Spec, Status>,
   { tenant, isDeleted, status, lookup }: Seen<Spec, Status> & { readonly lookup: ClusterLookup },
@@ -127,7 +127,7 @@ function unchanged<Status extends TenantStatus>(status: Status, ready: Finding, 
   return { ready, isStalled, status: kept };
 }
 
-/** What an error of the cluster means, and whether a person is needed. Throws all others. */
+/** Classifies an error from the cluster, including whether it requires an administrator. Rethrows all other errors. */
 function explain(error: unknown): [Finding, boolean] {
   if (error instanceof NoAnswer) return [no('StorageUnavailable', error.message), false];
   if (!(error instanceof AwsError)) throw error;

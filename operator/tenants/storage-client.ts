@@ -22,7 +22,7 @@ export type StorageAccess = {
 /** Both return the response body, and throw AwsError or NoAnswer. */
 export type StorageClient = { readonly s3: (request: AwsRequest) => Promise<string>; readonly iam: IamCall };
 
-/** No node answered. Whether the request was carried out is unknown. */
+/** No node responded. Whether the request was executed is unknown. */
 export class NoAnswer extends Error {
   constructor(cause: unknown) {
     super(`no node responds: ${messageOf(cause)}`, { cause });
@@ -30,7 +30,7 @@ export class NoAnswer extends Error {
   }
 }
 
-/** Longer than a node itself waits for drives. */
+/** Longer than a node's own timeout for drives. */
 const TIMEOUT_MS = 20_000;
 /** How many nodes are tried. More than one is rarely down at a time. */
 const TRIES = 3;

@@ -26,7 +26,7 @@ export type Outcome<Status> = {
   readonly requeueAfterMs?: number | undefined;
 };
 
-/** What one of the two kinds does. All calls may throw AwsError and NoAnswer. */
+/** The reconciler of one of the two kinds. All calls may throw AwsError and NoAnswer. */
 export type TenantKind<Spec, Status> = {
   readonly finalizer: string;
   /** Whether something has to be removed from the cluster when the resource is deleted. */
@@ -34,11 +34,11 @@ export type TenantKind<Spec, Status> = {
   readonly apply: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<Outcome<Status>>;
   /** Revokes the namespace's access once the cluster no longer allows it. */
   readonly close?: (tenant: Tenant<Spec, Status>, cluster: FoundCluster) => Promise<void>;
-  /** Removes what the resource made. Returns what it waits for, if anything. */
+  /** Removes what the resource created. Returns what it waits for, if anything. */
   readonly remove: (
     tenant: Tenant<Spec, Status>,
     cluster: FoundCluster,
   ) => Promise<{ readonly waitsFor: Finding | undefined; readonly events: readonly TenantEvent[] }>;
-  /** Records that the cluster is gone, with whatever the resource made there. */
+  /** Records that the cluster was deleted, with everything that the resource created in it. */
   readonly abandon: (tenant: Tenant<Spec, Status>) => readonly TenantEvent[];
 };

@@ -23,7 +23,7 @@ import { type RawUser, sweepUsers } from './user/sweep-users.ts';
 import { userKind } from './user/user.ts';
 
 export type Tenants = {
-  /** Begins to work. Before, changes are only noted. */
+  /** Starts the worker. Until then, changes are only queued. */
   readonly start: () => void;
   /** A cluster may have changed, as `namespace/name`. */
   readonly noteCluster: (key: string) => void;
@@ -35,7 +35,7 @@ export type Tenants = {
 
 export type TenantOptions = PassContext & {
   readonly namespaces: readonly string[];
-  /** Further ones, with buckets and users alone. */
+  /** Tenant namespaces, which have only buckets and users. */
   readonly tenantNamespaces?: readonly string[] | undefined;
   readonly isLeader: () => boolean;
 };
@@ -187,7 +187,7 @@ export function startTenants(options: TenantOptions): Tenants {
   };
 }
 
-/** A cluster that is not ready gets its sweep when that changes. */
+/** A cluster that is not ready is swept when it becomes ready. */
 async function sweep(
   { namespace, name }: { readonly namespace: string; readonly name: string },
   options: TenantOptions,
@@ -218,7 +218,7 @@ function secretsOf(users: readonly RawUser[]): readonly { readonly namespace: st
   });
 }
 
-/** Sorts resources by when they were made. */
+/** Sorts resources by creation time. */
 function ageKey({ metadata }: KubernetesObject): string {
   return `${new Date(metadata?.creationTimestamp ?? 0).toISOString()} ${metadata?.uid}`;
 }

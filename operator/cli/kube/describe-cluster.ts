@@ -5,7 +5,7 @@ import type { RawCluster } from '../../observe/observe.ts';
 import { describeProgress } from '../../plan/health/healing.ts';
 import { table } from '../command.ts';
 
-/** The status of each condition if nothing needs attention. Conditions that are absent here never do. */
+/** The healthy status of each condition. Conditions that are not listed never need attention. */
 const GOOD: Readonly<Partial<Record<ConditionType, Condition['status']>>> = {
   Ready: 'True',
   Reconciling: 'False',

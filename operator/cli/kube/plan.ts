@@ -27,7 +27,7 @@ import { listChanges } from './changes.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
-/** Returns the exit code, which is 1 if the resource would be refused. */
+/** Returns the exit code, which is 1 if the resource would be rejected. */
 export async function showPlan(
   access: Access,
   options: { readonly file: string; readonly print: (text: string) => void },
@@ -75,7 +75,7 @@ function asResource({ spec }: RawCluster, metadata: { readonly namespace: string
   return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec };
 }
 
-/** Why the API server refuses the resource; undefined if it does not. `final`: because of the resource, not because of permissions. */
+/** Why the API server rejects the resource; undefined if it accepts it. `final`: the cause is the resource, not permissions. */
 async function tryApply(
   { client }: Access,
   document: KubernetesObject,
@@ -92,7 +92,7 @@ async function tryApply(
   }
 }
 
-/** All nodes, with those of other clusters marked. A text if they may not be read. */
+/** All nodes, with members of other clusters marked. An error message if listing them is forbidden. */
 async function readNodes({ client }: Access, from: { readonly namespace: string }): Promise<readonly ObservedNode[] | string> {
   try {
     const [nodes, clusters] = await Promise.all(
@@ -148,7 +148,7 @@ function describeEffects(of: {
   ];
 }
 
-/** What the pods of each pool run with (desired/revision.ts). A text if the cluster can't be planned. */
+/** The restart fields of each pool (desired/revision.ts). An error message if the cluster cannot be planned. */
 function restartFieldsOf(cluster: OpenLakeCluster, status: ClusterStatus): ReadonlyMap<string, string> | string {
   const result = planWith(cluster, { status, nodes: [] });
   if (result.kind === 'blocked') return result.message;

@@ -117,8 +117,7 @@ function asText(value: unknown): string {
 }
 
 /**
- * Environment variables may hold secrets, and the annotation with the last applied configuration repeats them. Managed fields are only
- * long.
+ * Environment variables may hold secrets, and the last-applied annotation repeats them. Managed fields only add noise.
  */
 function withoutSecrets(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutSecrets);

@@ -51,7 +51,7 @@ async function readWarnings({ client, namespace }: Access, cluster: RawCluster):
   }
 }
 
-/** Times are texts in JSON, while the library's types say Date. */
+/** Timestamps are strings in JSON, although the library types them as Date. */
 function timeOf({ lastTimestamp, eventTime, metadata }: CoreV1Event): string {
   return String(lastTimestamp ?? eventTime ?? metadata.creationTimestamp ?? '');
 }

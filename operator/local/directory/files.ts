@@ -1,4 +1,4 @@
-/** Reads and writes small files of the data directory. They may be damaged, as people edit and copy them. */
+/** Reads and writes small files of the data directory. They may be corrupt, because users edit and copy them. */
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { readTextLossily } from '../../../node/text/text-file.ts';
@@ -10,7 +10,7 @@ export type Stored<Value> =
   | { readonly kind: 'damaged'; readonly reason: string }
   | { readonly kind: 'ok'; readonly value: Value };
 
-/** Writes a file so that a reader sees either the old or the new content: into a temporary file first, which then replaces it. */
+/** Writes a file atomically, by renaming a temporary file over it. */
 export function replaceFile(file: string, content: { readonly text: string; readonly mode: number }): void {
   const temporary = `${file}.new`;
   const descriptor = openSync(temporary, 'w', content.mode);

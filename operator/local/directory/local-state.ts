@@ -25,11 +25,11 @@ export type LocalState = {
   readonly format: 1;
   /** The resource that the user gave, with defaults filled in. */
   readonly cluster: OpenLakeCluster;
-  /** The resource before `cluster`, until the nodes of that are ready. A start without a resource goes back to it. */
+  /** The previous resource, kept until the nodes of `cluster` are ready. A start without a resource rolls back to it. */
   readonly lastReady?: OpenLakeCluster | undefined;
   readonly phase: ClusterPhase;
   readonly supervisor: ProcessIdentity | undefined;
-  /** Where the supervisor takes orders, as `address:port`. */
+  /** The supervisor's control API, as `address:port`. */
   readonly control: string | undefined;
   readonly clusterId: string;
   readonly bootstrapped: boolean;

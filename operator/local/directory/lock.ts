@@ -1,4 +1,4 @@
-/** The lock of a data directory: DIR/supervisor.pid names its supervisor. If that process is gone, the next one takes the lock. */
+/** The lock of a data directory: DIR/supervisor.pid identifies its supervisor. The next supervisor takes over a stale lock. */
 import { constants, copyFileSync, linkSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { LocalError } from '../local-error.ts';
 import { identifyProcess, isAlive, type ProcessIdentity } from '../process/identity.ts';
@@ -30,7 +30,7 @@ export function takeLock(paths: DataPaths): Lock | { readonly heldBy: ProcessIde
   throw new LocalError(`Cannot acquire ${paths.lock}: another process keeps acquiring it`);
 }
 
-/** Gives a complete file a second name, unless a file has that name already. So no other process sees a half-written lock. */
+/** Hard-links a complete file unless the target exists, so that no other process sees a partially written lock. */
 function linkFile(written: string, name: string): boolean {
   try {
     linkSync(written, name);

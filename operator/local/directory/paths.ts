@@ -27,7 +27,7 @@ export type DataPaths = {
   readonly node: (name: string) => NodePaths;
 };
 
-/** Names of files and folders in the directory, which no node may have. */
+/** Reserved names in the data directory, which nodes cannot use. */
 export const OWN_NAMES: readonly string[] = ['env', 'secrets', 'secrets.json', 'state.json', 'supervisor.pid', 'supervisor.log'];
 
 /** All paths are absolute. */

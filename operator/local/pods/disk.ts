@@ -10,12 +10,12 @@ import path from 'node:path';
 import { LocalError } from '../local-error.ts';
 
 const MEBIBYTE = 2 ** 20;
-/** Space that stays free on the filesystem: a twentieth of it, and at least this much. */
+/** Space that stays free on the filesystem: 5% of it, and at least this much. */
 const LEFT_BYTES = 1024 * MEBIBYTE;
 const LEFT_SHARE = 20;
 /** A smaller drive would have almost no room for data. */
 const LEAST_DRIVE_BYTES = 256 * MEBIBYTE;
-/** What a new drive reserves at once: two of its 64 files, and at least 19 segments of 4 MiB. */
+/** What a new drive preallocates: two of its 64 files, and at least 19 segments of 4 MiB. */
 const FIRST_SHARE = 32;
 const LEAST_FIRST_BYTES = 76 * MEBIBYTE;
 

@@ -30,7 +30,7 @@ export type LocalPod = {
   readonly driveBytes?: number | undefined;
 };
 
-/** A path inside the pod, and the folder that takes its place. */
+/** A path inside the pod, and the local directory that it maps to. */
 export type Mount = { readonly inside: string; readonly outside: string; readonly secret: string | undefined };
 
 export type PodHost = {
@@ -38,14 +38,14 @@ export type PodHost = {
   /** The address of each node, by name. */
   readonly addresses: ReadonlyMap<string, string>;
   readonly portOffsets?: PortOffsets | undefined;
-  /** Takes the place of /app in the image: a checkout, or an installed package. */
+  /** Replaces /app in the image: a checkout, or an installed package. */
   readonly applicationRoot: string;
-  /** Takes the place of the command `node`. */
+  /** Replaces the command `node`. */
   readonly nodeBinary: string;
   readonly driveBytes?: number | undefined;
 };
 
-/** Throws if the DaemonSet needs something that a process can't have. */
+/** Throws if the DaemonSet uses a feature that a local process cannot provide. */
 export function podsOf(daemonSet: V1DaemonSet, host: PodHost): LocalPod[] {
   const spec = daemonSet.spec?.template.spec;
   const container = spec?.containers[0];

@@ -1,5 +1,5 @@
 /**
- * Runs a pod as a child process: starts and probes it, and restarts it when it ends.
+ * Runs a pod as a child process: starts and probes it, and restarts it when it exits.
  *
  *     Starting --startup probe--> Running --ends--> BackOff --delay--> Starting
  *         any --stop--> Stopping --ends--> Stopped --start--> Starting
@@ -26,7 +26,7 @@ export type PodEvent =
 /** How often a starting pod is probed, whatever the period of the probe, as a user is waiting. */
 const STARTUP_PERIOD_MS = 200;
 
-/** Variables that a pod gets from the supervisor: what any process needs, and what speeds up the start. */
+/** Environment variables that a pod inherits from the supervisor: those that any process needs, and those that speed up startup. */
 const PASSED_ON = [
   'PATH',
   'HOME',
@@ -90,7 +90,7 @@ export class SupervisedPod {
     this.#launch();
   }
 
-  /** Stops the process with `signal`, and after its grace period with SIGKILL. Resolves when it has ended. It is not restarted. */
+  /** Sends `signal`, then SIGKILL after the grace period. Resolves when the process has exited. It is not restarted. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     this.#stopping = true;
     clearTimeout(this.#restart);
@@ -158,7 +158,7 @@ export class SupervisedPod {
     this.#onEvent({ kind: 'ended', exit, restartInMs: delayMs });
   }
 
-  /** Runs the startup probe until it succeeds, then the liveness and readiness probes until the child ends. */
+  /** Runs the startup probe until it succeeds, then the liveness and readiness probes until the child exits. */
   async #watch(child: ChildProcess, startedMs: number): Promise<void> {
     const alive = (): boolean => this.#child === child;
     const { startupProbe, livenessProbe, readinessProbe } = this.pod;

@@ -1,12 +1,12 @@
-/** How long a process that ended waits for its restart: longer each time, as with the kubelet, but with shorter waits. */
+/** Restart backoff for a process that exited: exponential, like the kubelet's, but with shorter delays. */
 
 /** Long enough for its ports to become free. */
 const FIRST_DELAY_MS = 1_000;
 const MAXIMUM_DELAY_MS = 30_000;
-/** After a process ran for this long, its failures are counted from the beginning. */
+/** The backoff is reset after a process has run for this long. */
 const STEADY_MS = 30_000;
 
-/** The number of failures in a row, after a process ended that had run for `ranMs`. */
+/** The number of consecutive failures, after a process that ran for `ranMs` exited. */
 export function countFailure(failures: number, ranMs: number): number {
   return ranMs >= STEADY_MS ? 1 : failures + 1;
 }

@@ -1,4 +1,4 @@
-/** Identifies processes by id and start time, as the system uses ids again. */
+/** Identifies processes by PID and start time, because the system reuses PIDs. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +30,7 @@ export function signalProcess(identity: ProcessIdentity, signal: NodeJS.Signals)
   }
 }
 
-/** Stops processes with SIGINT, and after `graceMs` with SIGKILL. Resolves when all have ended. */
+/** Sends SIGINT, then SIGKILL after `graceMs`. Resolves when all processes have exited. */
 export async function endProcesses(identities: readonly ProcessIdentity[], graceMs: number): Promise<void> {
   for (const identity of identities) signalProcess(identity, 'SIGINT');
   await waitForEnd(identities, graceMs);
@@ -39,7 +39,7 @@ export async function endProcesses(identities: readonly ProcessIdentity[], grace
   await waitForEnd(identities, 10_000);
 }
 
-/** Resolves to true when all processes have ended, or to false after `timeoutMs`. */
+/** Resolves to true when all processes have exited, or to false after `timeoutMs`. */
 export async function waitForEnd(identities: readonly ProcessIdentity[], timeoutMs: number): Promise<boolean> {
   for (let waitedMs = 0; identities.some(isAlive); waitedMs += 50) {
     if (waitedMs >= timeoutMs) return false;

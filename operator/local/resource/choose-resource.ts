@@ -1,8 +1,8 @@
 /**
- * Chooses the resource that a start runs: the one that the user gives, else the one that ran in the data directory before.
+ * Selects the resource to run: the one that the user specifies, or else the one that last ran in the data directory.
  *
- * A cluster that ran once must always start again. So a change that can't be carried out is refused before any file changes, and a changed
- * resource replaces the one before only when its nodes were ready.
+ * A cluster that ran once must always start again. An unsupported change is therefore rejected before any file is modified, and a changed
+ * resource replaces the previous one only after its nodes were ready.
  */
 import type { Problem } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -41,8 +41,8 @@ function checkName(cluster: OpenLakeCluster, previous: LocalState): Problem[] {
 }
 
 /**
- * Fields that may not change, except some that matter only on Kubernetes. Here, ports may change, as all nodes start together. So may the
- * parent of the drives, as they are folders of the data directory. And `erasure` may be written or left out if it means the same.
+ * Checks immutable fields, except those that matter only on Kubernetes. Ports may change, because all nodes start together, and so may the
+ * drives' parent path, because drives are in the data directory. `erasure` may be added or omitted if the result is the same.
  */
 function checkChanges(
   given: ResourceSource,
@@ -67,7 +67,7 @@ function checkChanges(
   return result.kind === 'ok' ? [] : result.problems;
 }
 
-/** A new pool can't be added: objects are spread over all pools, so it would have to get its share of them first. */
+/** Pools cannot be added: objects are distributed over all pools, so a new pool would require rebalancing. */
 function checkAddedPools(cluster: OpenLakeCluster, previous: LocalState): Problem[] {
   const known = previous.cluster.spec.pools.map((pool) => pool.name);
   return cluster.spec.pools.flatMap(({ name }, index) =>

@@ -55,7 +55,7 @@ function localizeDrives(pool: PoolSpec, notes: string[]): PoolSpec['drives'] {
   return { ...rest, directories: { parent: '/mnt/openlake', names: localDriveNames(pool.drives), mountCheck: 'Directory' } };
 }
 
-/** The names of the folders that take the place of a node's drives. */
+/** The names of the directories that serve as a node's drives. */
 export function localDriveNames({ directories, devices }: Pick<PoolSpec['drives'], 'directories' | 'devices'>): string[] {
   return directories?.names ?? (devices?.paths ?? []).map((_, index) => `device${index}`);
 }

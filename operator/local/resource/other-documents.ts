@@ -53,7 +53,7 @@ export function readOtherDocuments(source: ResourceSource | undefined): OtherDoc
   return { buckets: [...buckets.values()], users, notes };
 }
 
-/** The cluster that a resource refers to, if it is another one. A namespace that the file leaves open matches any. */
+/** The cluster that a resource references, if it is a different one. An omitted namespace matches any. */
 function otherCluster(
   { value }: YamlDocument,
   { reference, cluster }: { readonly reference: BucketSpec['clusterRef']; readonly cluster: unknown },

@@ -1,5 +1,5 @@
 /**
- * Reads the documents of a YAML text, also of a malicious one, in time that grows only with its length.
+ * Parses the documents of a YAML stream in linear time, even for malicious input.
  *
  * The YAML library compares each key with all others to find duplicates, and overflows its stack on deeply nested text. So size and depth
  * are checked first, while the text is split into tokens, and duplicate keys are found here.
@@ -59,7 +59,7 @@ function checkSize(text: string): void {
   }
 }
 
-/** Refuses duplicate keys, and aliases of a part that contains them. */
+/** Rejects duplicate keys and recursive aliases. */
 function refuseAmbiguity(document: Document.Parsed, lines: LineCounter): void {
   const nodes: unknown[] = [document.contents];
   for (let node = nodes.pop(); node !== undefined; node = nodes.pop()) {

@@ -1,4 +1,4 @@
-/** Checks whether a start will succeed, by resource, data directory and machine, before any file, folder or process is changed. */
+/** Preflight checks of the resource, data directory and machine. They run before any file, directory or process is changed. */
 import { existsSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';

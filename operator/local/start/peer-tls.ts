@@ -1,8 +1,8 @@
 /**
- * The certificates of a local cluster. The folder DIR/secrets/NAME takes the place of the Secret NAME, with a file for each key.
+ * The mTLS certificates of a local cluster. The directory DIR/secrets/NAME replaces the Secret NAME, with a file for each key.
  *
- * They are read at each start. All nodes start together, so TLS needs no steps as on Kubernetes. If certificates can't be used, nodes keep
- * those of the last start.
+ * They are read at each start. All nodes start together, so TLS changes need no staged rollout as on Kubernetes. If the certificates are
+ * unusable, nodes keep those of the last start.
  */
 import { readPeerTls as readNodePeerTls } from '../../../node/config/peer-tls.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';

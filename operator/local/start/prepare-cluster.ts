@@ -89,7 +89,7 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   return { cluster, secrets, reservation, endpoint, pods, state, markBootstrapped };
 }
 
-/** The resource to go back to, if the nodes do not become ready with the new one. */
+/** The resource to roll back to if the nodes do not become ready with the new one. */
 function lastReady({ previous, resource }: CheckedStart): OpenLakeCluster | undefined {
   if (previous?.bootstrapped !== true) return undefined;
   const known = previous.lastReady ?? previous.cluster;

@@ -1,14 +1,14 @@
-/** Folders that take the place of Secrets on this machine, DIR/secrets/NAME, with a file for each key. */
+/** Directories that replace Secrets in a local cluster: DIR/secrets/NAME, with a file for each key. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { readTextLossily } from '../../../node/text/text-file.ts';
 import type { ObservedSecret } from '../../plan/snapshot.ts';
 import type { DataPaths } from '../directory/paths.ts';
 
-/** As much as a Secret holds. */
+/** The size limit of a Secret. */
 const MAXIMUM_BYTES = 1024 * 1024;
 
-/** Those that are there. */
+/** The files that exist. */
 export function readSecretFolders(paths: DataPaths, names: readonly string[]): ObservedSecret[] {
   return names.flatMap((name) => {
     const data = readFolder(paths.secret(name));

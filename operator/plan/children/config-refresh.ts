@@ -16,7 +16,7 @@ const AGAIN_MS = 10_000;
 const AGAIN = 'again';
 const HASH_LENGTH = 16;
 
-/** One action for each running pod whose node does not use the newest configuration yet, and whose kubelet may not know of it. */
+/** One action for each running pod whose node has not loaded the latest configuration, and whose kubelet may not have synced it. */
 export function notifyKubelets(
   members: readonly ObservedMember[],
   from: { readonly nowMs: number; readonly newest: NewestConfig },

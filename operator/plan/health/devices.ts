@@ -14,9 +14,9 @@ import { tolerationsOf, untoleratedTaint } from '../../desired/tolerations.ts';
 import type { Snapshot } from '../snapshot.ts';
 
 export type RdmaDevices = {
-  /** Resource of the device plugin by pool. Pools that are absent ask for none. */
+  /** The device plugin resource by pool. Pools that are not listed request none. */
   readonly asked: Readonly<Record<string, string>>;
-  /** Pools whose template leaves it out for now. */
+  /** Pools whose template temporarily omits it. */
   readonly leftOut: readonly string[];
   /** Names of pods that timed out waiting for a device and are recreated. */
   readonly waiting: readonly string[];

@@ -8,7 +8,7 @@ import type { MemberStatus } from '../../api/status.ts';
 
 export type Progress = NonNullable<MemberStatus['healing']>;
 
-/** The progress of a member's drives that lack something; undefined if none does, or its node did not answer. */
+/** The progress of a member's healing drives; undefined if there are none, or its node did not respond. */
 export function progressOf(heal: HealView | undefined): Progress | undefined {
   const lacking = (heal?.drives ?? []).filter(({ state }) => state !== 'Whole');
   if (lacking.length === 0) return undefined;

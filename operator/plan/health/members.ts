@@ -1,4 +1,4 @@
-/** The state of each member, from its pod, its Node and its own answers. */
+/** The state of each member, from its pod, its Node and its admin API. */
 import type { DriveView } from '../../../node/admin/schemas.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { MemberStatus } from '../../api/status.ts';
@@ -17,9 +17,9 @@ export type ObservedMember = {
   readonly refusal?: string | undefined;
   /** How many of its drives have a slot. */
   readonly drives: number;
-  /** How many of these serve; undefined while the member does not. */
+  /** How many of these are serving; undefined while the member is not. */
   readonly serving: number | undefined;
-  /** Which of its drives lack something, and what healing waits for. */
+  /** Which of its drives are not fully redundant, and what healing waits for. */
   readonly healing: readonly string[];
 };
 

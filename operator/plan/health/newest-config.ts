@@ -9,7 +9,7 @@ import type { ObservedMember } from './members.ts';
 /** What nodes report when they use the newest configuration. */
 export type NewestConfig = { readonly configHashes: ReadonlyMap<string, string>; readonly laterConfig: LaterPart };
 
-/** The resource does not ask for this key: the operator adds it for a check that older nodes do not make. */
+/** The resource does not set this key: the operator adds it for a check that older nodes do not perform. */
 const UNREQUESTED_KEY = 'log.access_log_namespace';
 
 /** Whether a node uses the newest configuration. Nodes of 0.1.0 neither read nor report the keys that were added later. */
@@ -18,7 +18,7 @@ export function usesNewest({ nodeName }: Pick<MemberStatus, 'nodeName'>, config:
   return config.hash === newest.configHashes.get(nodeName) && isLaterRead;
 }
 
-/** Nodes that refuse the newest configuration, do not use it yet, or do not know all of its keys. */
+/** Nodes that reject the latest configuration, have not loaded it yet, or do not support all of its keys. */
 export function checkConfig(members: readonly ObservedMember[], newest: NewestConfig): Finding | undefined {
   const refusals: string[] = [];
   const waiting: string[] = [];

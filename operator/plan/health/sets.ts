@@ -1,8 +1,8 @@
 /**
  * The state of every erasure set, from the views of all nodes.
  *
- * A single node may be cut off from the others, so a state needs two nodes that agree on it. In a cluster of one node, its view is enough.
- * If no two agree, or their views are older than 10 s, the state is Unknown.
+ * A single node may be partitioned from the others, so a state needs two nodes that agree on it. In a cluster of one node, its view is
+ * enough. If no two agree, or their views are older than 10 s, the state is Unknown.
  */
 import { type Coding, quorums } from '../../../node/layout/quorum.ts';
 import type { LayoutStatus } from '../../api/status.ts';
@@ -30,7 +30,7 @@ export type SetHealth = {
   readonly agreeing: readonly number[];
   /** The fewest shards that an acknowledged version may have on slots that serve. */
   readonly minShards: number;
-  /** Why a version may lack shards; empty if each has all of them. */
+  /** Why a version may be missing shards; empty if all are fully redundant. */
   readonly healing: string;
 };
 
@@ -102,9 +102,9 @@ function healthOf(
 }
 
 /**
- * How many shards an acknowledged version has at least. If no slot lacks anything and no node keeps hints, one on every slot that serves.
- * Else it may have only the W shards that its write needed, or fewer if fewer slots serve. A replaced drive counts as empty until it is
- * filled.
+ * The minimum number of shards of an acknowledged version. If no slot needs healing and no node holds hints, every serving slot has one.
+ * Otherwise a version may have only the W shards of its write quorum, or fewer if fewer slots are serving. A replaced drive counts as empty
+ * until its backfill completes.
  */
 function redundancyOf(set: {
   readonly coding: Coding;
@@ -130,7 +130,7 @@ function redundancyOf(set: {
 }
 
 /**
- * Puts failed drives into every node's view. Other nodes see only whether the link is up; that a drive has failed, only its own node knows.
+ * Merges drive failures into every node's view: only a drive's own node detects its failure, while peers see only the link state.
  */
 function withFailedDrives(views: readonly NodeView[]): NodeView[] {
   const failed = new Map<number, Map<number, SetView['slots'][number]>>();

@@ -30,8 +30,8 @@ export function checkDriveOwners(members: readonly ObservedMember[], clusterId: 
 }
 
 /**
- * Why it is not known which node had which member id; undefined if it is. Ids follow from the order of the nodes that match. So the same
- * nodes must match as when the cluster was made, and no others, or the resource has to name them.
+ * Why the member ID of each node cannot be recovered; undefined if it can. IDs follow the order of the matching nodes, so exactly the same
+ * nodes must match as at cluster creation, or the resource must list them.
  */
 export function whyAmbiguous(cluster: OpenLakeCluster, nodes: readonly ObservedNode[]): string | undefined {
   for (const pool of cluster.spec.pools) {

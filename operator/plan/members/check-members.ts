@@ -5,7 +5,7 @@ import { type Finding, no } from '../conditions.ts';
 import type { ObservedNode } from '../snapshot.ts';
 import { whyNotEligible } from './choose-members.ts';
 
-/** Members whose node is gone, or would not be chosen today. They stay members, as their drives hold data. */
+/** Members whose node was deleted or is no longer eligible. They remain members, because their drives hold data. */
 export function checkMembers(
   cluster: OpenLakeCluster,
   from: { readonly members: readonly MemberStatus[]; readonly nodes: readonly ObservedNode[] },

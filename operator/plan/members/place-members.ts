@@ -40,7 +40,7 @@ export type PlacedCluster = {
   readonly devices: RdmaDevices;
 };
 
-/** The cluster on its nodes; undefined while these are still to be chosen, or can't be used. */
+/** The placed cluster; undefined while its nodes are not selected yet, or are unusable. */
 export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster | undefined {
   const { resource, identity } = input;
   const { isRecorded, ...known } = recordedMembers(draft, identity);
@@ -61,7 +61,7 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
   return undefined;
 }
 
-/** What was decided for this cluster before, with the addresses that its nodes have today. */
+/** The recorded members and layout of this cluster, with the current addresses of its nodes. */
 function recordedMembers(draft: Draft, { clusterId, recorded }: Identity): Recorded & { readonly isRecorded: boolean } {
   const { cluster, nodes } = draft.snapshot;
   const { members, layout } = cluster.status;
@@ -133,7 +133,7 @@ function reportBlocked(draft: Draft, { reason, message, rejected }: Extract<Clus
   draft.status.candidates = rejected.map((candidate) => ({ ...candidate, reason: candidate.reason.slice(0, 1024) }));
 }
 
-/** Has the new members written to the status, from where the next pass takes them. */
+/** Records the new members in the status, from which the next pass reads them. */
 function reportChosen(
   draft: Draft,
   chosen: { readonly resource: OpenLakeCluster; readonly identity: Identity; readonly plan: Extract<ClusterPlan, { kind: 'apply' }> },

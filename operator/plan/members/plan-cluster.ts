@@ -17,16 +17,16 @@ export type PlanInput = {
   readonly cluster: OpenLakeCluster;
   readonly candidates: readonly Candidate[];
   readonly secrets: ClusterSecrets;
-  /** Device-plugin resource for RDMA by pool. Pools that are absent ask for none. */
+  /** The RDMA device plugin resource by pool. Pools that are not listed request none. */
   readonly rdmaResources?: Readonly<Record<string, string>>;
-  /** Pools whose pods are made without that device for now. */
+  /** Pools whose pods are temporarily created without that device. */
   readonly withoutDevice?: readonly string[];
   /** Absent: children use only what every Kubernetes cluster has. */
   readonly platform?: Platform | undefined;
   /** Of the pools that have pods already. */
   readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
   readonly portOffsets?: PortOffsets | undefined;
-  /** What was decided before. A new cluster has an id, and no members and layout yet. */
+  /** The recorded decisions. A new cluster has an ID, but no members or layout yet. */
   readonly recorded: {
     readonly clusterId: string;
     readonly bootstrapped: boolean;

@@ -6,7 +6,7 @@ import type { ClusterSpec } from '../../api/cluster.ts';
 import type { ClusterStatus, MemberStatus } from '../../api/status.ts';
 import type { Candidate } from '../snapshot.ts';
 
-/** One entry for each pool that asks for a device. Auto: the rdma/ resource that all members offer, if there is exactly one. */
+/** One entry for each pool that requests a device. Auto: the rdma/ resource that all members advertise, if there is exactly one. */
 export function chooseRdma(
   spec: ClusterSpec,
   from: { readonly members: readonly MemberStatus[]; readonly nodes: readonly Candidate[]; readonly recorded: ClusterStatus['rdma'] },

@@ -37,13 +37,13 @@ export type PeerTlsInput = {
 
 export type PeerTlsPlan = {
   readonly settings: PeerTlsSettings | undefined;
-  /** What changes now, or what the next step waits for; undefined when all is as the resource asks. */
+  /** The current step, or what the next step waits for; undefined when the settings match the spec. */
   readonly progress: string | undefined;
   /** Whether the settings differ from those applied last. */
   readonly changed: boolean;
 };
 
-/** Requests between nodes end within seconds, so after this time no replaced connection carries any. */
+/** Requests between nodes finish within seconds, so replaced connections have drained after this time. */
 const SETTLE_MS = 30_000;
 
 export function planPeerTls(input: PeerTlsInput): PeerTlsPlan {

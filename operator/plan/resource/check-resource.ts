@@ -12,7 +12,7 @@ import { BUSY_MS, type Draft } from '../draft.ts';
 import { isUsable } from '../health/sets.ts';
 import { checkPools } from './pools.ts';
 
-/** The resource with defaults and with the pools that take part; undefined where it has to wait or to be corrected. */
+/** The resource with defaults and with its active pools; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   const { cluster, applied } = draft.snapshot;
   const validation = validateCluster({

@@ -5,10 +5,10 @@ import { type Finding, no } from '../conditions.ts';
 
 export type PoolsCheck =
   | { readonly kind: 'stop'; readonly finding: Finding }
-  /** The resource with the pools that take part. */
+  /** The resource with its active pools. */
   | { readonly kind: 'go'; readonly cluster: OpenLakeCluster; readonly finding: Finding | undefined };
 
-/** Stops where a pool with data is missing from the resource; leaves out pools that were added. */
+/** Stops the pass if a pool with data is missing from the resource; ignores pools that were added. */
 export function checkPools(cluster: OpenLakeCluster, status: ClusterStatus): PoolsCheck {
   const known = status.layout?.pools.map((pool) => pool.name);
   if (known === undefined) return { kind: 'go', cluster, finding: undefined };

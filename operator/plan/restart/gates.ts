@@ -47,18 +47,18 @@ export type Previous = {
 
 export type GateResult = { readonly allowed: true } | { readonly allowed: false; readonly reason: Reason; readonly message: string };
 
-/** With what stays of the member's sets when it goes. */
+/** With the slots that the member's sets retain without it. */
 type SetsInput = GateInput & { readonly remainders: readonly Remainder[] };
 
 type Gate = (target: ObservedMember, input: SetsInput) => GateResult;
 
-/** Above the Lease's period (2 s), below the time in which another could have taken it. */
+/** Above the Lease's renewal period (2 s), and below the time after which another replica could acquire it. */
 const MAXIMUM_LEASE_AGE_MS = 5_000;
 
 const open: GateResult = { allowed: true };
 const shut = (reason: Reason, message: string): GateResult => ({ allowed: false, reason, message });
 
-/** The first gate that is shut, or open. */
+/** The first closed gate, if any. */
 export function mayRestart(target: ObservedMember, input: GateInput): GateResult {
   const gates: readonly Gate[] = target.pod?.running === false ? [mayAct] : [mayAct, agreement, previousBack, spareShards, quorum];
   const { nowMs, update } = input;
@@ -111,7 +111,7 @@ export function whyNotBack(
   return readyMs < neededMs ? `has not been ready for ${neededMs / 1000} s yet` : undefined;
 }
 
-/** An approved rollout passes where the layout itself can't spare a node, and only while nothing else is unavailable. */
+/** An approved rollout proceeds if the layout itself cannot tolerate a node restart, but only while nothing else is unavailable. */
 function quorum(target: ObservedMember, input: SetsInput): GateResult {
   for (const { id, coding, size, own, left, missing } of input.remainders) {
     const needed = neededSlots(coding, keepOf(input.update));
@@ -125,7 +125,7 @@ function quorum(target: ObservedMember, input: SetsInput): GateResult {
   return open;
 }
 
-/** Until all slots of a set are known to lack nothing, any version may be one that only W slots hold. */
+/** Until all slots of a set are known to be fully redundant, any version may have only W shards. */
 function spareShards(target: ObservedMember, input: SetsInput): GateResult {
   for (const { id, health, coding, own, size, missing } of input.remainders) {
     const fewest = health?.minShards ?? 0;

@@ -30,9 +30,9 @@ export type RolloutInput = {
   readonly layout: LayoutStatus;
   readonly sets: readonly SetHealth[];
   readonly members: readonly ObservedMember[];
-  /** What pods should run with, by pool. */
+  /** The desired pod template, by pool. */
   readonly templates: Readonly<Record<string, Pick<ObservedPod, 'revision' | 'restartFields' | 'capabilities'>>>;
-  /** What the DaemonSets on the API server make pods with, by pool. */
+  /** The pod template of the DaemonSets on the API server, by pool. */
   readonly lastTemplates: ReadonlyMap<string, LastTemplate>;
   /** Hash of the configuration by node name. */
   readonly configHashes: ReadonlyMap<string, string>;
@@ -46,9 +46,9 @@ export type Restart = { readonly pod: ObservedPod; readonly memberId: number; re
 export type RolloutPlan = {
   readonly rollout: RolloutStatus | undefined;
   readonly restart: Restart | undefined;
-  /** Why a member did not come back before the deadline. */
+  /** Why a member did not recover before the deadline. */
   readonly stuck: string | undefined;
-  /** Whether pods still have to be restarted, or to come back. */
+  /** Whether pods still have to be restarted or become ready. */
   readonly active: boolean;
 };
 
@@ -180,7 +180,7 @@ type Blocked = { readonly reason: Reason; readonly message: string };
 
 type RolloutContext = { readonly base: RolloutStatus; readonly previous: Previous | undefined; readonly input: RolloutInput };
 
-/** The first member that may go now, as a gate may hold back one and not the others. If none may, the first one and what it waits for. */
+/** The first member that may restart now, since gates apply per member. If none may, the first member and what it waits for. */
 function findNext(
   stale: readonly ObservedMember[],
   context: RolloutContext,

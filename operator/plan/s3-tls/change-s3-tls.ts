@@ -23,7 +23,7 @@ const steps = {
   require: 'require TLS from S3 clients',
 } as const;
 
-/** The settings to apply; undefined where nodes must not start before a certificate is corrected. */
+/** The settings to apply; undefined if nodes must not start until a certificate is corrected. */
 export function changeS3Tls(draft: Draft, resource: OpenLakeCluster): S3TlsPlan | undefined {
   const { findings, snapshot, status } = draft;
   status.s3Certificate = decideSource(draft, resource);

@@ -22,7 +22,7 @@ type RootSecret = {
   readonly stringData: { readonly accessKey: string; readonly secretKey: string };
 };
 
-/** The node's own rules. A node refuses its whole configuration for one bad key, so none must reach it. */
+/** The node's validation rules. A node rejects its entire configuration for one invalid key, so none may reach it. */
 const ACCESS_KEY = /^[A-Za-z0-9_.-]{3,128}$/;
 const SECRET_KEY = /^[\x21-\x7e]{8,128}$/;
 

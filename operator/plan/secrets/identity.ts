@@ -2,8 +2,8 @@
  * The identity of a cluster: its id and internal secrets, generated once and kept in the Secret NAME-identity, together with members and
  * layout.
  *
- * The Secret outlives the resource. A new resource over the same drives names the cluster (`adopt: <clusterId>`) and gets the same member
- * ids and slots back: drives with data refuse any others.
+ * The Secret outlives the resource. A new resource for the same drives references the cluster (`adopt: <clusterId>`) and gets the same
+ * member IDs and slots back: drives with data reject any others.
  */
 import { CLUSTER_ID_LABEL } from '../../api/annotations.ts';
 import type { Reason } from '../../api/reasons.ts';
@@ -96,7 +96,7 @@ function readIdentity(secret: ObservedSecret): Identity {
   return { clusterId, peerSecrets: peerSecret.split(',').filter((part) => part !== ''), adminToken, recorded };
 }
 
-/** The Secret that keeps an identity. It has no owner, so that the garbage collector leaves it when the resource is deleted. */
+/** The identity Secret. It has no owner reference, so the garbage collector retains it when the resource is deleted. */
 export function identitySecret(
   cluster: ObservedCluster,
   identity: Identity,

@@ -10,7 +10,7 @@ import type { Reason } from '../../api/reasons.ts';
 import { MANAGER, masterKeySecretName } from '../../desired/names.ts';
 import type { ObservedCluster, ObservedSecret } from '../snapshot.ts';
 
-/** The field with `ID:KEY`, and that with the time when the key was made. */
+/** The field with `ID:KEY`, and the field with the key's creation time. */
 const KEY_FIELD = 'masterKey';
 const TIME_FIELD = 'createdAt';
 
@@ -36,7 +36,7 @@ export type StoredKeys =
 export type StoredKeysInput = {
   readonly cluster: ObservedCluster;
   readonly clusterId: string;
-  /** Whether an earlier resource made the cluster. Its keys may be in a backup that is not restored yet. */
+  /** Whether an earlier resource created the cluster. Its keys may be in a backup that is not restored yet. */
   readonly isAdopted: boolean;
   readonly secrets: readonly ObservedSecret[];
   /** The keys in the configuration that was last applied to this cluster's nodes. */
@@ -90,7 +90,7 @@ function whyLost(keys: readonly MasterKey[], { cluster, clusterId, isAdopted, wa
   return `spec.encryption.masterKey = "${wanted}": this key ${advice}; if the drives never had it, adopt them without this field`;
 }
 
-/** The Secret of a new key, if one is needed. Its name is the same in every pass, so that an old copy of the Secrets makes no second key. */
+/** The Secret of a new key, if one is needed. Its name is deterministic, so that a stale cache cannot cause a second key. */
 function newSecrets(known: readonly MasterKey[], input: StoredKeysInput): readonly MasterKeySecret[] {
   const { cluster, isAdopted, wanted } = input;
   const generated = masterKeysOf([input.generated]);

@@ -54,7 +54,7 @@ function driftHash(document: string, found: string): string {
   return hashOf([document, found]).slice(0, 16);
 }
 
-/** What the cluster answers; empty if the bucket has no such setting. */
+/** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
   try {
     return await storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter });

@@ -5,7 +5,7 @@ import { xmlElement } from './xml.ts';
 
 export type BucketOwner =
   | { readonly kind: 'absent' }
-  /** `namespace` is undefined for a bucket that was not made by a resource. */
+  /** `namespace` is undefined for a bucket that was not created by a resource. */
   | { readonly kind: 'present'; readonly namespace: string | undefined };
 
 export async function findOwner(storage: StorageClient, bucket: string): Promise<BucketOwner> {

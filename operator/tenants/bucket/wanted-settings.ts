@@ -11,9 +11,9 @@ import { type XmlContent, xmlElement } from './xml.ts';
 export type WantedSetting = {
   /** The field of the resource. */
   readonly field: string;
-  /** The query parameter by which S3 knows it. */
+  /** The query parameter of the S3 subresource. */
   readonly parameter: string;
-  /** Empty: the bucket is to have no such setting. */
+  /** Empty: the setting is deleted. */
   readonly document: string;
 };
 

@@ -2,7 +2,7 @@
 
 export type XmlContent = string | number | boolean | readonly XmlContent[] | { readonly [name: string]: XmlContent | undefined };
 
-/** `<name>...</name>`. A list becomes an element for each entry, and what is undefined none. */
+/** `<name>...</name>`. A list yields one element for each entry, and undefined yields none. */
 export function xmlElement(name: string, content: XmlContent | undefined): string {
   if (content === undefined) return '';
   if (isList(content)) return content.map((entry) => xmlElement(name, entry)).join('');

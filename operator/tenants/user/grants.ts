@@ -10,7 +10,7 @@ export type Grant = {
   readonly document: string;
   /** The field of the resource that it is from. */
   readonly field?: string;
-  /** What may stay of the policy that the user had before, if this one is refused. Without it, nothing does. */
+  /** The part of the user's previous policy to retain if this one is rejected. By default, nothing is retained. */
   readonly remainder?: (before: string) => string;
 };
 
@@ -40,7 +40,7 @@ export function grantsOf(buckets: readonly BucketAccess[], policies: readonly st
   return [forBuckets, ...own].filter(({ document }) => document !== '');
 }
 
-/** Gives the user exactly these. Returns why some were refused; the user has only their remainder then. */
+/** Sets exactly these policies on the user. Returns why some were rejected; the user then has only their retained part. */
 export async function writeGrants(
   storage: StorageClient,
   user: { readonly name: string; readonly grants: readonly Grant[] },
@@ -77,7 +77,7 @@ export async function readPolicy(storage: StorageClient, place: PolicyPlace): Pr
   }
 }
 
-/** Returns why the cluster refuses it, if it does. */
+/** Returns why the cluster rejects it, if it does. */
 async function putPolicy(storage: StorageClient, place: PolicyPlace, PolicyDocument: string): Promise<string | undefined> {
   try {
     await storage.iam('PutUserPolicy', { ...place, PolicyDocument });

@@ -64,7 +64,7 @@ export type SecretContent = KeyPair & {
   readonly caBundle: string | undefined;
 };
 
-/** By key. boto3 knows the region by the second name only. */
+/** By key. boto3 reads the region only from the second variable. */
 function dataOf({ accessKeyId, secretKey, endpoint, region, caBundle }: SecretContent): Readonly<Record<string, string>> {
   return {
     AWS_ACCESS_KEY_ID: accessKeyId,

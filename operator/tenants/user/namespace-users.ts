@@ -1,4 +1,4 @@
-/** The users that resources made in a cluster, a thousand with each request (node/iam/operations/namespace-users.ts). */
+/** Lists the users that resources created in a cluster, in pages of 1,000 (node/iam/operations/namespace-users.ts). */
 import { AwsError, listMembers } from '../../../node/client/aws-client.ts';
 import type { StorageClient } from '../storage-client.ts';
 

@@ -1,11 +1,11 @@
-/** Notices deleted and edited Secrets of users in tenant namespaces, where the operator has no permission to watch Secrets. */
+/** Polls for deleted and edited Secrets of users in tenant namespaces, where the operator has no permission to watch Secrets. */
 import type { KubeClient } from '../../kube/client.ts';
 import { isNotFound } from '../../kube/errors.ts';
 import { getObject } from '../../kube/patch.ts';
 import { createQueue, type WorkQueue } from '../../kube/queue.ts';
 import { resources } from '../../kube/resources.ts';
 
-/** Each Secret is read once in this time, as long as that takes no more than five requests a second. */
+/** The polling interval of each Secret, subject to a rate limit of five requests per second. */
 const PERIOD_MS = 10_000;
 const SHORTEST_PAUSE_MS = 200;
 const KEY = 'secrets';

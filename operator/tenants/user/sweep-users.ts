@@ -1,6 +1,6 @@
 /**
- * Locks out the users of a cluster that no pass over a resource reaches: those whose resource is gone, as after the removal of its finalizer,
- * and those of a closed namespace that the operator does not watch.
+ * Locks out the users of a cluster that no reconcile pass covers: orphans whose resource was deleted, for example after its finalizer was
+ * removed, and users of a disallowed namespace that the operator does not watch.
  *
  * They are not deleted. After drives were adopted, all users lack a resource for a while, and policies that name them must keep working.
  */

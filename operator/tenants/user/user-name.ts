@@ -1,13 +1,13 @@
-/** Names of users in the cluster. A name holds the namespace, so that no two resources share one. */
+/** IAM user names. A name includes the namespace, so that no two resources share one. */
 import { createHash } from 'node:crypto';
 
-/** As many characters as IAM takes. */
+/** The maximum length of an IAM user name. */
 const LONGEST = 64;
 const HASH_LENGTH = 24;
-/** What stays of a longer name. */
+/** The length of the prefix that is kept when a name is truncated. */
 const KEPT_LENGTH = LONGEST - HASH_LENGTH - 1;
 
-/** `NAMESPACE.NAME`. Namespaces have no dots. Of a long one the end is a hash, behind a `+`, which names of resources don't have. */
+/** `NAMESPACE.NAME`; namespaces contain no dots. A long name is truncated and ends in `+` and a hash; resource names contain no `+`. */
 export function userNameOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {
   const full = `${namespace}.${name}`;
   if (full.length <= LONGEST) return full;
@@ -15,7 +15,7 @@ export function userNameOf({ namespace, name }: { readonly namespace: string; re
   return `${full.slice(0, KEPT_LENGTH)}+${hash}`;
 }
 
-/** Whether a resource could have a user of this name. Behind a long namespace the dot is cut off. */
+/** Whether this name could belong to a resource's user. With a long namespace, truncation removes the dot. */
 export function mayBeOfResource(userName: string): boolean {
   return /[.+]/.test(userName);
 }

@@ -5,7 +5,7 @@ import { NAMESPACE_TAG } from '../../../node/names/namespace-protocol.ts';
 import type { StorageClient } from '../storage-client.ts';
 import { isMissing } from './grants.ts';
 
-/** `namespace` is undefined for a user who was not made by a resource. */
+/** `namespace` is undefined for a user who was not created by a resource. */
 export type FoundUser = { readonly arn: string; readonly namespace: string | undefined };
 
 /** Undefined if the cluster has no such user. */
