@@ -104,7 +104,15 @@ const withCargo = (name: string, suite: Suite, ...needs: NonNullable<Job['needs'
 /** Jobs that call a compiler themselves. */
 function compiling(): readonly Job[] {
   return [
-    ...commands(withCargo('clippy', 'quick'), { 'clippy for the workspace': cargo('clippy', '--workspace', ...CLIPPY) }),
+    ...commands(withCargo('clippy', 'quick'), {
+      // Compiling the addon also yields its declarations, which must match the generated types.
+      'clippy and addon types': [
+        process.execPath,
+        'test/architecture/addon-types.ts',
+        '--check',
+        ...cargo('clippy', '--workspace', ...CLIPPY),
+      ],
+    }),
     ...commands(withCargo('rust', 'standard'), {
       'shuffle kernels': cargo('test', '--package', 'openlake-erasure', '--features', 'shuffle', '--no-fail-fast'),
     }),

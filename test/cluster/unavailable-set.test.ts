@@ -58,7 +58,7 @@ test('with one erasure set down, records are readable, nodes start, and changes 
   await iam('DeleteAccessKey', { AccessKeyId: revoked.access_key });
   // A new cluster marks its copies as complete a few seconds after its start. Only its drives show that.
   for (const { drives } of configs) {
-    const args = ['--recursive', '--quiet', '--text', 'copy/[0-9]*/complete', ...drives.map(({ path }) => path)];
+    const args = ['--recursive', '--quiet', '--text', 'copy/[0-9]*/complete', ...drives.flatMap(({ path }) => path ?? [])];
     await until(async () => (await runProgram('grep', { args, env: { LC_ALL: 'C' } })).code === 0, 'the copies to be complete');
   }
 

@@ -1,6 +1,7 @@
 /**
  * What a node that is stopped, not dead, costs readers: its connections stay open and say nothing. GETs are measured with all nodes well,
- * and again from the moment on in which the node with the first data shard of every object stops.
+ * and again from the moment on in which the node with the first data shard of every object stops. The latencies are only reported:
+ * native/object/tests/lost_slots.rs bounds them in simulated time.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,8 +10,6 @@ import type { OperationFigures } from '../cluster/steady-load.ts';
 import { bench, figuresOf, totalsOf } from './bench-load.ts';
 import { startFaultCluster } from './fault-cluster.ts';
 
-/** What a coordinator waits for a peer at most (limits.peer_timeout_ms). */
-const PEER_TIMEOUT_US = 5_000_000;
 const duration = `${process.env['OPENLAKE_STOP_SECONDS'] ?? 6}s`;
 
 const milliseconds = ({ count, p50Us, p99Us, maxUs }: OperationFigures): string =>
@@ -20,6 +19,11 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
   await using on = await startFaultCluster({ data: 2, parity: 2 });
   // Slot 0 of the only set, so one of the two data shards of everything.
   const [stopped, ...others] = on.names.keys();
+  const hedgedReads = async (): Promise<number> => {
+    const { nodes } = await on.status();
+    const pages = await Promise.all(others.map(async (node) => (await fetch(`${nodes[node]?.endpoints.admin}/metrics`)).text()));
+    return pages.reduce((sum, page) => sum + Number(/^openlake_hedged_reads_total\S* (\d+)$/m.exec(page)?.[1]), 0);
+  };
   for (const size of ['4096', '1MiB']) {
     const same = ['--size', size, '--concurrency', '4', '--objects', '48', '--prefix', `${size}/`, '--seed', '1', '--keep'];
     await bench(on, { words: ['prepare', ...same] });
@@ -27,6 +31,7 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
       bench(on, { words: ['get', '--prepared', '--verify', ...same, '--duration', duration], nodes: others });
     await measure();
     const healthy = await measure();
+    const hedgedBefore = await hedgedReads();
     const load = measure();
     await sleep(1000);
     on.signal(stopped as number, 'SIGSTOP');
@@ -36,7 +41,6 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
     const [well, degraded] = [figuresOf(healthy, 'get'), figuresOf(without, 'get')];
     context.diagnostic(`${size}, all nodes: ${milliseconds(well)}`);
     context.diagnostic(`${size}, one stopped: ${milliseconds(degraded)}`);
-    assert.ok(degraded.p99Us - well.p99Us < PEER_TIMEOUT_US / 4, 'the 99th percentile is near a timeout');
-    assert.ok(degraded.maxUs < PEER_TIMEOUT_US, 'a GET waited for a timeout');
+    assert.ok((await hedgedReads()) > hedgedBefore, 'no read was hedged');
   }
 });
