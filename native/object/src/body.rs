@@ -5,7 +5,6 @@ pub(crate) mod encryption;
 pub(crate) mod held_memory;
 pub(crate) mod lease;
 pub(crate) mod memory;
-mod opaque_etag;
 pub(crate) mod sealed_body;
 pub(crate) mod stored;
 pub(crate) mod stream;

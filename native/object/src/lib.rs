@@ -40,7 +40,7 @@ mod versions;
 mod write;
 
 pub use body::checksum_kind::ChecksumKind;
-pub use body::encryption::{AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, SERVICE_KEY, Sealing};
+pub use body::encryption::{AskedEncryption, CustomerKey, Sealing};
 pub use body::held_memory::HeldMemory;
 pub use body::lease::{Lease, Revoked};
 pub use body::stored::StoredBytes;
@@ -59,6 +59,7 @@ pub use heal::status::HealStatus;
 pub use lifecycle::rules::{Due, Rules as LifecycleRules};
 pub use lifecycle::status::{Expired, LifecycleStatus};
 pub use list::page::{ListPage, ListRow};
+pub use metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, ENCRYPTION_REPLY_HEADERS, SERVICE_KEY};
 pub use metadata::info::ObjectInfo;
 pub use metadata::object_lock::{AskedLock, LEGAL_HOLD, LOCK_MODE, LockChange, RETAIN_UNTIL, Retention, RetentionMode, cannot_lock};
 pub use metadata::version_id::{NoVersionId, VersionId};

@@ -15,6 +15,7 @@
 //! checksums with the object as they are stored, leave them out of ListParts, and refuse requests that name one. If such a node completes
 //! an upload that was begun with another algorithm, the object has no checksum.
 
+pub(crate) mod encryption;
 pub(crate) mod info;
 pub(crate) mod object_lock;
 pub(crate) mod version_id;

@@ -5,7 +5,8 @@
 
 use crate::body::wrapping_keys::{WantedKey, WrappingKeys};
 use crate::error::{BodyError, StoreError};
-use crate::metadata::{Metadata, value_of};
+use crate::metadata::encryption::SEALED;
+use crate::metadata::value_of;
 use openlake_drive::{Key, WriteId};
 use openlake_encryption::{DataKey, Envelope, SALT_BYTES, Wrapping};
 use openlake_io::Runtime;
@@ -15,17 +16,6 @@ use std::rc::Rc;
 
 /// Older releases open only data keys that the named key wraps directly.
 const DERIVED_SINCE: u8 = 3;
-
-/// The wrapped data key.
-pub(crate) const SEALED: &str = "openlake-sealed";
-/// Reports how an object is encrypted.
-pub const ENCRYPTION: &str = "x-amz-server-side-encryption";
-/// The same for a key of the customer's.
-pub const CUSTOMER_ALGORITHM: &str = "x-amz-server-side-encryption-customer-algorithm";
-/// Names the key of a key management service that an object is encrypted with.
-pub const SERVICE_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
-/// Response headers that describe an object's encryption.
-pub const ENCRYPTION_REPLY_HEADERS: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
 
 /// A key that a client sends with each request, and that is never stored.
 #[derive(Clone, PartialEq, Eq)]
@@ -185,12 +175,5 @@ pub(crate) fn key_of_part(
             refuse("The provided encryption parameters did not match the ones used originally.")
         }
         _ => Ok(opening.and_then(|opening| opening.key(Some(part)))),
-    }
-}
-
-impl Metadata {
-    /// Whether the object can be read only with a customer's key.
-    pub fn needs_customer_key(&self) -> bool {
-        self.get(SEALED).is_some_and(Envelope::needs_customer)
     }
 }

@@ -1,9 +1,10 @@
 //! Encryption at rest for the settings of hidden buckets, which hold users' secret keys. Settings written while the cluster has no master
 //! key are stored in plaintext.
 
-use crate::body::encryption::{SEALED, place_of, seal_new};
+use crate::body::encryption::{place_of, seal_new};
 use crate::bucket::record::HIDDEN;
 use crate::error::StoreError;
+use crate::metadata::encryption::SEALED;
 use crate::set::coordinator::Coordinator;
 use bytes::Bytes;
 use openlake_encryption::{Envelope, Wrapping};

@@ -4,7 +4,6 @@
 //! until a new revision of the bucket is applied, then `in force`; a removed one ends as a tombstone. Those of hidden buckets are encrypted
 //! (`sealed_text.rs`).
 
-use crate::body::encryption::SEALED;
 use crate::bucket::access;
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name};
 use crate::bucket::copies::read::read_after_failure;
@@ -17,6 +16,7 @@ use crate::bucket::revision::renew;
 use crate::bucket::sealed_text;
 use crate::error::StoreError;
 use crate::metadata::Metadata;
+use crate::metadata::encryption::SEALED;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;

@@ -1,9 +1,10 @@
 //! Stores a part. Each copy of a part that is sent again is a key of its own; the last one counts, and the others are removed.
 
-use crate::body::encryption::{ENCRYPTION_REPLY_HEADERS, Opening, SEALED, key_of_part, place_of};
+use crate::body::encryption::{Opening, key_of_part, place_of};
 use crate::body::sealed_body::SealedBody;
 use crate::body::stream::Body;
 use crate::error::StoreError;
+use crate::metadata::encryption::{ENCRYPTION_REPLY_HEADERS, SEALED};
 use crate::metadata::with_pairs;
 use crate::multipart::part::{PartInfo, upload_name};
 use crate::multipart::part_checksum;

@@ -3,12 +3,11 @@
 //! Nodes of 0.1.0 would return the ciphertext as the object. So a cluster without master keys encrypts nothing, not even with SSE-C: nodes
 //! get their master keys only when all of them can read encrypted objects.
 
-use crate::body::encryption::{
-    AskedEncryption, CUSTOMER_ALGORITHM, CustomerKey, ENCRYPTION, SEALED, SERVICE_KEY, Sealing, place_of, seal_new,
-};
+use crate::body::encryption::{AskedEncryption, CustomerKey, Sealing, place_of, seal_new};
 use crate::body::wrapping_keys::{KeyService, ServiceKey, WantedKey};
 use crate::error::{BodyError, StoreError};
 use crate::metadata::Metadata;
+use crate::metadata::encryption::{CUSTOMER_ALGORITHM, ENCRYPTION, SEALED, SERVICE_KEY};
 use crate::set::bucket_view::BucketView;
 use crate::store::{Pending, Store};
 use bytes::Bytes;

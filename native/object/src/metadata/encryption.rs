@@ -1,0 +1,36 @@
+//! The metadata pairs that record an object's encryption, and opaque ETags.
+//!
+//! Lists show ETags to users who lack an object's key, and an MD5 would confirm a guess of the plaintext. So with
+//! SSE-C and SSE-KMS, as in S3, the ETag is not the MD5: here it is an HMAC of the MD5 under the object's data key.
+
+use crate::metadata::Metadata;
+use openlake_encryption::Envelope;
+
+/// The wrapped data key.
+pub(crate) const SEALED: &str = "openlake-sealed";
+/// Reports how an object is encrypted.
+pub const ENCRYPTION: &str = "x-amz-server-side-encryption";
+/// The same for a key of the customer's.
+pub const CUSTOMER_ALGORITHM: &str = "x-amz-server-side-encryption-customer-algorithm";
+/// Names the key of a key management service that an object is encrypted with.
+pub const SERVICE_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
+/// Response headers that describe an object's encryption.
+pub const ENCRYPTION_REPLY_HEADERS: [&str; 3] = [ENCRYPTION, SERVICE_KEY, CUSTOMER_ALGORITHM];
+
+/// Older nodes take the ETag of a copy's source for its MD5.
+const OPAQUE_ETAGS_SINCE: u8 = 3;
+
+impl Metadata {
+    /// Whether the object can be read only with a customer's key.
+    pub fn needs_customer_key(&self) -> bool {
+        self.get(SEALED).is_some_and(Envelope::needs_customer)
+    }
+    /// Whether the ETag may be something else than the MD5. Objects of earlier releases have the MD5 all the same.
+    pub fn has_opaque_etag(&self) -> bool {
+        self.get(CUSTOMER_ALGORITHM).is_some() || self.get(SERVICE_KEY).is_some()
+    }
+    /// Whether a new object with this metadata, or a part of such an upload, gets an opaque ETag.
+    pub(crate) fn gets_opaque_etag(&self, cluster_version: u8) -> bool {
+        self.has_opaque_etag() && cluster_version >= OPAQUE_ETAGS_SINCE
+    }
+}
