@@ -1,7 +1,7 @@
 /**
- * `npm run bench:drive [-- --folder DIR] [--quick] [--rounds 3] [--keys 1000000] [--json]`: one drive beside its floors on one disk: a
- * file per object, fio's random reads by io_uring, and raw direct writes. All of them take turns, round after round, and the medians
- * count, so that whatever else the disk does hits them alike. Then a drive with many small records: memory a key, and its start.
+ * `npm run bench:drive [-- --folder DIR] [--quick] [--rounds 3] [--keys 1000000] [--json]`: one drive against baselines on the same disk: a
+ * file per object, fio's random reads with io_uring, and raw direct writes. Rounds are interleaved and medians are reported, so that other
+ * disk activity affects all alike. Then, for a drive with many small records: memory per key, and startup time.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -87,9 +87,9 @@ try {
     bar,
   });
   const rows = [
-    row('durable 4 KiB puts, of a file per object', 'puts', 'files', 25),
-    row('4 KiB reads past the cache, of fio', 'reads', 'fio', 0.85),
-    row('1 MiB appends, of raw direct writes', 'appends', 'raw', 0.9),
+    row('durable 4 KiB puts vs. a file per object', 'puts', 'files', 25),
+    row('uncached 4 KiB reads vs. fio', 'reads', 'fio', 0.85),
+    row('1 MiB appends vs. raw direct writes', 'appends', 'raw', 0.9),
   ];
   const many = driveBench(['--n', String(keys), '--size', String(KEY_BYTES), '--bulk', '0', '--index', INDEX]);
   if (values.json) console.log(JSON.stringify({ rounds: seen, rows, many }));
@@ -98,14 +98,14 @@ try {
       const [own, bare] = [perSecond.toFixed(0), floor.toFixed(0)];
       const verdict = ratio >= bar ? 'met' : 'missed';
       console.log(
-        `${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x  (bar ${bar}: ${verdict})`,
+        `${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x  (target ${bar}: ${verdict})`,
       );
     }
     const [clean, crashed] = [many.openCleanMs, many.openCrashedMs].map((ms) => (ms / 1000).toFixed(2));
-    console.log(`start with ${many.keys} keys: ${clean} s after a clean stop, ${crashed} s after a crash`);
+    console.log(`startup with ${many.keys} keys: ${clean} s after a clean stop, ${crashed} s after a crash`);
     console.log(
-      `memory of the index: ${(many.indexUsedBytes / many.keys).toFixed(0)} B a key (budget ${INDEX}); ` +
-        `on the drive: ${(many.usedBytes / many.keys).toFixed(0)} B a key of ${KEY_BYTES} B`,
+      `index memory: ${(many.indexUsedBytes / many.keys).toFixed(0)} B per key (budget ${INDEX}); ` +
+        `on the drive: ${(many.usedBytes / many.keys).toFixed(0)} B per key of ${KEY_BYTES} B`,
     );
   }
 } finally {

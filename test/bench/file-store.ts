@@ -1,6 +1,6 @@
 /**
- * The floor of a durable put: a store that keeps a file per object, as one would write it by hand. Each object is created under another
- * name, written, flushed, renamed, and its directory flushed, so that it survives a power cut by name, with 64 objects in flight.
+ * The baseline for a durable put: a naive store with one file per object. Each object is written to a temporary file, flushed and renamed,
+ * and its directory is flushed, so that it survives a power failure. 64 objects are in flight.
  *
  *     UV_THREADPOOL_SIZE=64 node test/bench/file-store.ts FOLDER COUNT SIZE     prints objects a second
  */

@@ -1,6 +1,6 @@
 /**
- * What the machine itself takes, measured in the same run: a server on the same engine that answers from memory, MD5 and SHA-256 of a
- * body, and random reads of the disk.
+ * Machine baselines, measured in the same run: a server on the same engine that responds from memory, MD5 and SHA-256 of a body, and random
+ * disk reads.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -36,7 +36,7 @@ async function responder(bodyBytes: number, load: Pick<Load, 'work' | 'unitsEach
   try {
     const address = await new Promise<string>((resolve, reject) => {
       child.stdout.once('data', (line: Buffer) => resolve(line.toString().trim()));
-      child.once('exit', (code) => reject(new Error(`the responder ended with ${code}`)));
+      child.once('exit', (code) => reject(new Error(`the responder exited with ${code}`)));
     });
     const pid = child.pid as number;
     pin(pid, SERVER_PROCESSOR);

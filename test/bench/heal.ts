@@ -1,7 +1,7 @@
 /**
- * `npm run bench:heal [-- --folder-mib 512] [--objects 20000] [--seconds 3] [--json]`: four storage nodes with a drive each, 2 + 2. What a
- * GET costs while one of them is dead, beside what it costs while all are there; and how fast a blank drive is filled in the place of a
- * lost one, with large objects beside what the disk writes (fio), and with small ones in objects a second.
+ * `npm run bench:heal [-- --folder-mib 512] [--objects 20000] [--seconds 3] [--json]`: four storage nodes with one drive each, 2 + 2.
+ * Measures the cost of a GET with one node down and with all nodes up, and the backfill rate of a replacement drive: for large objects
+ * relative to the disk's write throughput (fio), and for small ones in objects per second.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -116,14 +116,14 @@ else {
   for (const { work, unit, healthy, oneLost, filled } of results) {
     const times = (oneLost.processorUs / healthy.processorUs).toFixed(2);
     console.log(
-      `${work}: ${healthy.processorUs.toFixed(1)} us of CPU a ${unit}, ${oneLost.processorUs.toFixed(1)} with a node lost (${times} x); ` +
+      `${work}: ${healthy.processorUs.toFixed(1)} us of CPU/${unit}, ${oneLost.processorUs.toFixed(1)} with a node down (${times} x); ` +
         `p50 ${(healthy.p50Us / 1000).toFixed(2)} and ${(oneLost.p50Us / 1000).toFixed(2)} ms, ` +
         `p99 ${(healthy.p99Us / 1000).toFixed(2)} and ${(oneLost.p99Us / 1000).toFixed(2)} ms`,
     );
     const mib = filled.bytes / 2 ** 20 / filled.seconds;
     console.log(
       `  filled ${filled.objects} objects in ${filled.seconds.toFixed(2)} s: ${(filled.objects / filled.seconds).toFixed(0)} objects/s, ` +
-        `${mib.toFixed(1)} MiB/s, ${(mib / diskMibPerSecond).toFixed(2)} of what the disk writes (${diskMibPerSecond.toFixed(0)} MiB/s)`,
+        `${mib.toFixed(1)} MiB/s, ${(mib / diskMibPerSecond).toFixed(2)} of disk write throughput (${diskMibPerSecond.toFixed(0)} MiB/s)`,
     );
   }
 }

@@ -15,7 +15,7 @@ const PODS = 2000;
 const SETTLE_MS = 2500;
 
 const sizes = process.argv.length > 2 ? process.argv.slice(2).map(Number) : [100, 5000, 20_000];
-if (!sizes.every((size) => Number.isInteger(size) && size >= CALLS)) throw new Error(`expected numbers of users, each at least ${CALLS}`);
+if (!sizes.every((size) => Number.isInteger(size) && size >= CALLS)) throw new Error(`expected user counts, each at least ${CALLS}`);
 
 await using cluster = await fourNodes();
 using admin = iamCaller(cluster.config, cluster.root);

@@ -1,4 +1,4 @@
-/** What `npm run bench` asks of a store, and the bars: CPU of the server per operation, and how far ahead of MinIO. */
+/** The workloads of `npm run bench`, and their targets: server CPU time per operation, and the ratio to MinIO. */
 
 /** What one unit of CPU time is divided by. */
 export type Unit = 'request' | 'MiB';

@@ -1,4 +1,4 @@
-/** Runs the load generator on its own processor against a store and reads the CPU of the store's processes around it. */
+/** Runs the load generator against a store on a dedicated CPU, and measures the CPU time of the store's processes. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';

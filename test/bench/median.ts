@@ -1,4 +1,4 @@
-/** The middle of what several rounds showed: a disturbed round does not move it. */
+/** The median of several rounds, which is robust against an outlier. */
 
 /** The value in the middle. */
 export function median(values: readonly number[]): number {

@@ -1,8 +1,8 @@
 /**
- * `npm run bench:pacing [-- --speed 10gbit] [--buffer-kib 512] [--seconds 10] [--rounds 3] [--json]`: four storage nodes on this machine, each
- * behind a port with a speed and a buffer, made by the kernel's traffic control. How long reads take while checkpoints are written and a drive
- * is filled, with and without pacing (docs/internals/pacing.md). Needs Linux, root for a network of its own, and processors that can fill such
- * ports: on two cores nothing waits there, and the ratios are 1.
+ * `npm run bench:pacing [-- --speed 10gbit] [--buffer-kib 512] [--seconds 10] [--rounds 3] [--json]`: four storage nodes on this machine,
+ * each behind a rate-limited, buffered port that Linux traffic control emulates. Measures read latency during checkpoint writes and a drive
+ * backfill, with and without pacing (docs/internals/pacing.md). Requires Linux, root for a network namespace, and enough CPUs to saturate
+ * the ports: with two cores no queue builds up, and the ratios are 1.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

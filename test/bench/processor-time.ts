@@ -1,4 +1,4 @@
-/** CPU time of processes and of the whole machine, from /proc; and pinning by taskset. */
+/** CPU time of processes and of the whole machine, from /proc, and CPU pinning with taskset. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:protection`: what it costs that requests are judged by policies, encrypted on their way, and stored encrypted. One storage
- * node with four drives, 2 + 2, answers the owner over plain HTTP, and then each of the others, in turns. The server has one processor, the
- * load generator the other.
+ * `npm run bench:protection`: the overhead of policy evaluation, TLS and encryption at rest. One storage node with four drives, 2 + 2,
+ * serves the root user over plain HTTP and each other variant, in interleaved rounds. The server is pinned to one CPU, the load generator
+ * to the other.
  *
  *     npm run bench:protection [-- --seconds 2] [--rounds 3] [--pairs 36] [--only "4 KiB"]
  */
@@ -55,7 +55,7 @@ async function makeUser(folder: string, owner: Readonly<Record<string, string>>)
   const words = policies(folder).flatMap((file) => ['--policy', file]);
   const made = await openlake(['user', 'bench', '--create', ...words], owner);
   const [access = '', secret = ''] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'].map((name) => made.stdout.match(`${name}=(\\S+)`)?.[1]);
-  if (secret === '') throw new Error(`no user was made: ${made.stdout}${made.stderr}`);
+  if (secret === '') throw new Error(`could not create the user: ${made.stdout}${made.stderr}`);
   return { AWS_ACCESS_KEY_ID: access, AWS_SECRET_ACCESS_KEY: secret };
 }
 
@@ -83,7 +83,7 @@ async function waysTo(node: NodeProcess, folder: string, authority: Authority): 
     [Symbol.asyncDispose]: async () => undefined,
   });
   return [
-    { name: 'owner, plain', store: store(plain, owner), bucket: 'openlake-bench' },
+    { name: 'root user, HTTP', store: store(plain, owner), bucket: 'openlake-bench' },
     { name: `user with ${POLICIES} policies`, store: store(plain, { ...owner, ...user }), bucket: 'openlake-bench' },
     { name: 'TLS', store: store(secure, owner), bucket: 'openlake-bench' },
     { name: 'encrypted at rest', store: store(plain, owner), bucket: 'encrypted' },
@@ -161,7 +161,7 @@ const { ways } = node;
 const wanted = loads({ keys: 0, largeObjects: 8 }).filter(({ work }) => WORK.includes(work) && work.includes(values.only));
 const smallReads = wanted.find(({ work }) => work === WORK[0]);
 if (smallReads !== undefined && Number(values.pairs) > 0) console.log(`${await describeCostOfUser(smallReads, ways)}\n`);
-console.log(`| CPU of the server | ${ways.map(({ name }) => name).join(' | ')} |\n|${' --- |'.repeat(ways.length + 1)}`);
+console.log(`| Server CPU time | ${ways.map(({ name }) => name).join(' | ')} |\n|${' --- |'.repeat(ways.length + 1)}`);
 for (const load of wanted) {
   const figures = await measureWork(load, ways);
   const plainUs = figures[0]?.processorUs ?? 1;

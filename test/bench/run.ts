@@ -1,13 +1,13 @@
 /**
- * `npm run bench`: a storage node with four drives, 2 + 2, beside MinIO with as many drives and the same parity on the same filesystem,
- * in turns; four storage nodes with one drive each; and the floors of the same run. Servers have one processor, the load generator the
- * other. Absolute times depend on the machine, so every row has ratios.
+ * `npm run bench`: compares, in interleaved rounds, a storage node with four drives (2 + 2) and MinIO with the same drives, parity and
+ * filesystem; four storage nodes with one drive each; and the baselines of the same run. Servers are pinned to one CPU, the load generator
+ * to the other. Absolute times depend on the machine, so every row has ratios.
  *
  *     npm run bench [-- --quick] [--seconds 3] [--rounds 3] [--keys 1000000] [--peer-keys 20000] [--only LIST] [--no-sha] [--no-peer]
  *                   [--no-four] [--json]
  *
- * `--no-sha` measures large bodies once more, with servers that leave out the processor's SHA instructions, as many processors have none.
- * MinIO takes about 3 ms of CPU for each key that it is to list, so it gets fewer; that can only make it faster.
+ * `--no-sha` repeats the large-object workloads with the CPU's SHA instructions disabled in the servers, because many CPUs lack them. MinIO
+ * needs about 3 ms of CPU for each key of the listing workload, so it gets fewer keys; that can only favor it.
  */
 import { parseArgs } from 'node:util';
 import { type Floors, floorUs, measureFloors } from './floors.ts';
@@ -110,5 +110,5 @@ const rows = [...(await measureRows(floors, { sha: true })), ...(values['no-sha'
 if (values.json) console.log(JSON.stringify({ seconds, rounds, keys, peerKeys, floors, rows }, null, 2));
 else {
   console.log(formatTables(rows));
-  console.log(`\nThe disk did ${floors.diskReads.toFixed(0)} random 4 KiB reads a second (fio, io_uring, 64 in flight).`);
+  console.log(`\nThe disk did ${floors.diskReads.toFixed(0)} random 4 KiB reads per second (fio, io_uring, 64 in flight).`);
 }

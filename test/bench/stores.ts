@@ -1,6 +1,6 @@
 /**
- * The stores that `npm run bench` measures, each with four drives on the same filesystem and 2 + 2: a storage node, four storage nodes
- * with a drive each, and MinIO. All run on one processor.
+ * The stores that `npm run bench` measures, each with four drives on the same filesystem and 2 + 2: a storage node, four storage nodes with
+ * a drive each, and MinIO. All run on one CPU.
  */
 
 import { spawn } from 'node:child_process';
@@ -40,7 +40,7 @@ export async function startOpenLake(resource: 'one-node.yaml' | 'four-nodes.yaml
   delete process.env['OPENLAKE_WITHOUT_INSTRUCTIONS'];
   const { nodes } = await cluster.waitHealthy();
   const pids = nodes.map(({ pid }) => {
-    if (pid === null) throw new Error(`a node of ${resource} does not run`);
+    if (pid === null) throw new Error(`a node of ${resource} is not running`);
     pin(pid, SERVER_PROCESSOR);
     return pid;
   });
@@ -90,7 +90,7 @@ export async function startMinio({ sha }: Instructions): Promise<Store> {
   });
   let ended: string | undefined;
   child.once('error', (error) => (ended = error.message));
-  child.once('exit', (code, signal) => (ended = `it ended with ${code ?? signal}`));
+  child.once('exit', (code, signal) => (ended = `it exited with ${code ?? signal}`));
   const stop = async (): Promise<void> => {
     if (ended === undefined) {
       const gone = new Promise((resolve) => child.once('exit', resolve));
@@ -103,7 +103,7 @@ export async function startMinio({ sha }: Instructions): Promise<Store> {
   while (!(await answers(`${endpoint}/minio/health/ready`))) {
     if (ended !== undefined || performance.now() > endMs) {
       await stop();
-      throw new Error(`MinIO did not start: ${ended ?? `no answer within ${PATIENCE_MS} ms`}`);
+      throw new Error(`MinIO did not start: ${ended ?? `no response within ${PATIENCE_MS} ms`}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 200));
   }

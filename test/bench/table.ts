@@ -65,12 +65,12 @@ export function formatTables(rows: readonly Row[]): string {
     ),
   ]);
   return [
-    'CPU of all threads of the server, per request or MiB; bars in brackets.\n',
+    'Server CPU time (all threads), per request or MiB; targets in brackets.\n',
     markdown(
-      ['Work', 'one process', 'MinIO', 'per CPU second', 'floor', 'times the floor', 'four processes', 'processor busy, ours / MinIO'],
+      ['Workload', 'one process', 'MinIO', 'per CPU second', 'baseline', 'vs. baseline', 'four processes', 'CPU busy, ours / MinIO'],
       processor,
     ),
-    '\nWhat the clock said: per second, and p50 and p99 in ms.\n',
-    markdown(['Work', 'one process', 'p50', 'p99', 'MinIO', 'p50', 'p99', 'four processes', 'p50', 'p99'], rates),
+    '\nThroughput per second, and p50 and p99 latency in ms.\n',
+    markdown(['Workload', 'one process', 'p50', 'p99', 'MinIO', 'p50', 'p99', 'four processes', 'p50', 'p99'], rates),
   ].join('\n');
 }

@@ -1,6 +1,6 @@
 /**
- * The base images of the image tests, made without any image registry: a Debian by debootstrap, and this machine's own Node 26 and
- * Rust on top of it. They lie with everything that is built from them in one store in the cache, made once per version.
+ * The base images of the image tests, built without a registry: Debian from debootstrap, with this machine's Node 26 and Rust on top. They
+ * are built once per version, and kept in one image store in the cache with all images derived from them.
  *
  *     runtime   Debian, minimal                         RUNTIME_BASE
  *     nodejs    runtime with node and npm               NODE_BASE
@@ -123,7 +123,7 @@ export function makeBaseImages() {
   const images = baseImages();
   const { suite, node, npm, rust } = machine();
   if (!known(images.runtime)) {
-    console.log(`provision: Debian ${suite} by debootstrap: the base of the image tests (once, a minute or two)`);
+    console.log(`provision: Debian ${suite} with debootstrap: the base image of the image tests (once, a minute or two)`);
     const folder = join(store, 'debian');
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(dirname(folder), { recursive: true });
@@ -136,7 +136,7 @@ export function makeBaseImages() {
     rmSync(folder, { recursive: true, force: true });
   }
   if (!known(images.nodejs)) {
-    console.log('provision: an image with this machine’s Node 26 and npm: where the image tests take Node from');
+    console.log('provision: an image with this machine’s Node 26 and npm: provides Node for the image tests');
     make(images.nodejs, images.runtime, (container, mounted) => {
       install(container, 'libatomic1');
       shell('mkdir -p "$1"/usr/local/bin "$1"/usr/local/lib/node_modules "$1"/etc/ssl/certs', mounted);
@@ -145,7 +145,7 @@ export function makeBaseImages() {
     });
   }
   if (!known(images.builder)) {
-    console.log('provision: an image with this machine’s Rust: where the image tests compile the data plane');
+    console.log('provision: an image with this machine’s Rust: used by the image tests to compile the data plane');
     make(images.builder, images.nodejs, (container, mounted) => {
       install(container, 'gcc', 'libc6-dev');
       shell(

@@ -1,9 +1,9 @@
 /**
- * Builds the store that `npm run bench` runs beside ours. Without Go the benchmark still runs, only alone.
+ * Builds MinIO, which `npm run bench` compares against. Without Go, the benchmark runs without the comparison.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { buildGoTools, whyNoTools } from './go-tools.mjs';
 
 const reason = whyNoTools(['minio']);
 if (reason === undefined) buildGoTools(['minio']);
-else console.log(`provision: no MinIO beside ours: it ${reason}`);
+else console.log(`provision: skipping the MinIO comparison: it ${reason}`);

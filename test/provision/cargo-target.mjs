@@ -1,8 +1,8 @@
 /**
- * One folder for what cargo compiles in tests, shared by all checkouts, so that a fresh clone compiles only what differs. It lies in the
- * cache outside the tree; its name changes with the compiler and Cargo.lock, and folders that nobody used for a week go.
+ * A cargo target directory for tests that all checkouts share, so that a fresh clone compiles only what differs. It is in the cache outside
+ * the repository. Its name depends on the compiler and Cargo.lock, and directories unused for a week are deleted.
  *
- * Only one run has it at a time. Another that comes meanwhile compiles in its own native/target, as it would without all this.
+ * One run at a time holds its lock. A concurrent run falls back to its own native/target.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -57,7 +57,7 @@ export async function shareCargoTarget() {
   mkdirSync(folder, { recursive: true });
   const holder = await lock(join(folder, 'lock'));
   if (holder === undefined) {
-    console.log('The shared folder of compiled Rust is in use by another run: compiling in native/target.');
+    console.log('The shared cargo target directory is in use by another run: compiling in native/target.');
     return () => undefined;
   }
   utimesSync(folder, new Date(), new Date());

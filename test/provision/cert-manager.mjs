@@ -1,5 +1,5 @@
 /**
- * Builds the parts of cert-manager that the tests on Kubernetes use, in a program of ours.
+ * Builds the parts of cert-manager that the Kubernetes tests use, with a custom entry point.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, readFileSync } from 'node:fs';
@@ -30,6 +30,6 @@ const folder = goProgramFolder('go-cert-manager', program);
 export const certManager = join(folder, 'job');
 
 if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(folder, 'ready'))) {
-  console.log(`provision: building ${CERT_MANAGER} (once, some minutes): issues certificates on Kubernetes`);
+  console.log(`provision: building ${CERT_MANAGER} (once, a few minutes): issues certificates on Kubernetes`);
   buildGoProgram(folder, program);
 }

@@ -1,5 +1,5 @@
 /**
- * Builds the tests of test/conformance: the S3 conformance suite that the module of the Versity S3 Gateway carries, in a program of ours.
+ * Builds test/conformance: the S3 conformance suite from the Go module of the Versity S3 Gateway, with a custom entry point.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync } from 'node:fs';

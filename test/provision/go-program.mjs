@@ -1,6 +1,6 @@
 /**
- * Compiles a Go program of the tests with the modules that it uses, or one that a module has, in the cache outside the tree. There is no go.mod to keep: Go takes the
- * lowest versions that the named ones allow, so the same names give the same program.
+ * Compiles a Go program, from the tests or from a module, into the cache outside the repository. No go.mod is checked in: Go's minimal
+ * version selection makes the build reproducible from the listed module versions.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 

@@ -1,7 +1,7 @@
 /**
- * Builds the real Kubernetes control plane, Helm and kubeconform from their Go modules, each at the version that its go.mod pins; for the
- * tests on real nodes what runs on a node; and, for benchmarks only, MinIO as the peer that they run beside the storage node.
- * Binaries are cached outside the tree by the hash of go.mod and go.sum, so a second run costs nothing; a change of version builds anew.
+ * Builds tools from their Go modules, at the versions that go.mod pins: the Kubernetes control plane, Helm and kubeconform; the node
+ * components for the tests on real nodes; and MinIO, for benchmark comparisons only. Binaries are cached outside the repository by the hash
+ * of go.mod and go.sum, so they are rebuilt only when a version changes.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
@@ -25,7 +25,7 @@ const containerdTags = 'no_btrfs,no_devmapper,no_zfs,no_tracing';
 
 /** What is built: binary, package, why it is needed, further linker flags, build tags. */
 const GROUPS = {
-  minio: [{ name: 'minio', from: 'github.com/minio/minio', why: 'the store beside which the benchmarks measure ours' }],
+  minio: [{ name: 'minio', from: 'github.com/minio/minio', why: 'the store that the benchmarks compare against' }],
   kubernetes: [
     { name: 'etcd', from: 'go.etcd.io/etcd/server/v3', why: 'the store behind the API server' },
     { name: 'kubectl', from: 'k8s.io/kubernetes/cmd/kubectl', why: 'applies manifests as users do', flags: kubernetesVersion },
@@ -33,13 +33,13 @@ const GROUPS = {
     {
       name: 'kube-apiserver',
       from: 'k8s.io/kubernetes/cmd/kube-apiserver',
-      why: 'CEL rules, RBAC and server-side apply as they really are',
+      why: 'real CEL validation, RBAC and server-side apply',
       flags: kubernetesVersion,
     },
     {
       name: 'kube-controller-manager',
       from: 'k8s.io/kubernetes/cmd/kube-controller-manager',
-      why: 'DaemonSets, disruption budgets and garbage collection as they really are',
+      why: 'real DaemonSet, disruption and garbage collection controllers',
       flags: kubernetesVersion,
     },
   ],
@@ -63,7 +63,7 @@ const GROUPS = {
     {
       name: 'kube-proxy',
       from: 'k8s.io/kubernetes/cmd/kube-proxy',
-      why: 'leads clients of a Service to its pods',
+      why: 'routes Service traffic to pods',
       flags: kubernetesVersion,
     },
   ],
@@ -78,7 +78,7 @@ const GROUPS = {
     {
       name: 'containerd-shim-runc-v2',
       from: 'github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2',
-      why: 'stands between the runtime and a pod',
+      why: 'the shim between the runtime and a pod',
       tags: containerdTags,
     },
   ],

@@ -1,6 +1,6 @@
 /**
- * Definitions of custom resources that the product makes where others have installed them, out of the Go modules of their makers: an API
- * server that has them judges what is sent. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * Extracts the CRDs of third-party resources that the product creates from their upstream Go modules, so that the API server of the tests
+ * validates those resources. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

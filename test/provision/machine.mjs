@@ -51,12 +51,12 @@ export function whyNoRoot() {
 
 /** Tries what a node's first process does: namespaces, mounts shared below, an overlay, a cgroup. */
 const TRIAL = `
-mount --make-rshared / || { echo 'no mount can be changed, even in a namespace of its own'; exit 1; }
+mount --make-rshared / || { echo 'cannot change mounts, even in a new mount namespace'; exit 1; }
 mount -t tmpfs tmpfs /mnt && cd /mnt && mkdir lower upper work all
-mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay all || { echo 'the kernel mounts no overlay'; exit 1; }
-! command -v ip >/dev/null || ip link add trial type bridge || { echo 'no bridge can be made, even in a network of its own'; exit 1; }
+mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay all || { echo 'cannot mount an overlayfs'; exit 1; }
+! command -v ip >/dev/null || ip link add trial type bridge || { echo 'cannot create a bridge in a new network namespace'; exit 1; }
 for controller in /sys/fs/cgroup/memory /sys/fs/cgroup; do [ -d "$controller" ] && break; done
-mkdir "$controller/openlake-trial-$$" && rmdir "$controller/openlake-trial-$$" || { echo "no cgroup can be made in $controller"; exit 1; }
+mkdir "$controller/openlake-trial-$$" && rmdir "$controller/openlake-trial-$$" || { echo "cannot create a cgroup in $controller"; exit 1; }
 `;
 
 export function whyNoNodes() {

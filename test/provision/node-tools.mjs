@@ -1,7 +1,7 @@
 /**
- * What a real Kubernetes node consists of, for the tests that run on such nodes: kubelet, kube-proxy and containerd built from their Go
- * modules; runc and the plugins of the pod network out of Debian's packages, unpacked, as installed they would be this machine's; and the
- * image of the container that holds a pod's namespaces. Plain JavaScript, because the machine's own Node may be as old as 20.
+ * The components of a real Kubernetes node, for the tests on such nodes: kubelet, kube-proxy and containerd, built from their Go modules;
+ * runc and the CNI plugins, unpacked from Debian's packages so that nothing is installed on this machine; and the pause image, whose
+ * container holds a pod's namespaces. Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -36,13 +36,13 @@ function makeOnce(target, why, make) {
 }
 
 function makeNodeTools() {
-  makeOnce(packagesFolder, `Debian's ${PACKAGES.join(', ')}, unpacked: what containerd starts pods with`, (scratch) => {
+  makeOnce(packagesFolder, `Debian's ${PACKAGES.join(', ')}, unpacked: runc and CNI plugins for containerd`, (scratch) => {
     // The list of packages may be older than the packages.
     const fetch = `apt-get download -qq -o APT::Sandbox::User=root ${PACKAGES.join(' ')}`;
     run('sh', ['-c', `cd "$0" && { ${fetch} || { apt-get update -qq && ${fetch}; }; }`, scratch]);
     for (const file of readdirSync(scratch)) run('dpkg-deb', ['--extract', join(scratch, file), join(scratch, 'made')]);
   });
-  makeOnce(pauseImage, 'the image that holds the namespaces of a pod', (scratch) => {
+  makeOnce(pauseImage, 'the pause image for pod sandboxes', (scratch) => {
     const container = buildah('from', 'scratch');
     try {
       buildah('copy', '--quiet', container, join(packagesFolder, 'bin/busybox'), '/busybox');

@@ -1,5 +1,5 @@
 /**
- * Prometheus' own judge of alerts, out of Debian's package: installed as a package it would start a server on this machine.
+ * Extracts promtool, which tests alerting rules, from Debian's package. Installing the package would start a server on this machine.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ export const promtoolPath = join(folder, 'promtool');
 
 function fetchPromtool() {
   if (existsSync(promtoolPath)) return;
-  console.log("provision: promtool from Debian's package prometheus: judges the alerts");
+  console.log("provision: promtool from Debian's package prometheus: tests the alerting rules");
   mkdirSync(folder, { recursive: true });
   const scratch = mkdtempSync(join(folder, 'package-'));
   try {

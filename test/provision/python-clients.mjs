@@ -1,5 +1,5 @@
 /**
- * Real S3 clients, the AWS CLI and boto3, in a Python environment in the cache outside the tree, made once per list of versions.
+ * Installs the AWS CLI and boto3 into a cached Python virtual environment outside the repository, once per list of versions.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
@@ -57,6 +57,6 @@ export function makePythonEnvironment(packages, why) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  makePythonEnvironment([AWS_CLI, BOTO3], 'real S3 clients for the whole-path tests');
-  makePythonEnvironment([RUFF], 'the linter of Python');
+  makePythonEnvironment([AWS_CLI, BOTO3], 'real S3 clients for the end-to-end tests');
+  makePythonEnvironment([RUFF], 'the Python linter');
 }

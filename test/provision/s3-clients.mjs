@@ -1,6 +1,6 @@
 /**
- * Installs the S3 clients of `test/clients` in the cache outside the tree. Without arguments those that every run needs; with `all` the
- * large ones too, and a client of S3 over RDMA. needs.mjs lists the Debian packages.
+ * Installs the S3 clients of `test/clients` in the cache outside the repository: by default those that every run needs, and with `all` also
+ * the large ones and a client for S3 over RDMA. needs.mjs lists the Debian packages.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';

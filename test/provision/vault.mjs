@@ -1,5 +1,5 @@
 /**
- * Installs HashiCorp's Vault from conda-forge in the cache outside the tree, to test keys of a key management service.
+ * Installs HashiCorp Vault from conda-forge in the cache outside the repository, for the SSE-KMS tests.
  * Plain JavaScript, because the machine's own Node may be as old as 20.
  */
 import { spawnSync } from 'node:child_process';
@@ -21,5 +21,5 @@ if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(folde
     mkdirSync(folder, { recursive: true });
     runIn(folder, 'micromamba', 'create', '--yes', '--quiet', '--prefix', folder, '--channel', 'conda-forge', VAULT);
     writeFileSync(join(folder, 'ready'), '');
-  } else console.log('provision: no Vault, as micromamba is not there: SSE-KMS is tested without it');
+  } else console.log('provision: skipping Vault, micromamba is missing: SSE-KMS is tested without it');
 }

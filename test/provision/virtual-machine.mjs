@@ -1,6 +1,6 @@
 /**
- * Kernels of Debian for virtual machines (emulated by QEMU), each with the few modules that its tests need, unpacked into the cache. Nothing
- * of them is installed into the running system's /boot.
+ * Unpacks Debian kernels for QEMU virtual machines into the cache, each with the modules that its tests need. Nothing is installed into the
+ * host's /boot.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { join } from 'node:path';
 /** By folder of the cache. Modules are files and folders below lib/modules/VERSION/kernel. */
 const KERNELS = {
   kernel: {
-    why: 'the Debian kernel: a virtual machine whose power is cut under load',
+    why: 'the Debian kernel: for power failure tests in a virtual machine',
     metapackage: 'linux-image-amd64',
     modules: ['drivers/nvme/host', 'block/t10-pi.ko', 'lib', 'crypto'],
   },
@@ -21,7 +21,7 @@ const KERNELS = {
     modules: ['drivers/virtio', 'drivers/net/virtio_net.ko', 'drivers/net/net_failover.ko', 'net/core/failover.ko'],
   },
   'kernel-rdma': {
-    why: 'a newer Debian kernel, which has RDMA without a card',
+    why: 'a newer Debian kernel, with software RDMA (Soft-RoCE)',
     metapackage: 'linux-image-6.12-amd64',
     modules: [
       'drivers/nvme fs/configfs fs/ext4 fs/jbd2 fs/mbcache.ko lib crypto arch/x86/crypto',
@@ -71,7 +71,7 @@ function fetchKernel(folder, { why, release, metapackage, modules }) {
   try {
     const options = release === undefined ? [] : aptFor(release, scratch);
     const name = /Depends: (linux-image-[\w.+-]+)/.exec(text('apt-cache', ...options, 'depends', metapackage))?.[1];
-    if (name === undefined) throw new Error(`no kernel package is known: expected ${metapackage} to depend on one`);
+    if (name === undefined) throw new Error(`no kernel package found: expected ${metapackage} to depend on one`);
     // The unsigned package holds the same kernel and leaves out the signing tools.
     const ended = spawnSync('apt-get', [...options, 'download', '-qq', `${name}-unsigned`], { cwd: scratch, stdio: 'inherit' });
     if (ended.status !== 0) throw new Error(`apt-get download ${name}-unsigned failed`);
