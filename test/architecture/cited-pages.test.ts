@@ -1,4 +1,4 @@
-/** What comments and the page of the consistency protocol refer to exists: pages, their headings, tests. */
+/** The pages, headings and tests that comments and the consistency protocol page cite exist. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commentsOf } from './comments.ts';

@@ -1,4 +1,4 @@
-/** Reference pages say what the code says, both ways. */
+/** The reference pages match the code, in both directions. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apis } from '../../node/iam/operations.ts';

@@ -1,4 +1,4 @@
-/** Which file of a Rust crate takes names from which other one, for the architecture tests. Read as text: macros are not expanded. */
+/** The import graph between the files of a Rust crate, for the architecture tests. Parsed as text: macros are not expanded. */
 import { readSource, sourceFiles } from './sources.ts';
 
 /** A file of a crate, by its module path: `log::append` for `src/log/append.rs`, nothing for `src/lib.rs`. */

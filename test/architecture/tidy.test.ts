@@ -1,4 +1,4 @@
-/** Style that a machine can judge: file headers and lengths, calls that belong to the edges, words that must not appear. */
+/** Automated style checks: file headers and lengths, calls that are restricted to boundary modules, and forbidden words. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readSource, sourceFiles } from './sources.ts';

@@ -1,6 +1,6 @@
 /**
- * The table of docs/reference/s3-clients.md, made of the clients that the tests run, so that page and tests cannot part.
- * `npm run generate` puts it there; a test compares.
+ * Generates the table of docs/reference/s3-clients.md from the clients that the tests run, so that the two cannot diverge. `npm run
+ * generate` writes it; a test checks that it is current.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * S3 clients against a folder that `openlake serve` gives as a bucket, while people work in it. With OPENLAKE_CLIENTS=all the folder has
- * 10,000 files.
+ * S3 clients against a folder that `openlake serve` exposes as a bucket, while its files are modified locally. With OPENLAKE_CLIENTS=all
+ * the folder has 10,000 files.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Users by the admin API, and what the log of changes tells of them, by whichever port they came. */
+/** User management through the admin API, and the audit log entries for changes on either port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, type S3Client } from '@aws-sdk/client-s3';

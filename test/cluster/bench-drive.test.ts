@@ -1,4 +1,4 @@
-/** `openlake bench drive`, as a user calls it: a small drive in a folder of its own, figures of all phases, nothing left behind. */
+/** `openlake bench drive` end to end: it uses a small scratch drive, reports results for all phases, and cleans up. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';

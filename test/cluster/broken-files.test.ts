@@ -1,6 +1,6 @@
 /**
- * Nothing that stands in a file from outside ends a node: a cluster under load gets its certificate, key, authorities, its nodes' TOML and
- * the part that they share in every odd and broken form, all nodes at once, and is then started again with broken ones.
+ * No external file can crash a node. A cluster under load gets malformed certificates, keys, CA bundles, and per-node and shared TOML
+ * files, on all nodes at once, and is then restarted with malformed files.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

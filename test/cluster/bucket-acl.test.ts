@@ -1,6 +1,6 @@
 /**
- * ACL and ownership of a bucket over a whole cluster: all nodes go by what one of them was told, and of two changes that exclude each other one
- * wins.
+ * Bucket ACLs and object ownership across a cluster: a change through one node applies on all, and exactly one of two conflicting changes
+ * succeeds.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** A page of another site may use a bucket once its CORS rules are put, on every node at once, and no longer when they are deleted. */
+/** CORS rules allow cross-origin requests on every node as soon as they are put, and no longer once they are deleted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateBucketCommand, DeleteBucketCorsCommand, GetBucketCorsCommand, PutBucketCorsCommand } from '@aws-sdk/client-s3';

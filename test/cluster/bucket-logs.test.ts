@@ -1,6 +1,6 @@
 /**
- * The log of a bucket's requests is in another bucket: from a node that gathers lines for a second once they have waited, and from one that
- * gathers them for an hour when it stops.
+ * Server access logs are delivered to the target bucket: after the flush interval by a node that buffers for a second, and at shutdown by
+ * one that buffers for an hour.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

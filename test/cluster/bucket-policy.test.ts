@@ -1,4 +1,4 @@
-/** The policies of docs/operating/access.md do what the page says, to clients without a key and to the owner. */
+/** The policies in docs/operating/access.md behave as documented, for anonymous clients and for the root user. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Tags of a bucket, put through one node, are what every other node says at once: also while a node is dead, and from it once it is back. */
+/** Bucket tags put through one node are immediately visible on all others, also while a node is down, and on that node after it returns. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

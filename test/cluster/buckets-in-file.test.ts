@@ -1,4 +1,4 @@
-/** `openlake up` with a file that holds buckets beside the cluster. */
+/** `openlake up` with a file that defines buckets in addition to the cluster. */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * A real cluster for tests: started and stopped through the `openlake` command, as a user would. Waiting looks at the report that
- * `openlake status` prints without a process for every look, which would keep a processor busy.
+ * A real cluster for tests, started and stopped through the `openlake` command, as a user would. Waits poll the report of `openlake status`
+ * in-process, because spawning a process for each poll would occupy a CPU.
  */
 
 import { execFile } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * Holds the table of accepted condition keys (`node/policy/condition-keys.ts`) and their suppliers together: for every key and every action that
- * it applies to, a Deny on the request's value denies the request, and a Deny on any other value does not.
+ * Checks the table of accepted condition keys (`node/policy/condition-keys.ts`) against the code that supplies them: for every key and
+ * every action that it applies to, a Deny on the request's value denies the request, and a Deny on any other value does not.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

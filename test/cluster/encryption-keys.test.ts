@@ -1,4 +1,4 @@
-/** Where keys for objects come from: a new cluster has a master key by itself, running nodes take another one, and a Vault if there is one. */
+/** Sources of encryption keys: a new cluster gets a master key automatically, running nodes rotate to another, and Vault if available. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';

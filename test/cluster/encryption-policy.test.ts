@@ -1,4 +1,4 @@
-/** Policies that ask for encryption, as AWS documents them: what the AWS CLI uploads by them, whole, in parts and by copies. */
+/** Policies that require encryption, as AWS documents them, with the AWS CLI's single-part uploads, multipart uploads and copies. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

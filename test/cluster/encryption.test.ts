@@ -1,4 +1,4 @@
-/** Encryption at rest on real nodes: what clients store comes back to who may read it, and drives hold nothing of it in clear. */
+/** Encryption at rest on real nodes: authorized clients read back what was stored, and drives hold no plaintext. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream, readdirSync, readFileSync, writeFileSync } from 'node:fs';

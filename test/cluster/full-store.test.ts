@@ -1,4 +1,4 @@
-/** A small store is filled until it answers 507. Then everything that an administrator does to get out of that state works. */
+/** A small store is filled until it returns 507. Every step that an administrator takes to free space still works. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';

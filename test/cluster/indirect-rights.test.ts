@@ -1,4 +1,4 @@
-/** Nobody gets by one request what his policies keep from him by another. Against real nodes, with boto3. */
+/** No request grants indirectly what the caller's policies deny directly. Against real nodes, with boto3. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';

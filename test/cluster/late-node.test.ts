@@ -1,4 +1,4 @@
-/** A node that did not start when its cluster began joins it later: its blank drives are filled, and replace none that anybody knew. */
+/** A node that was down at cluster bootstrap joins later: its blank drives are backfilled, and do not count as replacements. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';

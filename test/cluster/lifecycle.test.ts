@@ -1,4 +1,4 @@
-/** Lifecycle rules on real nodes: what is due goes by itself, also after the node that removed it was killed, and the rest stays. */
+/** Lifecycle rules on real nodes: expired data is deleted automatically, also after the deleting node was killed; the rest is retained. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

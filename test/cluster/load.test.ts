@@ -1,4 +1,4 @@
-/** Load that checks every byte while nodes die and return: nothing wrong, nothing lost. */
+/** A load that verifies every byte while nodes are killed and restarted: no corruption, no data loss. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

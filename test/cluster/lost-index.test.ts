@@ -1,4 +1,4 @@
-/** A drive whose index is lost: its node starts, serves and is ready as ever; the drive joins when its index is made anew. */
+/** A drive with a lost index: its node starts, serves and is ready as usual; the drive joins once its index is rebuilt. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

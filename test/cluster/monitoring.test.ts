@@ -1,6 +1,6 @@
 /**
- * Alerts and dashboard ask for what there is: every metric, label and value of a label that they name is exported by real nodes or the
- * operator. Whether an alert fires when it should, test/kube/alerts.test.ts looks at.
+ * Every metric, label and label value that the alerts and the dashboard query is exported by real nodes or the operator.
+ * test/kube/alerts.test.ts checks that alerts fire when they should.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

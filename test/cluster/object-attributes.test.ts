@@ -1,4 +1,4 @@
-/** What an object carries besides its bytes, written through one node and read through others. */
+/** Object metadata and attributes, written through one node and read through others. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Object Lock through the SDK for JavaScript: what is protected stays, whichever node is asked and whatever is tried, also while one is dead. */
+/** Object Lock through the SDK for JavaScript: no request to any node removes a protected version, also while a node is down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {

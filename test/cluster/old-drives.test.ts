@@ -1,5 +1,5 @@
 /**
- * Drives that released versions wrote are opened whole by this one.
+ * This version reads all data on drives that released versions wrote.
  *
  * test/fixtures/old-data holds, for each released version, the data directory of a local cluster whose processes were all killed
  * while it was in use (COMMIT.tar.zst, sparse files), and what a client must read from it ever after (COMMIT.json).

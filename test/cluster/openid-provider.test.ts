@@ -1,4 +1,4 @@
-/** People log in to a real OpenID provider, Dex, and get keys of a role by their tokens, with the commands of docs/operating/users.md. */
+/** Users log in to Dex, a real OpenID provider, and assume a role with their tokens, using the commands in docs/operating/users.md. */
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -1,4 +1,4 @@
-/** What a hostile tester does to a cluster: stopped processes, half a cluster, damaged and missing drives, a dead supervisor. */
+/** Severe failures of a cluster: suspended processes, half of the nodes down, corrupt and missing drives, a killed supervisor. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** TLS between nodes on real processes: what it lets in, what it keeps out, and how its certificates change. */
+/** mTLS between nodes on real processes: which peers are accepted and rejected, and certificate rotation. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

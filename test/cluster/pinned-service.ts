@@ -1,6 +1,6 @@
 /**
- * A Service as kube-proxy makes it: a new connection goes to one of the nodes that were ready when it was last looked, and stays with it
- * for as long as it lives, whatever the node says meanwhile.
+ * Emulates a kube-proxy Service: a new connection goes to a node that was ready at the last probe, and stays pinned to it for its lifetime,
+ * regardless of the node's readiness.
  */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';

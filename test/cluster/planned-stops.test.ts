@@ -1,6 +1,6 @@
 /**
- * Nodes are stopped as planned, one after the other, behind a Service. Clients keep their connections, and none tries a request twice:
- * not one may break.
+ * Nodes behind a Service are shut down gracefully, one at a time. Clients keep their connections alive and never retry: no request may
+ * fail.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,6 +1,6 @@
 /**
- * What buckets use and may use, over a whole cluster: the same for S3 clients, the command, the admin API and Prometheus, also while a node is
- * dead. A write beyond the quota is refused once, not repeated.
+ * Bucket usage and quotas across a cluster: S3 clients, the CLI, the admin API and Prometheus see the same values, also while a node is
+ * down. A write that exceeds the quota is rejected once and not retried.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

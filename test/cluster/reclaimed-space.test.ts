@@ -1,4 +1,4 @@
-/** A small store that is full of objects in parts, as SDKs send all large ones: what a client can still do, and how soon space is back. */
+/** A small store filled with multipart objects, as SDKs upload large ones: which requests still work, and how soon space is reclaimed. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';

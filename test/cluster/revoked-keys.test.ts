@@ -1,4 +1,4 @@
-/** A key that is deleted, or whose user may do less, under load: no node serves a request that began after the call had returned. */
+/** Deleting a key or reducing its user's permissions under load: no node serves a request that began after the call returned. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';

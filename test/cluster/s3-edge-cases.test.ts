@@ -1,4 +1,4 @@
-/** The edges of the S3 API against a whole cluster: one bucket, requests made by hand, and what AWS documents as the answer. */
+/** Edge cases of the S3 API against a cluster: one bucket, raw requests, and the responses that AWS documents. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { after, before, test } from 'node:test';

@@ -1,4 +1,4 @@
-/** TLS with S3 clients on real processes: what real clients do over it, what is refused, and how certificates are renewed. */
+/** S3 TLS on real processes: requests from real clients, rejected connections, and certificate renewal. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** The seccomp profile that the chart brings: nodes run under it with io_uring, and what takes a privileged process is forbidden. */
+/** The chart's seccomp profile: nodes run under it with io_uring, and privileged system calls are blocked. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

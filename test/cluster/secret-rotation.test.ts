@@ -1,4 +1,4 @@
-/** The secret between nodes changes on running nodes, one after the other, and no client notices. */
+/** The peer secret is rotated on running nodes, one at a time, without affecting clients. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** `npm start` as a person runs it: in the foreground, ended by Ctrl-C, started again on the same data. */
+/** `npm start` as a user runs it: in the foreground, stopped with Ctrl-C, and restarted on the same data. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

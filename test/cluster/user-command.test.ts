@@ -1,4 +1,4 @@
-/** `openlake user`, `key` and `policy` against real nodes: what they make, show and remove, and what all nodes answer then. */
+/** `openlake user`, `key` and `policy` against real nodes: what they create, show and delete, and the effect on all nodes. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

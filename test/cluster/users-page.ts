@@ -1,4 +1,4 @@
-/** Runs the commands of docs/operating/users.md with the AWS CLI, and tells what their users may do then. */
+/** Runs the commands in docs/operating/users.md with the AWS CLI, and reports the resulting permissions of their users. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { S3Client } from '@aws-sdk/client-s3';

@@ -1,4 +1,4 @@
-/** Versions of objects through the SDK for JavaScript: kept, read, listed and removed, whichever node is asked, also while one is dead. */
+/** Object versions through the SDK for JavaScript: preserved, read, listed and deleted through any node, also while one is down. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, test } from 'node:test';

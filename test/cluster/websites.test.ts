@@ -1,4 +1,4 @@
-/** A folder becomes a website by the AWS CLI, and visitors get its pages from every node: by plain HTTP, with its name as the host. */
+/** The AWS CLI publishes a folder as a static website, and every node serves it over plain HTTP, selected by the host name. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';

@@ -1,4 +1,4 @@
-/** From one resource to stored objects, as a user sees it: real clients, killed nodes, restarts, damaged bytes. */
+/** End to end, from one resource to stored objects: real clients, killed nodes, restarts, corrupted bytes. */
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** A storage node on a real kernel of Debian 11 (5.10): it starts with io_uring, stores an object and gives it back. */
+/** A storage node on a real kernel of Debian 11 (5.10): it starts with io_uring, stores an object and reads it back. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';

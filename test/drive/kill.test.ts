@@ -1,8 +1,8 @@
 /**
- * Drives whose process is killed under load, over and over: nothing acknowledged is lost, nothing else comes to light. On a folder, on
- * a raw device, and on a filesystem that fills to the brim.
+ * Drives whose process is repeatedly killed under load: no acknowledged write is lost, and no unexpected data appears. On a directory, on a
+ * raw device, and on a filesystem that fills up.
  *
- * OPENLAKE_KILLS=500 makes as many kills for each, OPENLAKE_SEED=n replays the times of a run.
+ * OPENLAKE_KILLS=500 sets the number of kills for each; OPENLAKE_SEED=n replays the timing of a run.
  */
 
 import assert from 'node:assert/strict';

@@ -1,6 +1,6 @@
 /**
- * Disks that are busy, away, pulled and replaced while their node runs: it takes each of them into use by itself, and blank ones only where
- * the drive before is lost.
+ * Disks that are busy, unavailable, removed and replaced while their node runs: the node brings each into service automatically, and uses
+ * blank ones only to replace a lost drive.
  */
 import assert from 'node:assert/strict';
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * A virtual machine (emulated as a whole, so that it runs anywhere) with an NVMe drive that runs one program and then loses its power. It boots a kernel with an initial
- * file system of a few megabytes: busybox, the drive's modules, the program with its libraries.
+ * A fully emulated virtual machine, so that it runs anywhere, with an NVMe drive. It runs one program and then loses power. It boots a
+ * kernel with an initramfs of a few megabytes: busybox, the drive's modules, and the program with its libraries.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

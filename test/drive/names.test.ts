@@ -1,6 +1,6 @@
 /**
- * A node whose disks have other names after a restart, as the kernel gives them: each drive is found by what it holds, and a blank disk is
- * taken only for a drive that none of the node's disks holds.
+ * A node whose device names change after a reboot: each drive is identified by its content, and a blank disk is used only for a drive that
+ * is on none of the node's disks.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

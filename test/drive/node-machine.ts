@@ -1,6 +1,6 @@
 /**
- * A storage node in a virtual machine with a kernel of its own. The machine has one disk: busybox, Node, what a node is made of, and the
- * folders of its drives. Its S3 and admin ports are reached through those of the same number here.
+ * A storage node in a virtual machine with its own kernel. Its single disk holds busybox, Node, the application, and the drive directories.
+ * Its S3 and admin ports are forwarded from the same ports on the host.
  */
 import { spawn } from 'node:child_process';
 import { copyFileSync, cpSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';

@@ -1,8 +1,8 @@
 /**
- * A drive on the NVMe device of a virtual machine whose power is cut under load, again and again; the drive is then judged here, on the
- * image of that device.
+ * A drive on the NVMe device of a virtual machine that repeatedly loses power under load. The drive is then verified on the host, from the
+ * device's image.
  *
- * OPENLAKE_POWER_CUTS=100 makes as many cuts, OPENLAKE_SEED=n replays the times of a run.
+ * OPENLAKE_POWER_CUTS=100 sets the number of power cuts; OPENLAKE_SEED=n replays the timing of a run.
  */
 
 import assert from 'node:assert/strict';

@@ -1,6 +1,6 @@
 /**
- * A drive that believes in more space than its filesystem has: the kernel says that the disk is full long before the drive thinks so. It
- * refuses clearly, serves reads and deletes, and takes data again once enough was deleted.
+ * A drive whose capacity exceeds its filesystem, so that it gets ENOSPC early. It rejects writes with a clear error, serves reads and
+ * deletes, and accepts writes again once enough was deleted.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * What a node says of the places of its drives before data is there: a filesystem that does not keep its word, space that is promised twice,
- * drives that share a disk. On real mounts: a tmpfs, and a disk with two partitions, the second of them mounted twice.
+ * What a node reports about its drives' mounts before it stores data: a non-durable filesystem, overcommitted space, and drives that share
+ * a disk. On real mounts: a tmpfs, and a disk with two partitions, the second of them mounted twice.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';

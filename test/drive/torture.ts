@@ -1,6 +1,6 @@
 /**
- * The program that loads a drive until it is killed and judges afterwards what is on it (native/drive/examples/torture), and loop
- * devices for it to run on.
+ * Runs the program that stresses a drive until it is killed and then verifies its content (native/drive/examples/torture), and creates loop
+ * devices for it.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';

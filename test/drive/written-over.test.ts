@@ -1,6 +1,6 @@
 /**
- * Drives on raw devices that other programs wrote over: partition tools, installers, hasty wipes. Each drive opens with all that it held, or
- * is refused with a sentence that names the command which brings it back; and what is formatted has nothing of former uses left.
+ * Drives on raw devices that other programs overwrote: partitioning tools, installers, partial wipes. Each drive opens with all its data,
+ * or is rejected with a message that names the recovery command. A formatted device retains nothing from earlier uses.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -1,7 +1,7 @@
 /**
- * What clusters still do with 0 to m + 1 lost nodes, measured: nodes are killed one after the other, in orders drawn from a seed, and
- * after each loss everything is read and written. The table of docs/concepts/availability.md must say what came out; OPENLAKE_UPDATE=1
- * writes it. OPENLAKE_ORDERS=n tries as many orders for each cluster, OPENLAKE_SEED=n replays them.
+ * Measures availability with 0 to m + 1 failed nodes: nodes are killed one at a time, in seeded random orders, and after each failure
+ * everything is read and written. The table in docs/concepts/availability.md must match the results; OPENLAKE_UPDATE=1 writes it.
+ * OPENLAKE_ORDERS=n sets the number of orders for each cluster; OPENLAKE_SEED=n replays them.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

@@ -1,4 +1,4 @@
-/** The load of the fault tests: `openlake bench` as a process of its own, its report taken apart. */
+/** The load of the fault tests: runs `openlake bench` as a separate process and parses its report. */
 import { type BenchReport, bench as benchAt, type OperationFigures } from '../cluster/steady-load.ts';
 import type { FaultCluster } from './fault-cluster.ts';
 

@@ -1,4 +1,4 @@
-/** Crowds on real processes: many writers of one key through all nodes, and many lists at once through one. Nobody is turned away. */
+/** Contention on real processes: many writers of one key through all nodes, and many concurrent listings on one. None is rejected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';

@@ -1,8 +1,8 @@
 /**
- * A running cluster and the faults that a test can bring upon it. Nodes go by their number, 0 first.
+ * A running cluster and the faults that a test can inject into it. Nodes are numbered from 0.
  *
- * Partitions are rules of the packet filter on the peers' port, told apart by address: every node has its own, and its links leave from
- * it. They need a network namespace of their own, so that nothing else on the machine can be hit.
+ * Partitions are packet filter rules on the peer port, matched by address: every node has its own, which is also the source address of its
+ * links. They require a separate network namespace, so that nothing else on the machine is affected.
  */
 
 import { execFileSync } from 'node:child_process';

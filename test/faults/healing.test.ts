@@ -1,6 +1,6 @@
 /**
- * Healing on real processes: what a node missed while it was away, and bytes that were damaged under a running node, are whole again
- * without anybody's doing, so that afterwards m other nodes may go.
+ * Healing on real processes: writes that a node missed while it was down, and bytes corrupted under a running node, are repaired
+ * automatically, so that the cluster then tolerates the loss of m other nodes.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

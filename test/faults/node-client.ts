@@ -1,4 +1,4 @@
-/** An S3 client of one node that never tries again by itself. */
+/** An S3 client for one node, with retries disabled. */
 import { S3Client } from '@aws-sdk/client-s3';
 import type { FaultCluster } from './fault-cluster.ts';
 

@@ -1,6 +1,6 @@
 /**
- * S3 clients that follow readiness, as a load balancer in front of them would: each request goes to the next node that says it is ready.
- * What happens to each single attempt is written down, also where the SDK's retries hide it.
+ * S3 clients that follow readiness, as a load balancer would: each request goes to the next node that reports ready. The outcome of every
+ * attempt is recorded, even if the SDK's retries hide it.
  */
 import { S3Client } from '@aws-sdk/client-s3';
 import type { FaultCluster } from './fault-cluster.ts';

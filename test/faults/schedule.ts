@@ -1,8 +1,8 @@
 /**
- * Which faults befall a cluster in what order: drawn from a seed, so that a run can be replayed. Pure.
+ * The fault schedule of a cluster, generated from a seed so that a run can be replayed. Pure.
  *
- * Never are more nodes away at once than the write quorum allows, so a client that tries again gets every answer. Bytes are flipped on
- * one node's drive alone: what a node missed while it was away may have no more than one shard to spare elsewhere.
+ * No more nodes are down at once than the write quorum allows, so every request succeeds with retries. Bytes are corrupted on one node's
+ * drive only: a write that a node missed while it was down may have only one spare shard elsewhere.
  */
 import { quorums } from '../../node/layout/quorum.ts';
 import { nodesOf, type Shape } from './cluster-shape.ts';

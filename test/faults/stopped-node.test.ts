@@ -1,7 +1,6 @@
 /**
- * What a node that is stopped, not dead, costs readers: its connections stay open and say nothing. GETs are measured with all nodes well,
- * and again from the moment on in which the node with the first data shard of every object stops. The latencies are only reported:
- * native/object/tests/lost_slots.rs bounds them in simulated time.
+ * The effect of a suspended node on reads: its connections stay open but unresponsive. GETs are measured with all nodes healthy, and again
+ * from the moment when the node with the first data shard of every object is suspended.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

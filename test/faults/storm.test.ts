@@ -1,7 +1,6 @@
 /**
- * Storms: one fault after the other on real processes, in an order drawn from a seed, while a load writes, reads, lists and deletes,
- * and checks every byte. Nothing wrong is ever read, nothing acknowledged is lost, and every request succeeds for a client that tries
- * again.
+ * Fault storms: a seeded sequence of faults on real processes, while a load writes, reads, lists, deletes and verifies every byte. No read
+ * returns wrong data, no acknowledged write is lost, and every request succeeds with retries.
  *
  * OPENLAKE_SEED=n replays an order, OPENLAKE_STORM_SECONDS=n makes each storm last as long (of the load; the default is a slice of what
  * is run by hand), OPENLAKE_STORM_SHAPES=4+2,8+4 chooses the clusters.

@@ -1,4 +1,4 @@
-/** Waiting until a cluster has healed, for as long as it gets on with it. */
+/** Waits until a cluster has healed, for as long as healing makes progress. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HealView } from '../../node/admin/schemas.ts';
 import type { FaultCluster } from './fault-cluster.ts';

@@ -1,6 +1,6 @@
 /**
- * Drives that are not the ones a node should have, nodes that are not who they say, and mounts that go: refused by name, with what to do,
- * while the others serve on. Nodes run from configurations of their own, so that each can be given the wrong thing.
+ * Wrong drives, nodes with a wrong identity, and lost mounts: each is rejected with its name and a remedy, while the others keep serving.
+ * Each node has its own configuration, so that it can be misconfigured individually.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

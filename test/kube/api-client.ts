@@ -1,5 +1,5 @@
 /**
- * A small client of the Kubernetes API for the tests: requests with a token, and watches that start again whatever ends them.
+ * A small client of the Kubernetes API for the tests: requests with a token, and watches that always reconnect.
  *
  * It shares no code with the operator's own client, so that a mistake there can't hide itself.
  */

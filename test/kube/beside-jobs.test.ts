@@ -1,6 +1,6 @@
 /**
- * Storage on nodes that also run jobs: its priority is higher, clients reach the node on their own machine, and it can run as another user
- * than root.
+ * Storage on nodes that also run jobs: its priority is higher, clients reach the node on their own machine, and it can run as a non-root
+ * user.
  */
 import assert from 'node:assert/strict';
 import { chownSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The drain guard on a real API server: evictions wait until no node lacks anything, also if no operator runs. */
+/** The drain guard on a real API server: evictions wait until all nodes are fully redundant, even if no operator is running. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,6 +1,6 @@
 /**
- * Mistakes of users, and steps in another order than the documents have: a Secret that comes after the resource, an image that does not
- * exist, changes during a rollout, deleted Secrets, Nodes that are replaced, and the longest names.
+ * User errors, and steps out of the documented order: a Secret that comes after the resource, an image that does not exist, changes during
+ * a rollout, deleted Secrets, Nodes that are replaced, and the longest names.
  *
  * The cluster has the default layout with two drives on each node, and must restart its nodes one after another.
  */

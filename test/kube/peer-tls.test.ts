@@ -1,7 +1,6 @@
 /**
- * TLS between nodes on Kubernetes, with cert-manager as docs/operating/tls.md has it: it is switched on under load, gets renewed
- * certificates and those of another authority, and is switched off. No pod restarts, and no request fails. The tests build on each other, in
- * this order.
+ * mTLS between nodes on Kubernetes, with cert-manager as in docs/operating/tls.md: it is enabled under load, certificates are renewed, the
+ * CA is rotated, and it is disabled. No pod restarts, and no request fails. The tests build on each other, in this order.
  */
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
@@ -21,8 +20,7 @@ import { createLoad, type VerifiedLoad } from './verified-load.ts';
 
 const SECRET = 'lake-peer-tls';
 /** The resources for cert-manager on the page. */
-const [, PAGE = ''] =
-  /```yaml\n(apiVersion: cert-manager.*?)```/s.exec(readFileSync(join(root, 'docs/operating/tls.md'), 'utf8')) ?? [];
+const [, PAGE = ''] = /```yaml\n(apiVersion: cert-manager.*?)```/s.exec(readFileSync(join(root, 'docs/operating/tls.md'), 'utf8')) ?? [];
 
 type Mode = 'Disabled' | 'Accept' | 'Require';
 

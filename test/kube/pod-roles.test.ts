@@ -1,4 +1,4 @@
-/** A pod's ServiceAccount takes a role: by the commands of docs/operating/users.md, a token of the real API server, and the AWS CLI. */
+/** A pod's ServiceAccount assumes a role, with the commands in docs/operating/users.md, a real API server's token, and the AWS CLI. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

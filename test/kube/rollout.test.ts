@@ -1,4 +1,4 @@
-/** A change that breaks nodes stops at the first one. After it is corrected, the rollout goes on. */
+/** A change that breaks nodes stops at the first one. After it is corrected, the rollout resumes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';

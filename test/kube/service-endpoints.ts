@@ -1,4 +1,4 @@
-/** Finds the pods to which a Service leads a client, as kube-proxy on the client's node does. */
+/** Finds the pods to which a Service routes a client, as kube-proxy on the client's node does. */
 import type { V1Pod, V1Service } from '@kubernetes/client-node';
 
 /**

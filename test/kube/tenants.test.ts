@@ -1,6 +1,6 @@
 /**
  * Buckets and users as resources: from `kubectl apply` to a program that reads and writes with the Secret's variables, and two teams that
- * can't get at each other's buckets. The tests build on each other, in this order.
+ * cannot access each other's buckets. The tests build on each other, in this order.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * A load of small objects that are written, overwritten, read and deleted all the time, with the retries of the SDK. It checks every byte,
- * and remembers what was acknowledged, so that everything can be checked again later.
+ * and records what was acknowledged, so that everything can be checked again later.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import https from 'node:https';

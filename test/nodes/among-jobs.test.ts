@@ -1,4 +1,4 @@
-/** Jobs with a priority ask for all memory of their machines. They have to wait, and the store goes on. */
+/** Jobs with a priority request all memory of their machines. They stay pending, and the store keeps serving. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { V1NodeList, V1PodList } from '@kubernetes/client-node';

@@ -1,4 +1,4 @@
-/** TLS between nodes is switched on, and its certificate renewed, while a client runs that never repeats a request. */
+/** mTLS between nodes is enabled and its certificate renewed, while a client without retries is running. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

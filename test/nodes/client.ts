@@ -1,5 +1,5 @@
 /**
- * A client that never repeats a request: it makes a bucket, stores small objects, reads them back and compares every byte.
+ * A client without retries: it creates a bucket, stores small objects, reads them back and compares every byte.
  *
  * A test runs it on a node, where the Service can be reached. It prints a line of JSON for each request that failed or returned wrong
  * bytes, and from time to time how many requests it made. When its input ends, it reads everything that was acknowledged once more, and

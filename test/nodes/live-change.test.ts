@@ -1,5 +1,5 @@
 /**
- * A change that needs no restart reaches the nodes at once, and not only when kubelets look at the Secret by themselves, a minute later.
+ * A change that needs no restart reaches the nodes immediately, without waiting a minute for the kubelets' periodic Secret sync.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

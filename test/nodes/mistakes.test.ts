@@ -1,4 +1,4 @@
-/** Mistakes of an administrator: the cluster goes on, its status says what is wrong, and correcting the resource is enough. */
+/** Administrator errors: the cluster keeps serving, its status reports the problem, and correcting the resource is enough. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';

@@ -1,4 +1,4 @@
-/** Outages: clients lose requests under way, but no acknowledged byte, and the status names the cause. */
+/** Outages: clients lose requests in flight, but no acknowledged byte, and the status names the cause. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isWhole, memberOn, sharedLake } from './lake.ts';

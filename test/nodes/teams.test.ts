@@ -1,6 +1,6 @@
 /**
- * Two teams in namespaces of their own, by resources alone: the pods of each read and write with the variables of their Secret (`envFrom`),
- * also over TLS by the authority that stands there, and get nothing of the other team's.
+ * Two teams in separate namespaces, configured only with resources: each team's pods read and write with the variables of their Secret
+ * (`envFrom`), also over TLS with its CA bundle, and cannot access the other team's data.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Planned work on a cluster in use: a client that never repeats a request does not notice it. */
+/** Planned maintenance of a cluster in use does not affect a client without retries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isWhole, memberOn, sharedLake } from './lake.ts';

@@ -1,4 +1,4 @@
-/** Which of two cards reaches a client's memory, and that the other one takes over when it fails. */
+/** Which of two NICs is used to reach a client's memory, and failover to the other one. */
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 /**
- * Nodes that move blocks by RDMA between them, over libfabric's TCP: every byte is right while one is killed, and RDMA comes back with it.
+ * Nodes transfer blocks with RDMA over libfabric's TCP provider: data stays correct while one is killed, and RDMA resumes afterwards.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

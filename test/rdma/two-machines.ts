@@ -1,6 +1,6 @@
 /**
- * Two machines in network namespaces, joined by a network for requests and two cards for RDMA. The client's memory is at an address that both
- * cards lead to, as where hosts take part in routing. Takes root.
+ * Two machines in network namespaces, connected by a network for requests and two NICs for RDMA. The client's memory is at an address that
+ * is reachable through both NICs, as with routing on the host. Requires root.
  */
 import { execFileSync } from 'node:child_process';
 

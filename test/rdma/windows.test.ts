@@ -1,6 +1,6 @@
 /**
- * S3 over RDMA with a client that others wrote, over the providers of libfabric that need no hardware, while a node is killed: every byte is
- * right, and nothing is declined.
+ * S3 over RDMA with a third-party client, over libfabric's software providers, while a node is killed: all data is correct, and no transfer
+ * is declined.
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';

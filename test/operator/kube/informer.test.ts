@@ -1,4 +1,4 @@
-/** The local copy stays correct, whatever ends a watch. */
+/** The informer cache stays correct, however a watch ends. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KubernetesObject } from '@kubernetes/client-node';

@@ -1,6 +1,6 @@
 /**
  * The whole operator with the API server in memory. It reaches the same state whichever request fails, keeps to its permissions, and
- * reports errors that need a person.
+ * reports errors that require an administrator.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** The operator asks nodes over TLS, believes only the certificate that it gave them, and sends its token to nobody else. */
+/** The operator queries nodes over TLS, trusts only the pinned certificate, and sends its token to no other server. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import net, { type AddressInfo } from 'node:net';

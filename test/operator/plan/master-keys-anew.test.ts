@@ -1,4 +1,4 @@
-/** Master keys of a resource that is made anew: over the drives of an earlier one, or beside the Secrets that it left. */
+/** Master keys of a recreated resource: with the drives of an earlier one, or with the Secrets that it left. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeMasterKey } from '../../../node/config/master-keys.ts';

@@ -1,4 +1,4 @@
-/** Every cluster gets a master key by itself, a new one is used when all nodes have it, and none is ever lost or replaced. */
+/** Every cluster gets a master key automatically, a new one is used when all nodes have it, and none is ever lost or replaced. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashOfLaterKeys, LATER_FILE } from '../../../node/config/later-keys.ts';

@@ -1,4 +1,4 @@
-/** Keys of users: whatever happens in between, pods keep working keys, and no key outlives its time. */
+/** Access key rotation: at every step pods have working keys, and no key outlives its grace period. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** What an administrator sets on a namespace's bucket holds against the namespace, on a real node. */
+/** A namespace cannot override an administrator's restrictions on its bucket. On a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { PutObjectCommand } from '@aws-sdk/client-s3';

@@ -1,4 +1,4 @@
-/** What users of resources may do, as a real node judges it. */
+/** The permissions of users that resources create, as a real node enforces them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';

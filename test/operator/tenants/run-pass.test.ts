@@ -1,4 +1,4 @@
-/** What a resource is told when its cluster is missing, silent or older, by passes over real requests. */
+/** The status of a resource whose cluster is missing, unresponsive or older, from passes with real requests. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';

@@ -1,4 +1,4 @@
-/** What a sweep costs in a cluster of a company's size, and how it continues after failures. */
+/** What a sweep costs in a cluster with many users, and how it continues after failures. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AwsError } from '../../../node/client/aws-client.ts';

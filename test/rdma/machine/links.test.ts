@@ -1,4 +1,4 @@
-/** Two storage nodes move blocks by the kernel's own implementation of RoCE; one of them is killed. */
+/** Two storage nodes transfer blocks over Soft-RoCE; one of them is killed. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

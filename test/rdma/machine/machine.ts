@@ -1,6 +1,6 @@
 /**
- * A virtual machine with the kernel's own implementation of RoCE: a storage node, and two devices joined by a cable. What programs beside the
- * node print comes here, and they are told what to do.
+ * A virtual machine with Soft-RoCE: a storage node, and two directly connected devices. The test receives the output of the other programs
+ * in it, and sends them commands.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

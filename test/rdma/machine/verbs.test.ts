@@ -1,4 +1,4 @@
-/** S3 over RDMA by the kernel's own implementation of RoCE, in a virtual machine: with windows of libfabric, and with queue pairs of clients. */
+/** S3 over RDMA with Soft-RoCE in a virtual machine: with libfabric memory regions, and with client queue pairs. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** How the status of a member names what S3 over RDMA goes over. */
+/** How a member's status reports the devices for S3 over RDMA. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRdma } from '../../../../operator/plan/health/rdma.ts';
