@@ -1,20 +1,20 @@
 /**
- * Asks another node over its admin API, by the token that all of them share.
+ * Calls the admin API of another node with the shared admin token.
  *
- * Nodes without an operator have certificates of their own, for the names that clients use, so one does not know another by them. TLS keeps
- * the token from who can only read the network. Whoever can answer in the place of a node gets it all the same.
+ * Nodes without an operator have server certificates only for the names that clients use, so they cannot verify each other by them. TLS
+ * protects the token from passive eavesdroppers, but not from an attacker who can impersonate a node.
  */
 import { httpRequest } from '../client/http-request.ts';
 import { joinEndpoint } from '../config/check.ts';
 import { messageOf } from '../text/message-of.ts';
 
 export type NodeReply = {
-  /** 0: there was none, and `text` says why. */
+  /** 0: no response; `text` has the reason. */
   readonly status: number;
   readonly text: string;
 };
 
-type Question = {
+type AdminCall = {
   readonly address: string;
   readonly port: number;
   readonly route: string;
@@ -23,18 +23,18 @@ type Question = {
 };
 
 /** With TLS first where this node has it, as the others most likely do; and the other way if they don't. */
-export async function askNode(question: Question, { prefersTls }: { readonly prefersTls: boolean }): Promise<NodeReply> {
-  const first = await ask(question, prefersTls ? 'https' : 'http');
+export async function askNode(call: AdminCall, { prefersTls }: { readonly prefersTls: boolean }): Promise<NodeReply> {
+  const first = await ask(call, prefersTls ? 'https' : 'http');
   // 403: without TLS the node answers nothing that needs a token.
   const isOther = prefersTls ? first.speaksNoTls === true : first.status === 403;
   if (!isOther) return first;
-  const second = await ask(question, prefersTls ? 'http' : 'https');
+  const second = await ask(call, prefersTls ? 'http' : 'https');
   return second.status === 0 ? first : second;
 }
 
 type Attempt = NodeReply & { readonly speaksNoTls?: boolean };
 
-async function ask({ address, port, route, token, timeoutMs }: Question, scheme: 'http' | 'https'): Promise<Attempt> {
+async function ask({ address, port, route, token, timeoutMs }: AdminCall, scheme: 'http' | 'https'): Promise<Attempt> {
   const request = { headers: { authorization: `Bearer ${token}` }, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   try {
     const { status, body } = await httpRequest(`${scheme}://${joinEndpoint(address, port)}${route}`, request);

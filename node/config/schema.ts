@@ -76,11 +76,11 @@ const Node = Type.Object(
 
 const Listen = Type.Object(
   {
-    /** Address and port for S3 and [probes](../concepts/availability.md#health-probes). If absent, `node.address` with port 9000. */
+    /** Address and port for S3 and [probes](docs/concepts/availability.md#health-probes). If absent, `node.address` with port 9000. */
     s3: Endpoint,
     /** Address and port for other nodes. If absent, `node.address` with port 9001. */
     peer: Endpoint,
-    /** Address and port for the [admin API](admin-api.md) and metrics. If absent, `node.address` with port 9002. */
+    /** Address and port for the [admin API](docs/reference/admin-api.md) and metrics. If absent, `node.address` with port 9002. */
     admin: Endpoint,
   },
   closed,
@@ -189,8 +189,8 @@ const Encryption = Type.Object(
       }),
     ),
     /**
-     * [Vault, for SSE-KMS](../operating/encryption.md#sse-kms-with-vault), with exactly one of `token`, `token_file` and `kubernetes_role`.
-     * If absent, SSE-KMS requests are rejected.
+     * [Vault, for SSE-KMS](docs/operating/encryption.md#sse-kms-with-vault), with exactly one of `token`, `token_file` and
+     * `kubernetes_role`. If absent, SSE-KMS requests are rejected.
      */
     kms: Type.Optional(Kms),
   },

@@ -37,7 +37,7 @@ export const S3 = Type.Object(
 
 export const Io = Type.Object(
   {
-    /** `uring`, `poll` or `auto`: io_uring where the [kernel and the seccomp profile allow it](../operating/kernels.md). */
+    /** `uring`, `poll` or `auto`: io_uring where the [kernel and the seccomp profile allow it](docs/operating/kernels.md). */
     engine: Type.Enum(['auto', 'uring', 'poll'], { default: 'auto' }),
     /** Number of data plane threads. `auto`: two per drive, from 4 to 32, limited by the [available CPUs](#available-cpus). */
     cores: Type.Union([Type.Literal('auto'), Type.Integer({ minimum: 1, maximum: 256 })], { default: 'auto' }),
@@ -52,8 +52,8 @@ export const Io = Type.Object(
 export const Network = Type.Object(
   {
     /**
-     * [S3 over RDMA](../operating/rdma.md). `auto`: enabled if libfabric is installed. `off`: disabled. `required`: the node does not start
-     * without an RDMA NIC, and does not use TCP in its place.
+     * [S3 over RDMA](docs/operating/rdma.md). `auto`: enabled if libfabric is installed. `off`: disabled. `required`: the node does not
+     * start without an RDMA NIC, and does not use TCP in its place.
      */
     rdma: Type.Optional(Type.Enum(['auto', 'off', 'required'], { fallback: 'auto' })),
     /** Devices or network interfaces that RDMA may use. If absent, any that has a route to the client. */
@@ -62,10 +62,10 @@ export const Network = Type.Object(
     rdma_client_networks: Type.Optional(
       Type.Array(Type.String({ pattern: CIDR_PATTERN, expected: 'a CIDR range such as 10.2.0.0/16' }), { minItems: 1, maxItems: 64 }),
     ),
-    /** [Receive window](../internals/pacing.md): the bytes that peers may have in flight to this node. If absent, sized automatically. */
+    /** [Receive window](docs/internals/pacing.md): the bytes that peers may have in flight to this node. If absent, sized automatically. */
     receive_window_bytes: Type.Optional(Type.Integer({ minimum: 64 * 1024, maximum: 1024 ** 4, unit: 'bytes' })),
     /**
-     * [RDMA between nodes](../operating/rdma.md#between-nodes), which is not encrypted. `auto`: enabled if there is a device and no
+     * [RDMA between nodes](docs/operating/rdma.md#between-nodes), which is not encrypted. `auto`: enabled if there is a device and no
      * `[peer_tls]`. `always`: even with `[peer_tls]`. `off`: disabled.
      */
     rdma_links: Type.Optional(Type.Enum(['auto', 'off', 'always'], { fallback: 'auto' })),
@@ -87,7 +87,7 @@ export const Limits = Type.Object(
     peer_timeout_ms: TimeoutMs(DEFAULT_PEER_TIMEOUT_MS, { change: 'restart' }),
     /**
      * How long the node still serves after SIGTERM, so that
-     * [clients move to other nodes](../concepts/availability.md#graceful-shutdown). SIGINT skips it.
+     * [clients move to other nodes](docs/concepts/availability.md#graceful-shutdown). SIGINT skips it.
      */
     drain_delay_ms: Type.Integer({ minimum: 0, maximum: 60_000, default: DEFAULT_DRAIN_DELAY_MS, unit: 'ms' }),
     /** How long the node then waits for in-flight requests. */
@@ -101,13 +101,13 @@ export const Log = Type.Object(
     /** `error`, `warn`, `info`, `debug` or `trace`. */
     level: Type.Enum(['error', 'warn', 'info', 'debug', 'trace'], { default: 'info' }),
     /**
-     * S3 requests that wait for the node longer than this are [logged](../operating/troubleshooting.md#requests-are-slow). Each MiB of the
-     * body adds 10 ms. The default is a hundred times the latency of a busy drive; 0 disables the log.
+     * S3 requests that wait for the node longer than this are [logged](docs/operating/troubleshooting.md#requests-are-slow). Each MiB of
+     * the body adds 10 ms. The default is a hundred times the latency of a busy drive; 0 disables the log.
      */
     slow_request_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 3_600_000, unit: 'ms', fallback: 1000 })),
-    /** Which S3 requests are written to the [access log](../operating/access-log.md) on standard output: `off`, `changes` or `all`. */
+    /** Which S3 requests are written to the [access log](docs/operating/access-log.md) on standard output: `off`, `changes` or `all`. */
     access_log: Type.Optional(Type.Enum(['off', 'changes', 'all'], { fallback: 'off' })),
-    /** Also [delivers the access log](../operating/access-log.md#log-delivery) to `BUCKET` or `BUCKET/PREFIX`. */
+    /** Also [delivers the access log](docs/operating/access-log.md#log-delivery) to `BUCKET` or `BUCKET/PREFIX`. */
     access_log_bucket: Type.Optional(Type.String({ pattern: LOG_BUCKET_PATTERN, expected: 'BUCKET or BUCKET/PREFIX' })),
     /** The Kubernetes namespace that this bucket may belong to. The operator sets the cluster's namespace. */
     access_log_namespace: Type.Optional(Type.String({ minLength: 1, maxLength: 63 })),

@@ -786,7 +786,10 @@ export type NativeEngine = {
   readBucketSettings(call: number, bucket: string, name: string, isApplied: boolean): void;
   /** Replaces a setting of a bucket, or removes it if there is no text. */
   writeBucketSettings(call: number, bucket: string, name: string, text: string | undefined | null, condition: RawCondition): void;
-  /** Creates a multipart upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as headers. */
+  /**
+   * Creates a multipart upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as
+   * headers.
+   */
   createUpload(call: number, bucket: string, key: string, headers: readonly string[], checksum: readonly string[]): void;
   /** Parts of an upload. */
   listParts(call: number, bucket: string, key: string, upload: string, after: number, limit: number): void;

@@ -121,7 +121,7 @@ export function readChecksumKind([algorithm, type]: readonly string[]): Checksum
   return KINDS.flat().find((kind) => kind.algorithm === algorithm && kind.type === type);
 }
 
-/** The headers that say the same; none for no kind. */
+/** The corresponding headers; none if `kind` is undefined. */
 export function checksumKindHeaders(kind: ChecksumKind | undefined): Readonly<Record<string, string>> {
   return kind === undefined ? {} : { 'x-amz-checksum-algorithm': kind.algorithm, 'x-amz-checksum-type': kind.type };
 }

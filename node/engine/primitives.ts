@@ -122,7 +122,9 @@ export type Primitives = {
   replaceTags(place: ObjectPlace, tags: readonly Tag[], expected?: readonly Tag[]): Promise<ObjectHead>;
   /** Without a condition this also succeeds where there was none. In a versioned bucket it creates a delete marker. */
   deleteObject(bucket: string, key: string, options?: { readonly condition: Condition }): Promise<Deletion>;
-  /** Removes one version permanently; also succeeds if there is none of this id. `bypassesGovernance`: the client asked for that, and may. */
+  /**
+   * Removes one version permanently; also succeeds if there is none of this id. `bypassesGovernance`: the client asked for that, and may.
+   */
   deleteVersion(place: ObjectPlace & { readonly version: string }, options: { readonly bypassesGovernance: boolean }): Promise<Deletion>;
   /** All versions and delete markers, by key and then from the newest to the oldest. */
   listVersions(query: VersionQuery): Promise<VersionPage>;
@@ -146,7 +148,10 @@ export type Primitives = {
   listBuckets(query: BucketQuery): Promise<BucketPage>;
   /** The usage of one bucket or of all, at most 30 s old. */
   usage(bucket?: string): Promise<Usage>;
-  /** What the bucket has under a name of its settings, like `tagging`; undefined for nothing. `isApplied`: rejects unless every node applies it. */
+  /**
+   * What the bucket has under a name of its settings, like `tagging`; undefined for nothing. `isApplied`: rejects unless every node applies
+   * it.
+   */
   readBucketSettings(bucket: string, name: string, options?: { readonly isApplied: boolean }): Promise<BucketSettings | undefined>;
   /** Replaces it, or removes it if there is no text. Applied on every node when this returns. */
   writeBucketSettings(bucket: string, name: string, text: string | undefined, condition?: Condition): Promise<void>;

@@ -39,8 +39,8 @@ async function askHost(config: NodeConfig, node: NodeConfig['nodes'][number]): P
   // During a credential rotation, the other host may list a different one first.
   const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
   for (const token of tokens) {
-    const question = { address: node.address, port: node.admin_port, route: '/v1/host', token, timeoutMs: TIMEOUT_MS };
-    const reply = await askNode(question, { prefersTls: config.s3_tls !== undefined });
+    const call = { address: node.address, port: node.admin_port, route: '/v1/host', token, timeoutMs: TIMEOUT_MS };
+    const reply = await askNode(call, { prefersTls: config.s3_tls !== undefined });
     if (reply.status === 401) continue;
     if (reply.status !== 200) return { name, problem: `${name} does not answer: ${reply.text}` };
     const view = readView(reply.text);

@@ -76,7 +76,7 @@ export type DesiredInput = {
 export type RenderedConfigs = {
   /** By file name: the part of each node, the part that all share, and the files that these name. */
   readonly files: Readonly<Record<string, string>>;
-  /** SHA-256 of each node's whole configuration, by node name. The node reports it when it uses that configuration. */
+  /** SHA-256 of each node's entire configuration, by node name. The node reports it when it uses that configuration. */
   readonly hashes: ReadonlyMap<string, string>;
   readonly later: LaterPart;
 };

@@ -36,7 +36,8 @@ function keyRows(path: string, constant: string, table: Schema): string[][] {
   return Object.entries(table.properties ?? {}).flatMap(([key, schema]) => {
     const { comment, value } = readKey(constant, key);
     if (comment === undefined) throw new Error(`${path}.${key} has no doc comment in node/config`);
-    const row = [code(`${path}.${key}`), code(schema.default ?? schema.fallback), changeOf(`${path}.${key}`), comment];
+    const description = comment.replaceAll('](docs/reference/', '](').replaceAll('](docs/', '](../');
+    const row = [code(`${path}.${key}`), code(schema.default ?? schema.fallback), changeOf(`${path}.${key}`), description];
     return [row, ...keyRows(`${path}.${key}`, value, schema)];
   });
 }

@@ -1,8 +1,8 @@
 //! The Node-API interface of the data plane. It converts and calls, and has no logic. `npm run generate` turns the `#[napi]` items of this
 //! crate into `node/engine/addon.generated.ts`.
 //!
-//! JavaScript starts a [`NativeEngine`]. Calls carry an ID and return immediately. Their results arrive in batches: the engine calls `wake`,
-//! and JavaScript calls `take`. Control requests and notices arrive the same way. Errors are strings; no panic reaches JavaScript.
+//! JavaScript starts a [`NativeEngine`]. Calls carry an ID and return immediately. Their results arrive in batches: the engine calls
+//! `wake`, and JavaScript calls `take`. Control requests and notices arrive the same way. Errors are strings; no panic reaches JavaScript.
 
 // In a test build the export macros do nothing, so everything that only JavaScript calls would count as unused.
 #![cfg_attr(test, allow(dead_code))]
@@ -44,8 +44,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use versions::RawLockChange;
 
-/// A request makes a few hundred small allocations, and many requests run concurrently. With the C library's allocator, that takes an eighth
-/// of a request's CPU time. JavaScript has an allocator of its own.
+/// A request makes a few hundred small allocations, and many requests run concurrently. With the C library's allocator, that takes an
+/// eighth of a request's CPU time. JavaScript has an allocator of its own.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -322,7 +322,8 @@ impl NativeEngine {
             primitives::write_bucket_settings(serving, bucket, name, text, condition)
         })
     }
-    /// Creates a multipart upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as headers.
+    /// Creates a multipart upload. `headers`: those of the request; `checksum`: algorithm and type of the checksum that it asks for, as
+    /// headers.
     #[napi]
     pub fn create_upload(&self, call: u32, bucket: String, key: String, headers: Vec<String>, checksum: Vec<String>) -> Result<()> {
         let (headers, checksum) = (convert::pairs(headers), convert::pairs(checksum));

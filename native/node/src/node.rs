@@ -175,8 +175,8 @@ impl Node {
         Task: Future<Output = ()> + 'static,
     {
         let remotes = self.state().remotes.clone();
-        let turn = self.next_core.fetch_add(1, Ordering::Relaxed);
-        let Some(remote) = remotes.values().nth(turn % remotes.len().max(1)) else {
+        let next = self.next_core.fetch_add(1, Ordering::Relaxed);
+        let Some(remote) = remotes.values().nth(next % remotes.len().max(1)) else {
             return;
         };
         remote.post(Box::new(move |runtime| {

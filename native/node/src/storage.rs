@@ -9,7 +9,7 @@ use openlake_object::{
     VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
-/// One core's access to the objects. [`Store`] says what each operation promises.
+/// One core's access to the objects. [`Store`] documents the guarantees of each operation.
 #[derive(Clone)]
 pub enum Storage {
     Drives(Store),

@@ -1,4 +1,4 @@
-//! A core that dies on a running node. The other cores go on, and get all new connections.
+//! A core that dies on a running node. The other cores continue to serve, and get all new connections.
 
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_http::{ControlRequest, Tables};
@@ -16,7 +16,7 @@ use std::time::Duration;
 const CORES: u32 = 4;
 const CONNECTIONS: usize = 50;
 /// Only a hang takes this long.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A folder that is removed after the test.
 struct Folder(PathBuf);
@@ -130,7 +130,7 @@ fn awaited() -> (Done, Receiver<Result<(), String>>) {
 
 fn ask_whether_it_lives(address: SocketAddr) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream
         .write_all(b"GET /-/live HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")
         .unwrap();
@@ -147,11 +147,11 @@ fn a_core_that_dies_leaves_all_new_connections_to_the_others() {
         let (sender, notices) = channel();
         let (done, started) = awaited();
         let node = start(plan(engine, &folder.0, address), tables(), Arc::new(Notices(sender)), done);
-        assert_eq!(started.recv_timeout(PATIENCE), Ok(Ok(())));
+        assert_eq!(started.recv_timeout(TIMEOUT), Ok(Ok(())));
 
         let remote = node.remote(1).expect("core 1 runs");
         remote.post(Box::new(|_runtime| panic!("this panic is part of the test")));
-        let notice = notices.recv_timeout(PATIENCE).expect("the death is reported");
+        let notice = notices.recv_timeout(TIMEOUT).expect("the death is reported");
         assert_eq!(
             notice,
             (NoticeKind::CoreLost, "core 1 died: this panic is part of the test".to_owned())
@@ -161,7 +161,7 @@ fn a_core_that_dies_leaves_all_new_connections_to_the_others() {
             let _ = sender.send(status);
         };
         gather_status(&node, Box::new(report));
-        let status = reported.recv_timeout(PATIENCE).expect("the other cores report");
+        let status = reported.recv_timeout(TIMEOUT).expect("the other cores report");
         let serving = status.drives.iter().filter(|drive| drive.state != "Failed");
         assert_eq!(serving.map(|drive| drive.record.index).collect::<Vec<_>>(), [0, 2, 3]);
         for _ in 0..CONNECTIONS {
@@ -171,6 +171,6 @@ fn a_core_that_dies_leaves_all_new_connections_to_the_others() {
 
         let (done, stopped) = awaited();
         stop(&node, done);
-        assert_eq!(stopped.recv_timeout(PATIENCE), Ok(Ok(())));
+        assert_eq!(stopped.recv_timeout(TIMEOUT), Ok(Ok(())));
     }
 }

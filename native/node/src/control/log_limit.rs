@@ -41,14 +41,14 @@ mod tests {
         let lines = LogLimit::default();
         let start = Instant(1_000_000_000_000);
         // One each millisecond for ten seconds.
-        let told: Vec<u64> = (0..10_000)
+        let logged: Vec<u64> = (0..10_000)
             .filter_map(|index| lines.admit(start.after(Duration::from_millis(index))))
             .collect();
-        assert_eq!(told.len(), 43);
-        assert_eq!(told[..5], [0, 0, 0, 0, 249 - 3]);
+        assert_eq!(logged.len(), 43);
+        assert_eq!(logged[..5], [0, 0, 0, 0, 249 - 3]);
         assert_eq!(
             lines.admit(start.after(Duration::from_secs(60))),
-            Some(10_000 - 43 - told.iter().sum::<u64>())
+            Some(10_000 - 43 - logged.iter().sum::<u64>())
         );
     }
 }

@@ -255,7 +255,7 @@ mod tests {
     use openlake_io::{SimOptions, SimWorld};
     use std::sync::Mutex;
 
-    /// A control plane that answers nothing by itself.
+    /// A control plane that replies only when the test does.
     #[derive(Default)]
     struct Asked(Mutex<Vec<u64>>);
 

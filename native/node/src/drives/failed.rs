@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Whether the drive may be closed now. Only one at a time is: if it does not come back, the others can still be read.
 fn may_close(drives: &mut [DriveRecord], index: u32) -> bool {
-    let is_only_one = !drives.iter().any(|drive| drive.reopening.is_away);
+    let is_only_one = !drives.iter().any(|drive| drive.reopening.is_closed);
     for drive in drives.iter_mut().filter(|drive| drive.index == index) {
         drive.reopening.end_and_close(is_only_one);
     }

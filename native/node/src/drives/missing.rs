@@ -77,7 +77,7 @@ fn detach_lost(runtime: &Runtime, node: &Arc<Node>) {
             }
             (None, DriveState::Rebuilding(_)) => continue,
             (None, DriveState::Healthy | DriveState::Suspect(_)) => {
-                node.change_drive(owned.index, |drive| drive.reopening.is_away = false);
+                node.change_drive(owned.index, |drive| drive.reopening.is_closed = false);
                 continue;
             }
         };

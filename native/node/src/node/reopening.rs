@@ -18,7 +18,7 @@ pub(crate) struct Reopening {
     ask_at: Option<Instant>,
     is_asked: bool,
     /// It was closed and is not back yet.
-    pub is_away: bool,
+    pub is_closed: bool,
 }
 
 impl Reopening {
@@ -36,7 +36,7 @@ impl Reopening {
     /// The same; the device takes writes. `closes`: so the drive is closed now.
     pub(crate) fn end_and_close(&mut self, closes: bool) {
         self.end();
-        self.is_away = closes;
+        self.is_closed = closes;
         self.times += u32::from(closes);
     }
 }

@@ -15,8 +15,8 @@ const LOOK: Duration = Duration::from_millis(10);
 
 const SWITCHED_OFF: &str = "switched off by network.rdma";
 
-/// The node's access to RDMA. The library is loaded when a client asks for it the first time: it looks for hardware of every kind, which takes up
-/// to a second.
+/// The node's access to RDMA. The library is loaded when a client asks for it the first time: it looks for hardware of every kind, which
+/// takes up to a second.
 #[derive(Clone)]
 pub struct Rdma(Arc<State>);
 
@@ -26,7 +26,7 @@ struct State {
     is_asked_for: AtomicBool,
     /// Devices that may be used; none: any.
     devices: Vec<String>,
-    /// Whether a card is a must.
+    /// Whether an RDMA NIC is required.
     is_required: bool,
     /// For clients that connect queue pairs themselves; `None`: switched off. It loads another library, when the first of them comes.
     verbs: Option<Verbs>,
@@ -34,7 +34,8 @@ struct State {
 }
 
 impl Rdma {
-    /// For a configured `auto`, `off` or `required`. The last one needs library and card at once. `pair_bytes`: memory for all queue pairs.
+    /// For a configured `auto`, `off` or `required`. The last one needs the library and a NIC immediately. `pair_bytes`: memory for all
+    /// queue pairs.
     pub fn new(wanted: &str, devices: Vec<String>, pair_bytes: u64) -> Result<Rdma, String> {
         let rdma = Rdma(Arc::new(State {
             loaded: OnceLock::new(),
@@ -90,7 +91,7 @@ impl Rdma {
         }
     }
 
-    /// Cards that it can use, and other devices that it used, each with its open endpoints.
+    /// Usable NICs, and other devices that it used, each with its open endpoints.
     pub(crate) fn devices(&self) -> BTreeMap<Device, usize> {
         match self.0.loaded.get() {
             Some(Ok(library)) => library.devices(),
@@ -149,7 +150,7 @@ impl State {
     }
 }
 
-/// The windows of one core.
+/// The memory regions of one core.
 struct CoreRegions {
     runtime: Runtime,
     rdma: Rdma,

@@ -13,21 +13,21 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// So many times in a row others did not get here by a card, before another one is tried.
-const PATIENCE: u32 = 3;
+/// Consecutive failures of peers to reach a NIC before the next one is tried.
+const MAXIMUM_FAILURES: u32 = 3;
 
-/// Less goes over the link.
+/// Smaller messages use TCP.
 const LEAST_BYTES: usize = 64 << 10;
 
-/// How long no window is offered if no card works.
+/// How long no memory region is offered if no NIC works.
 const REST: Duration = Duration::from_secs(10);
 
-/// How bulk goes between nodes by RDMA.
+/// The configuration of RDMA between nodes.
 #[derive(Clone, Debug, Default)]
 pub struct RdmaLinks {
-    /// Where others reach this node, one address for each card. Cores take turns with them. None: bulk goes over the links alone.
+    /// This node's RDMA addresses, one per NIC, assigned to cores round-robin. Empty: nodes use only TCP.
     pub addresses: Vec<IpAddr>,
-    /// Also beside links with TLS, and without a card.
+    /// Use RDMA even with peer TLS, and without an RDMA NIC.
     pub always: bool,
 }
 
@@ -63,14 +63,14 @@ impl RdmaLinks {
     }
 }
 
-/// Offers windows by one card at a time.
+/// Offers memory regions through one NIC at a time.
 struct CoreOffers {
     runtime: Runtime,
     rdma: Rdma,
     addresses: Vec<IpAddr>,
     /// Without one, the link itself is faster.
     needs_nic: bool,
-    /// Counts the cards that were tried.
+    /// Counts the NICs that were tried.
     next: Cell<usize>,
     /// In a row, of the one that is used now.
     failures: Cell<u32>,
@@ -80,7 +80,7 @@ struct CoreOffers {
     number: Rc<Cell<u64>>,
 }
 
-/// A window at one of the cards.
+/// A memory region on one of the NICs.
 struct NicRegion {
     region: OfferedRegion,
     number: u64,
@@ -103,14 +103,14 @@ impl LocalRegion for NicRegion {
 }
 
 impl CoreOffers {
-    /// By the next card that works.
+    /// Uses the next NIC that works.
     fn begin(&self, library: &Arc<Library>) -> Result<Rc<Offers>, FabricError> {
         let mut failure = None;
         for _ in &self.addresses {
             let address = self.addresses[self.next.get() % self.addresses.len()];
             match Offers::new(&self.runtime, library, Wire::Rxm, Some(address), Access::Write) {
                 Ok(offers) if self.needs_nic && !offers.device().is_nic() => {
-                    failure = Some(FabricError(format!("libfabric has no card at {address}")));
+                    failure = Some(FabricError(format!("libfabric has no RDMA NIC at {address}")));
                 }
                 Ok(offers) => {
                     let offers = Rc::new(offers);
@@ -124,14 +124,14 @@ impl CoreOffers {
             self.next.set(self.next.get() + 1);
         }
         self.rests_until.set(self.runtime.now().after(REST));
-        Err(failure.unwrap_or_else(|| FabricError("there is no card".to_owned())))
+        Err(failure.unwrap_or_else(|| FabricError("there is no RDMA NIC".to_owned())))
     }
 }
 
 impl LocalRegions for CoreOffers {
     fn open(&self, length: usize) -> Result<Box<dyn LocalRegion>, FabricError> {
         if self.runtime.now() < self.rests_until.get() {
-            return Err(FabricError("no card worked a moment ago".to_owned()));
+            return Err(FabricError("no RDMA NIC worked at the last attempt".to_owned()));
         }
         let library = self.rdma.library_so_far().map_err(FabricError)?;
         let known = self.offers.borrow().clone();
@@ -145,7 +145,7 @@ impl LocalRegions for CoreOffers {
     }
 
     fn heard(&self, region: &dyn LocalRegion, in_time: bool) {
-        // What becomes of windows at another card says nothing of this one.
+        // The outcome of a region on another NIC is irrelevant to this one.
         if !region.is_wanted() {
             return;
         }
@@ -153,7 +153,7 @@ impl LocalRegions for CoreOffers {
             return self.failures.set(0);
         }
         self.failures.set(self.failures.get() + 1);
-        if self.failures.get() >= PATIENCE && self.offers.take().is_some() {
+        if self.failures.get() >= MAXIMUM_FAILURES && self.offers.take().is_some() {
             self.next.set(self.next.get() + 1);
             self.number.set(self.number.get() + 1);
         }
