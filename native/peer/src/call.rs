@@ -46,7 +46,7 @@ pub enum NodeAnswer {
 }
 
 /// A link as status shows it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerStatus {
     pub node: u32,
     pub connected: bool,

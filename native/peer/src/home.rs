@@ -2,7 +2,7 @@
 
 use crate::cluster::fence::Passage;
 use crate::cluster::skew::Skew;
-use crate::codec::RequestEnvelope;
+use crate::codec::{NodeEnvelope, RequestEnvelope};
 use crate::flow::credit::credit_bytes;
 use crate::handshake::{Credentials, Versions};
 use crate::local::{Address, LocalDrive, register, unregister};
@@ -100,6 +100,11 @@ impl Home {
     pub fn clock_for_peers(&self) -> u64 {
         let wall_ms = self.runtime.wall_ms();
         self.clock.current().clamp(wall_ms << 16, (wall_ms + MAX_SKEW_MS / 2) << 16)
+    }
+
+    pub fn node_envelope(&self) -> NodeEnvelope {
+        let clock = self.clock_for_peers();
+        NodeEnvelope { clock }
     }
 
     /// Learns a peer's clock.

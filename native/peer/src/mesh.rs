@@ -11,7 +11,7 @@ use crate::local::LocalDrive;
 use crate::notify::Notify;
 use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::Sessions;
-use crate::{Clock, ClusterLayout, Fences, PeerEvent, PeerStatus, PeerTls, Port, RdmaCounts, SharedPort, SlotId, Versions};
+use crate::{Clock, ClusterLayout, Fences, PeerEvent, PeerStatus, PeerTls, Port, SharedPort, SlotId, Versions};
 use openlake_drive::Ballot;
 use openlake_fabric::Regions;
 use openlake_io::Runtime;
@@ -165,18 +165,11 @@ impl Mesh {
                 rdma: state.rdma,
             }
         });
-        let unauthenticated = refusals.iter().filter(|(node, _)| !links.contains_key(node)).map(|(node, reason)| {
-            let reason = reason.clone();
-            PeerStatus {
-                node: *node,
-                connected: false,
-                encrypted: false,
-                reason,
-                round_trip_us: 0,
-                frames: 0,
-                sends: 0,
-                rdma: RdmaCounts::default(),
-            }
+        let unlinked = refusals.iter().filter(|(node, _)| !links.contains_key(node));
+        let unauthenticated = unlinked.map(|(node, reason)| PeerStatus {
+            node: *node,
+            reason: reason.clone(),
+            ..PeerStatus::default()
         });
         linked.chain(unauthenticated).collect()
     }

@@ -254,9 +254,7 @@ impl Session {
                     return Ok(());
                 }
                 let answer = home.answer(&request);
-                let envelope = NodeEnvelope {
-                    clock: home.clock_for_peers(),
-                };
+                let envelope = home.node_envelope();
                 let pushed = self.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
                 pushed.map(|_| ()).map_err(|error| error.to_string())
             }

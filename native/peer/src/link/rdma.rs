@@ -2,11 +2,11 @@
 
 use super::{Asking, Line, Link};
 use crate::codec::frame::{BulkPlace, FrameKind, REGIONS_SINCE};
-use crate::codec::{NodeEnvelope, RequestEnvelope, Wire};
+use crate::codec::{RequestEnvelope, Wire};
 use crate::link::pending::AnyAnswer;
 use crate::rdma::delivery::{Delivered, Destination};
 use crate::rdma::exposed_regions::{Ending, Exposure};
-use crate::rdma::remote_memory::{Delivery, EXPOSE_TIMEOUT, RemoteMemory};
+use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
 use crate::{CallError, NodeAnswer, NodeRequest, RdmaCounts};
 use openlake_drive::{Answer, Request, ShardBytes};
 use openlake_fabric::RemoteRegion;
@@ -124,11 +124,7 @@ impl Link {
         let bytes = frame.bytes();
         let held = line.outgoing.hold(bytes);
         let (id, region) = self.request_region(line, frame.bulk_bytes, end).await?;
-        let place = match memory.deliver(runtime, &region, &frame.bulk).await {
-            Delivery::Done => BulkPlace::Region,
-            Delivery::Unused => BulkPlace::Here,
-            Delivery::Lost => BulkPlace::HereAfterAll,
-        };
+        let place = memory.deliver(runtime, &region, &frame.bulk).await;
         match place {
             BulkPlace::Region => self.requests_by_region.succeeded(frame.bulk_bytes),
             _ => self.requests_by_region.failed(runtime.now()),
@@ -145,9 +141,7 @@ impl Link {
     async fn request_region(&self, line: &Rc<Line>, bytes: usize, end: Instant) -> Option<(u64, RemoteRegion)> {
         let runtime = &self.home.runtime;
         let id = line.pending.next_id();
-        let envelope = NodeEnvelope {
-            clock: self.home.clock_for_peers(),
-        };
+        let envelope = self.home.node_envelope();
         let request = NodeRequest::Region {
             bytes: u32::try_from(bytes).ok()?,
         };

@@ -4,7 +4,6 @@
 //! longer timeout the connection is replaced.
 
 use super::{Line, Link};
-use crate::codec::NodeEnvelope;
 use crate::codec::frame::FrameKind;
 use crate::{NodeRequest, PeerEvent};
 use openlake_io::Instant;
@@ -57,9 +56,7 @@ impl Link {
 
     fn ping(&self, line: &Line, now: Instant) {
         let id = line.pending.next_id();
-        let envelope = NodeEnvelope {
-            clock: self.home.clock_for_peers(),
-        };
+        let envelope = self.home.node_envelope();
         if line
             .outgoing
             .push(FrameKind::NodeRequest, id, &(envelope, NodeRequest::Ping))

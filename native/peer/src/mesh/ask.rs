@@ -1,8 +1,8 @@
 //! Calls slots and nodes. A local slot is called directly and a remote one over its link, with the same admission rules.
 
 use super::{Mesh, Newest};
+use crate::codec::RequestEnvelope;
 use crate::codec::frame::FrameKind;
-use crate::codec::{NodeEnvelope, RequestEnvelope};
 use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, Link};
 use crate::local::{self, Reply};
@@ -110,9 +110,7 @@ impl Mesh {
         if node == self.home.node {
             return Ok(self.home.answer(&request));
         }
-        let envelope = NodeEnvelope {
-            clock: self.home.clock_for_peers(),
-        };
+        let envelope = self.home.node_envelope();
         let link = self.link(node)?;
         match link
             .ask(FrameKind::NodeRequest, &(envelope, request), Asking::default(), deadline)

@@ -2,6 +2,7 @@
 //!
 //! If the RDMA transfer fails, the bulk falls back to the connection.
 
+use crate::codec::frame::BulkPlace;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use openlake_fabric::{RegionPool, Regions, RemoteRegion};
@@ -33,29 +34,19 @@ pub struct RemoteMemory {
     pub allow_with_tls: bool,
 }
 
-/// The result of writing bulk to a region.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Delivery {
-    Done,
-    /// Nothing was written, or will be.
-    Unused,
-    /// The region may still be written to.
-    Lost,
-}
-
 impl RemoteMemory {
     /// Whether RDMA may be used for a link.
     pub fn is_allowed(&self, is_encrypted: bool) -> bool {
         self.allow_with_tls || !is_encrypted
     }
 
-    /// Writes the parts of a bulk consecutively into a region.
-    pub async fn deliver(&self, runtime: &Runtime, region: &RemoteRegion, bulk: &[Bytes]) -> Delivery {
+    /// Writes the parts of a bulk consecutively into a region, and returns the location that the frame must declare.
+    pub async fn deliver(&self, runtime: &Runtime, region: &RemoteRegion, bulk: &[Bytes]) -> BulkPlace {
         if bulk.iter().map(|part| part.len() as u64).sum::<u64>() > region.length {
-            return Delivery::Unused;
+            return BulkPlace::Here;
         }
         let Ok(Ok(open)) = runtime.timeout(OPENING, self.others.open(region)).await else {
-            return Delivery::Unused;
+            return BulkPlace::Here;
         };
         let mut end = 0;
         let writes = bulk.iter().map(|part| {
@@ -65,8 +56,8 @@ impl RemoteMemory {
         });
         let writes: Vec<_> = writes.collect();
         match runtime.timeout(TRANSFER, try_join_all(writes)).await {
-            Ok(Ok(_)) => Delivery::Done,
-            _ => Delivery::Lost,
+            Ok(Ok(_)) => BulkPlace::Region,
+            _ => BulkPlace::HereAfterAll,
         }
     }
 }

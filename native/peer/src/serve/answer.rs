@@ -2,10 +2,10 @@
 
 use super::session::{Asker, Session};
 use crate::codec::AnswerEnvelope;
-use crate::codec::frame::{BulkPlace, FrameError, FrameKind};
+use crate::codec::frame::{FrameError, FrameKind};
 use crate::home::Home;
 use crate::local::Reply;
-use crate::rdma::remote_memory::{Delivery, RemoteMemory};
+use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::page;
 use crate::transport::outgoing::Prepared;
 use openlake_drive::Answer;
@@ -56,11 +56,7 @@ impl Session {
 
     async fn deliver(self: Rc<Self>, home: Rc<Home>, memory: RemoteMemory, region: RemoteRegion, id: u64, frame: Prepared) {
         let _held = self.outgoing.hold(frame.bytes());
-        let place = match memory.deliver(&home.runtime, &region, &frame.bulk).await {
-            Delivery::Done => BulkPlace::Region,
-            Delivery::Unused => BulkPlace::Here,
-            Delivery::Lost => BulkPlace::HereAfterAll,
-        };
+        let place = memory.deliver(&home.runtime, &region, &frame.bulk).await;
         self.outgoing.send(frame, id, place);
     }
 }

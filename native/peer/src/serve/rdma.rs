@@ -1,8 +1,8 @@
 //! RDMA in a session: the peer exposes memory regions for responses, and this node exposes regions for the bulk of requests.
 
 use super::session::{Asker, Offered, Session};
+use crate::codec::DecodeError;
 use crate::codec::frame::{FrameKind, REGIONS_SINCE};
-use crate::codec::{DecodeError, NodeEnvelope};
 use crate::home::Home;
 use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
 use crate::{NodeAnswer, Urgency};
@@ -56,9 +56,7 @@ impl Session {
         let (session, home) = (self.clone(), home.clone());
         home.runtime.clone().spawn(async move {
             let answer = NodeAnswer::Region(session.find_region(&home, id, bytes).await);
-            let envelope = NodeEnvelope {
-                clock: home.clock_for_peers(),
-            };
+            let envelope = home.node_envelope();
             // A region descriptor always fits in a frame.
             let _ = session.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
         });
