@@ -68,7 +68,7 @@ test('docs/internals/wire-protocol.md shows the drawings above the codecs', () =
   assert.deepEqual(missing, [], 'codecs whose drawing the page does not show');
 });
 
-test('every message of the wire protocol stands in the drawing of its codec, with its number', () => {
+test('every message of the wire protocol appears in the diagram of its codec, with its number', () => {
   for (const [file, least] of [
     ['codec/frame.rs', 11],
     ['codec/request.rs', 9],

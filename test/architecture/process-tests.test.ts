@@ -16,7 +16,7 @@ function canStart(path: string, seen: Set<string> = new Set()): boolean {
   return repositoryImports(path).some((imported) => canStart(imported, seen));
 }
 
-test('a unit test that starts a process fails, and says what to do', () => {
+test('a unit test that starts a process fails with instructions', () => {
   const script = `import { spawn } from 'node:child_process'; import { test } from 'node:test'; test('starts one', () => { spawn('true'); });`;
   using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-unit-'));
   const file = join(folder.path, 'starts.test.mjs');

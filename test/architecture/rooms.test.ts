@@ -51,7 +51,7 @@ for (const crate of crates) {
     assert.deepEqual(wrong.map(show), []);
   });
 
-  test(`native/${crate}: a type's own methods stand in the folder that defines it`, () => {
+  test(`native/${crate}: a type's own methods are in the folder that defines it`, () => {
     assert.deepEqual(
       methodsElsewhere(crate)
         .filter(({ from, to }) => roomOf(from) !== roomOf(to))

@@ -26,7 +26,7 @@ test(`no source file is longer than ${MAXIMUM_LINES} lines`, () => {
   assert.deepEqual(long, []);
 });
 
-test('environment, exit, clock, chance and timers stand only at the edges', () => {
+test('environment, exit, clock, randomness and timers are used only in boundary modules', () => {
   const edge =
     /^(test\/|native\/[^/]+\.mjs|node\/(main\.ts|cli\/|config\/|runtime\/|engine\/clock\.ts)|operator\/(main\.ts|cli\/|local\/|kube\/|api\/crd\.ts))/;
   const inner = code.filter((path) => /\.(ts|mjs)$/.test(path) && !edge.test(path));
@@ -82,7 +82,7 @@ test('nothing in the data plane decides by a sentence, so that every text can be
   assert.deepEqual(found, []);
 });
 
-test('unsafe stands only where it may, each with a SAFETY sentence', () => {
+test('unsafe appears only where allowed, each time with a SAFETY comment', () => {
   const safe = code.filter((path) => path.endsWith('.rs') && !/^native\/(io|fabric|addon)\/|\/simd\//.test(path));
   assert.deepEqual(violations(safe, /\bunsafe\s*(\{|fn|impl)/), []);
 });

@@ -15,7 +15,7 @@ async function readLog(client: S3Client): Promise<string> {
   return (await Promise.all(objects.map(async ({ Body }) => (await Body?.transformToString()) ?? ''))).join('');
 }
 
-test('the admin API manages users, and the log tells who changed what, without a secret', async () => {
+test('the admin API manages users, and the audit log records who changed what, without a secret', async () => {
   await using cluster = await fourNodes({ log: { level: 'info', access_log: 'changes', access_log_bucket: 'logs', delivery_seconds: 1 } });
   const { config, configs } = cluster;
   const call = async (operation: string, body: unknown, token = config.secrets.admin_token): Promise<readonly [number, Json]> => {

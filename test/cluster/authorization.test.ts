@@ -37,7 +37,7 @@ const deny = (Action: string | readonly string[], Condition?: object): object =>
 const ATTRIBUTES = { headers: { 'x-amz-object-attributes': 'ETag' } };
 const ETAG = '9a0364b9e99bb480dd25e1f0284c8555';
 
-test('every spelling of a copy source gets the verdict of its plain form', async () => {
+test('every encoding of a copy source gets the authorization decision of its plain form', async () => {
   await makeBucket('copies');
   await bench.setUserPolicy(allow('s3:*'));
   const keys = ['secret/a b', 'open/a b', 'open/versioned'];
@@ -119,7 +119,7 @@ test('what an operation ignores satisfies no condition, and what it reads does i
   ]);
 });
 
-test('each key of a batch delete gets the verdict of its single delete', async () => {
+test('each key of a batch delete gets the authorization decision of its single delete', async () => {
   await makeBucket('batches');
   const everything: object[] = [
     { Effect: 'Allow', Action: 's3:DeleteObject' },

@@ -93,7 +93,7 @@ test('a TOML with several mistakes names all of them and the nearest known key',
   assert.match(ended.stderr, /path/);
 });
 
-test('a node with an unreadable drive, a taken drive or a wrong peer secret says so', async () => {
+test('a node reports an unreadable drive, a drive in use or a wrong peer secret', async () => {
   const name = (await cluster.status()).nodes[3]?.name as string;
   const toml = tomlOf(name);
   const taken = await runNode(toml);

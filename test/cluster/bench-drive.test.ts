@@ -12,7 +12,7 @@ function benchDrive(...words: readonly string[]): { readonly status: number | nu
   return spawnSync(process.execPath, [program, 'bench', 'drive', ...words], { encoding: 'utf8' });
 }
 
-test('bench drive measures a scratch drive beside the bare disk and removes it', (context) => {
+test('bench drive measures a scratch drive against the raw disk and removes it', (context) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'openlake-bench-test-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const ended = benchDrive(folder, '--n', '500', '--bulk', '4', '--capacity', '1GiB', '--json');
@@ -25,7 +25,7 @@ test('bench drive measures a scratch drive beside the bare disk and removes it',
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test('bench drive says what is wrong with its options', () => {
+test('bench drive reports invalid options', () => {
   const missing = benchDrive('/nowhere/at/all');
   assert.equal(missing.status, 2);
   assert.match(missing.stderr, /\/nowhere\/at\/all/);

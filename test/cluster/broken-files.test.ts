@@ -160,7 +160,7 @@ function hasRefusedEnough({ log }: NodeProcess): boolean {
   return log.split(REFUSED).length > FEWEST_REFUSED;
 }
 
-test('whatever stands in the files of a running cluster, it serves on and takes the next that is right', async () => {
+test('a running cluster keeps serving with any malformed file, and loads the next valid one', async () => {
   const stopping = new AbortController();
   let requests = 0;
   let fault = '';
@@ -197,7 +197,7 @@ test('whatever stands in the files of a running cluster, it serves on and takes 
   }
 });
 
-test('started again with files that cannot be used, all nodes go on with the last ones that could', async () => {
+test('restarted with unusable files, all nodes fall back to the last valid ones', async () => {
   const broken: Readonly<Record<string, () => void>> = {
     'a certificate of no use': () => renew(renewals['RSA of 8192 bits'] ?? {}),
     'a broken shared part and no key': () => {

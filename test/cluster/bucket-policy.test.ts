@@ -23,7 +23,7 @@ function exampleBelow(line: string): string {
   return text.includes('"Statement"') ? text : `{"Version":"2012-10-17","Statement":[${text}]}`;
 }
 
-test('each policy of the page about access has the effect that the page tells', async () => {
+test('each policy on the access page has its documented effect', async () => {
   using folder = temporaryFolder();
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(config !== undefined);

@@ -47,7 +47,7 @@ test('objects are encrypted with the keys that nodes are given', async (context)
     await everyNodeReads('first');
   });
 
-  await context.test('with a new master key, beside the old one', async () => {
+  await context.test('with a new master key, in addition to the old one', async () => {
     const key = makeMasterKey('next');
     await configure(cluster, nodes, (toml) => toml.replace(/^keys = \[ ?("[^"]+") ?\]$/m, `keys = [$1, "${key}"]`));
     await configure(cluster, nodes, (toml) => toml.replace(/^keys = \[("[^"]+"), ("[^"]+")\]$/m, 'keys = [$2, $1]'));

@@ -64,7 +64,7 @@ async function errorOf(call: Promise<unknown>): Promise<string> {
   return 'no error';
 }
 
-test('bodies of every size come back, whole and by range', async () => {
+test('bodies of every size are read back, in full and by range', async () => {
   for (const size of [0, 1, 4096, 131_073, MIB + 1, 5 * MIB]) {
     const Body = randomBytes(size);
     const put = await client.send(new PutObjectCommand({ Bucket, Key: `size/${size}`, Body, Metadata: { size: String(size) } }));
@@ -90,7 +90,7 @@ test('the checksum MD5, which the SDK sends as Content-MD5, is compared and stor
   assert.equal(await errorOf(client.send(new PutObjectCommand(wrong))), 'BadDigest 400');
 });
 
-test('conditional writes and reads judge the version they name', async () => {
+test('conditional writes and reads evaluate the specified version', async () => {
   const Key = 'conditional';
   const first = await client.send(new PutObjectCommand({ Bucket, Key, Body: 'one', IfNoneMatch: '*' }));
   assert.equal(await errorOf(client.send(new PutObjectCommand({ Bucket, Key, Body: 'two', IfNoneMatch: '*' }))), 'PreconditionFailed 412');

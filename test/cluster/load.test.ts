@@ -11,7 +11,7 @@ for (const { name, size, objects, count } of [
   { name: 'small', size: '3000', objects: 120, count: 1500 },
   { name: 'large', size: '700KiB', objects: 60, count: 150 },
 ]) {
-  test(`mixed ${name} objects are right while one node after the other is killed and returns`, async () => {
+  test(`mixed ${name} objects stay correct while nodes are killed and restarted in sequence`, async () => {
     await using cluster = await startCluster();
     const nodes = (await cluster.waitHealthy()).nodes;
     const amount = ['--size', size, '--concurrency', '12', '--objects', String(objects), '--count', String(count)];
@@ -33,7 +33,7 @@ for (const { name, size, objects, count } of [
   });
 }
 
-test('the poll engine carries the whole path too', async () => {
+test('the poll engine also works end to end', async () => {
   await using cluster = await startCluster(join(root, 'test/cluster/poll.yaml'));
   const nodes = (await cluster.waitHealthy()).nodes;
   assert.deepEqual(

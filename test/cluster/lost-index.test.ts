@@ -34,7 +34,7 @@ async function readAll(client: S3Client, stored: ReadonlyMap<string, Buffer>): P
   }
 }
 
-test('one drive of four makes its index anew beside the service of its node, and serves afterwards', async () => {
+test('one drive of four rebuilds its index while its node serves, and serves afterwards', async () => {
   using folder = temporaryFolder();
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   const lost = config?.drives[LOST]?.path as string;

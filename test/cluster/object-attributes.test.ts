@@ -129,7 +129,7 @@ test('a copy has the tags of its source or its own, and a class of its own', asy
   assert.equal((await head('copy')).StorageClass, 'GLACIER_IR');
 });
 
-test('the attributes of an object tell its parts, in pages', async () => {
+test('the attributes of an object list its parts, with pagination', async () => {
   const Key = 'attributes';
   const bytes = await putInParts(Key);
   const ask = { Bucket, Key, ObjectAttributes: ['ETag', 'Checksum', 'ObjectParts', 'StorageClass', 'ObjectSize'] } as const;

@@ -158,7 +158,7 @@ test('there are drives of every released format', () => {
 });
 
 for (const commit of commits) {
-  test(`drives that ${commit} wrote are read whole, and once more after a restart`, async () => {
+  test(`drives that ${commit} wrote are fully readable, also after a restart`, async () => {
     const wanted = JSON.parse(readFileSync(join(fixtures, `${commit}.json`), 'utf8')) as Wanted;
     const dataFolder = mkdtempSync(join(tmpdir(), 'openlake-old-'));
     const unpacked = await runProgram('tar', { args: ['-C', dataFolder, '--zstd', '-xf', join(fixtures, `${commit}.tar.zst`)] });

@@ -118,7 +118,7 @@ test('a write that cannot reach its quorum is refused and leaves nothing behind'
   await assertAllThere(via(1));
 });
 
-test('a node that is stopped but not dead holds nobody up, and is Healthy again when it goes on', async () => {
+test('a suspended node blocks no request, and is Healthy again when it resumes', async () => {
   const pid = await pidOf(names[2] as string);
   process.kill(pid, 'SIGSTOP');
   try {
@@ -154,7 +154,7 @@ test('half a cluster starts, reads and refuses writes; a third node lets it writ
   await assertAllThere(via(1));
 });
 
-test('a drive that is damaged, foreign or gone is refused by name, and the other nodes go on', async () => {
+test('a corrupt, foreign or missing drive is rejected by name, and the other nodes keep serving', async () => {
   const name = names[1] as string;
   const drive = join(cluster.dataFolder, name, 'drives/d0');
   const saved = join(cluster.dataFolder, 'saved-drive');
@@ -187,7 +187,7 @@ test('a drive that is damaged, foreign or gone is refused by name, and the other
   await assertAllThere(via(1));
 });
 
-test('a drive whose files are removed under its node fails by name; the set goes on, and the next start fills its place', async () => {
+test('a drive whose files are deleted in use fails by name; the set keeps serving, and the next start backfills its slot', async () => {
   const name = names[1] as string;
   const drive = join(cluster.dataFolder, name, 'drives/d0');
   rmSync(drive, { recursive: true });

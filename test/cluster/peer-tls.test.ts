@@ -123,7 +123,7 @@ test('a cluster serves over TLS, and what passes between its nodes cannot be rea
   assert.ok(!seen.includes(Buffer.from(configs[0]?.cluster.id ?? '', 'hex')), 'a handshake');
 });
 
-test('certificates and their authority change under load without a failed request', async () => {
+test('certificates and their CA are rotated under load without a failed request', async () => {
   const stopping = new AbortController();
   let requests = 0;
   const load = Array.from({ length: 6 }, async () => {
@@ -152,7 +152,7 @@ test('certificates and their authority change under load without a failed reques
   for (const [node, { log }] of running) assert.doesNotMatch(log, ended, `a link of node ${node} was down`);
 });
 
-test('a node by another authority is refused, all sides say why, and the others serve on', async () => {
+test('a node from another CA is rejected, both sides report why, and the others keep serving', async () => {
   await stop(3);
   start(3, { ...(configs[3] as NodeConfig), peer_tls: certify(3, { by: other, trusted: ours.pem + other.pem }) });
   const text = "it is not signed by a CA in this node's ca_file";

@@ -59,7 +59,7 @@ function isRefused(error: unknown): boolean {
   return true;
 }
 
-test('everyone is told the same of a bucket, and nobody gets past its quota', async () => {
+test('all interfaces report the same bucket usage, and no client exceeds the quota', async () => {
   using folder = temporaryFolder();
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 2 });
   await using stack = new AsyncDisposableStack();
@@ -131,7 +131,7 @@ for (const [words, reason] of [
   [['Photos'], /'Photos' is not a valid bucket name/],
   [['photos'], /no endpoint: expected --endpoint URL or AWS_ENDPOINT_URL/],
 ] as const) {
-  test(`openlake bucket ${words.join(' ')}: says what is wrong`, async () => {
+  test(`openlake bucket ${words.join(' ')}: reports the error`, async () => {
     const { code, stderr } = await runProgram(process.execPath, {
       args: [program, ...words],
       env: { AWS_ENDPOINT_URL: undefined } as never,

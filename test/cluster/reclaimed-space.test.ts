@@ -123,7 +123,7 @@ async function sendAgainAndAgain(client: S3Client): Promise<void> {
   await end(client, { Key, UploadId, Parts: [{ PartNumber: 1, ETag }] });
 }
 
-test('a store full of objects in parts lets uploads end, and takes new ones soon after these are deleted or overwritten', async () => {
+test('a store full of multipart objects lets uploads finish, and accepts new ones soon after deletes or overwrites', async () => {
   await withSmallStore(CAPACITY_BYTES, fillAndEmpty);
 });
 

@@ -29,7 +29,7 @@ function readAllTheTime(client: RawClient): { readonly served: Served[]; readonl
   };
 }
 
-test('no node serves who lost the right, from the moment on that the call has returned', async () => {
+test('no node honors a revoked permission once the call has returned', async () => {
   using folder = temporaryFolder();
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
   await using stack = new AsyncDisposableStack();

@@ -16,7 +16,7 @@ const get =
 // Clients would take these keys in the place of a token.
 for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN']) delete process.env[name];
 
-test('a role is taken by those whom it trusts, and gives them its rights on every node', async () => {
+test('trusted principals assume a role, and get its permissions on every node', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });

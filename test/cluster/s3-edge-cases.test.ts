@@ -358,7 +358,7 @@ test('checksums of multipart objects, of both types', async () => {
   }
 });
 
-test('an object that is overwritten while it is read is read whole, as one version', async () => {
+test('an object that is overwritten while it is read is read completely, as one version', async () => {
   const path = `${BUCKET}/overwritten`;
   const size = 4 * 1024 * 1024;
   await expect('200', 'PUT', path, { body: Buffer.alloc(size) });
@@ -374,7 +374,7 @@ test('an object that is overwritten while it is read is read whole, as one versi
   await Promise.all([write(), read(), read(), read()]);
 });
 
-test('a hundred clients at once, and connections that go on after errors', async () => {
+test('a hundred concurrent clients, and connections that stay usable after errors', async () => {
   await Promise.all(
     Array.from({ length: 100 }, async (_, index) => {
       using own = rawClient(cluster.env);

@@ -73,7 +73,7 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
-test('64 MiB go up and down by the AWS CLI, in parts and at once', async () => {
+test('the AWS CLI uploads and downloads 64 MiB, multipart and single-part', async () => {
   const [file, back] = [path.join(folder.path, 'up'), path.join(folder.path, 'down')];
   writeFileSync(file, randomBytes(64 * MIB));
   await aws('s3', 'mb', `s3://${Bucket}`);
@@ -158,7 +158,7 @@ test('requests without TLS are refused until they are accepted; probes need none
   await s3.send(new CreateBucketCommand({ Bucket: 'open' }));
 });
 
-test('`openlake up` takes the certificate from a folder, and its own tools go on over TLS', async () => {
+test('`openlake up` loads the certificate from a folder, and its own tools keep working over TLS', async () => {
   const data = path.join(folder.path, 'local');
   const secret = path.join(data, 'secrets/lake-s3');
   // Local clusters live at 127.x.y.z.
@@ -205,7 +205,7 @@ test('a node does not start with a certificate that it cannot use, and names it'
   }
 });
 
-test('metrics tell when the certificate expires, without TLS too', async () => {
+test('metrics report when the certificate expires, without TLS too', async () => {
   const metrics = await (await fetch(`http://${config.listen.admin}/metrics`)).text();
   assert.match(metrics, /^openlake_s3_certificate_not_after_seconds \d/m);
 });

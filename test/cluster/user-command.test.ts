@@ -70,7 +70,7 @@ test('a policy is written, given to a group, replaced any number of times, and r
   assert.match(await run('policy', 'lists'), /^1 .*policy lists does not exist/);
 });
 
-test('a key that is rotated works for its grace period, and then no node takes it or its temporary keys', async () => {
+test('a rotated key works for its grace period, then all nodes reject it and its temporary credentials', async () => {
   const first = exportedKeys(await run('user', 'dave', '--create', '--policy', 'AmazonS3ReadOnlyAccess'));
   const session = keysIn(await awsShell(cluster.folder, cluster.config)('aws sts get-session-token', first));
   const second = exportedKeys(await run('key', 'dave', '--rotate', '--expires', '2099-01-31'));
@@ -133,7 +133,7 @@ test('the commands of the page on users work', async () => {
   assert.match(output, /\nmodels +v1 +group\/vision\n/);
 });
 
-test('users are whole after all nodes were killed, and one of them has not come back', async () => {
+test('users are intact after all nodes were killed, and one of them has not come back', async () => {
   const [kept, ended] = [
     exportedKeys(await run('user', 'erin', '--create', '--policy', 'AmazonS3ReadOnlyAccess')),
     exportedKeys(await run('key', 'erin', '--create')),

@@ -8,7 +8,7 @@ import { answersOf, awsShell, commandsOf, type Keys, keysIn, type Request } from
 const put = (Bucket: string) => (client: S3Client) => client.send(new PutObjectCommand({ Bucket, Key: 'k', Body: 'x' }));
 const get = (Bucket: string) => (client: S3Client) => client.send(new GetObjectCommand({ Bucket, Key: 'k' }));
 
-test('the page on users says what happens, on every node', async () => {
+test('the users page describes the actual behavior of every node', async () => {
   using folder = temporaryFolder();
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
   await using stack = new AsyncDisposableStack();

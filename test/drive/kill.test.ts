@@ -54,7 +54,7 @@ test('a drive on a raw device survives kills under load', async (context) => {
   await killOver(context, { place: device, lines: path.join(scratch.folder, 'lines') });
 });
 
-test('a drive on a filesystem of 256 MiB fills to the brim, goes on, and survives kills', async (context) => {
+test('a drive on a filesystem of 256 MiB fills up, keeps serving, and survives kills', async (context) => {
   const scratch = scratchFolder();
   const { device, detach } = loopDevice(scratch.folder, 256 * 2 ** 20);
   run('mkfs.ext4', '-q', device);

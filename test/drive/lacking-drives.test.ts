@@ -133,7 +133,7 @@ after(() => {
   folder[Symbol.dispose]();
 });
 
-test('drives that were in use and away when their node started join when they can be had', async () => {
+test('drives that were busy or unavailable when their node started join once they are available', async () => {
   const holder = openSync(disks[0] as string, constants.O_RDWR | constants.O_EXCL);
   name(1, undefined);
   await using node = new NodeProcess(folder.path, config);
@@ -177,7 +177,7 @@ test('a mount that is gone is no blank disk, and a fresh filesystem in its place
   assert.deepEqual(generations(), [1, 1, 2, 2]);
 });
 
-test('the disk of a drive that was replaced while it was away is wiped and used again while its node runs', async () => {
+test('the disk of a drive that was replaced while it was unavailable is wiped and used again while its node runs', async () => {
   rmSync(join(small, 'ballast'));
   name(FAILING, disks[FAILING]);
   await using node = new NodeProcess(folder.path, config);

@@ -13,7 +13,7 @@ const CAPACITY_BYTES = 2 ** 30;
 /** A container of the drive, and what ext4 keeps for itself. */
 const LEFT_KIB = 32 * 1024;
 
-test('a filesystem smaller than the capacity fills to the brim, and its drive goes on', (context) => {
+test('a filesystem smaller than the capacity fills up, and its drive keeps serving', (context) => {
   const program = buildTorture();
   const scratch = scratchFolder();
   const { device, detach } = loopDevice(scratch.folder, FILESYSTEM_BYTES);

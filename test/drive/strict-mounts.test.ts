@@ -81,7 +81,7 @@ test('a blank tmpfs becomes no drive that is meant to last: the refusal names wh
   assert.deepEqual(readdirSync(driveOf(0)), [], 'something was left there');
 });
 
-test('a drive that is there already goes on, and what is wrong with each place is told before the node joins', async () => {
+test('an existing drive keeps serving, and problems of each mount are reported before the node joins', async () => {
   {
     await using trial = startNode([0]);
     await trial.ready();

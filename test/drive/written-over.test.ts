@@ -73,7 +73,7 @@ const labels: readonly (readonly [string, string])[] = [
   ['dd over the first MiB', 'dd if=/dev/zero of=DEVICE bs=1M count=1 conv=fsync'],
 ];
 for (const [name, command] of labels) {
-  test(`a drive opens whole after ${name}`, (context) => {
+  test(`a drive opens intact after ${name}`, (context) => {
     const device = loadedDevice(context);
     const id = identityOf(device);
     assert.notEqual(id, '');

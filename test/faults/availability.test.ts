@@ -144,7 +144,7 @@ function rowOf(shape: Shape, rows: readonly Row[]): string {
 }
 
 for (const shape of SHAPES) {
-  test(`what ${nameOf(shape)} on ${nodesOf(shape)} nodes does without some of them is what the page says`, async (context) => {
+  test(`the availability of ${nameOf(shape)} on ${nodesOf(shape)} nodes under node failures matches the docs`, async (context) => {
     context.diagnostic(`OPENLAKE_SEED=${seed} OPENLAKE_ORDERS=${orders}`);
     const measured = rowOf(shape, await measureShape(shape, (line) => context.diagnostic(line)));
     context.diagnostic(measured);

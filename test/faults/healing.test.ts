@@ -63,7 +63,7 @@ async function assertWhole(pairs: readonly (readonly [number, number])[]): Promi
 const healed = (views: readonly HealView[]): number =>
   views.flatMap((view) => view.drives).reduce((sum, drive) => sum + drive.objectsTotal, 0);
 
-test('what was written and deleted while a node was away comes to it by itself', async () => {
+test('writes and deletes that a node missed while it was down are healed automatically', async () => {
   await on.end(1, 'SIGKILL');
   await putAll(0, 'missed');
   await on.start(1);
@@ -87,7 +87,7 @@ test('bytes that change under a running node are found by reads and written agai
   await assertWhole([[0, 2]]);
 });
 
-test('a node that is restarted while it heals goes on with it', async () => {
+test('a node that is restarted while it heals resumes healing', async () => {
   await on.end(3, 'SIGKILL');
   await putAll(1, 'resumed');
   await on.start(3);

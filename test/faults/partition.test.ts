@@ -87,7 +87,7 @@ test('a node that is cut off refuses writes, the other three read and write', as
   await allAgree();
 });
 
-test('with the cluster cut in two halves nobody writes and everybody reads what all nodes hold', async () => {
+test('with the cluster partitioned in half, no node writes and all read what all nodes hold', async () => {
   const cuts = [
     [0, 2],
     [0, 3],
@@ -109,7 +109,7 @@ test('with the cluster cut in two halves nobody writes and everybody reads what 
 });
 
 for (const kind of ['deafen', 'mute'] as const) {
-  test(`a node whose links work in one direction only (${kind}) holds nobody up`, async () => {
+  test(`a node whose links work in one direction only (${kind}) blocks no other node`, async () => {
     const undo = await on.inflict({ kind, nodes: [1], heldMs: 0 });
     try {
       await put(0, kind);

@@ -193,7 +193,7 @@ test('a second process with the identity of a running node is refused by the pee
   await readAll();
 });
 
-test('an older copy of a drive put back in its place gets what it lacks, and then stands for the others', async () => {
+test('a drive restored from an older copy is healed, and then covers for the others', async () => {
   const copy = join(folder.path, 'older');
   await stop(3);
   copyDrive(driveOf(3), copy);

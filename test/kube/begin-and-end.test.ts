@@ -58,7 +58,7 @@ describe('begin and end', () => {
     reader.destroy();
   };
 
-  test('a node that never starts: the cluster begins without it, and says so', async () => {
+  test('a node that never starts: the cluster bootstraps without it, and reports that', async () => {
     await cluster.apply(spec());
     const missing = cluster.nodes[1]?.name ?? '';
     await cluster.waitUntil('its pod', () => cluster.runner.pods().some((pod) => pod.nodeName === missing && pod.pid !== undefined));
@@ -76,14 +76,14 @@ describe('begin and end', () => {
     await read(1);
   });
 
-  test('the namespace goes when told to, though its operator went first', async () => {
+  test('the namespace is deleted although its operator was removed first', async () => {
     await operator.stop('SIGKILL');
     const { plane, namespace } = cluster;
     await plane.kubectlMust('delete', 'namespace', namespace, '--timeout=120s');
     await cluster.waitUntil('its pods to be gone', () => cluster.runner.pods().length === 0);
   });
 
-  test('applied again, the resource names the cluster that its drives hold, and serves it when told to', async () => {
+  test('applied again, the resource names the cluster that its drives hold, and adopts it on request', async () => {
     const { plane, namespace } = cluster;
     const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
     await plane.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace, labels } }, ...operatorRights(namespace));

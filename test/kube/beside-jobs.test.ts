@@ -46,7 +46,7 @@ describe('a cluster among jobs', () => {
     assert.ok(pid !== undefined, stdout);
   });
 
-  test('clients find the storage of their own node, and all others while it is away', async () => {
+  test('clients find the storage of their own node, and all others while it is down', async () => {
     await using proxy = await cluster.proxy('minimal', own);
     const alive = async (): Promise<boolean> => {
       const answer = await fetch(`${proxy.url}/-/live`, { headers: { connection: 'close' } }).catch(() => undefined);
@@ -62,7 +62,7 @@ describe('a cluster among jobs', () => {
     await cluster.waitUntil('the own node again', () => proxy.endpoints().length === 1);
   });
 
-  test('a job with a priority that wants whole nodes does not get the place of storage pods', async () => {
+  test('a job with a priority that requests entire nodes does not preempt storage pods', async () => {
     const pods = storage();
     assert.equal(pods.length, 4);
     const name = `${cluster.namespace}-training`;

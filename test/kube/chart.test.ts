@@ -25,7 +25,7 @@ test('the plain manifests and the snapshot with every option are what the chart 
     assert.equal(text, readFileSync(join(root, path), 'utf8'), `${path} is outdated; run npm run generate and look at the difference`);
 });
 
-test('the operator gets a role in each watched namespace, and of the cluster as a whole only what it needs', async () => {
+test('the operator gets a role in each watched namespace, and only the cluster-wide permissions it needs', async () => {
   const objects = objectsOf(await render('--set', 'watchNamespaces={a,b}', '--set', 'crds.enabled=false'));
   const roles = objects.filter((object) => object['kind'] === 'Role');
   const rulesIn = (namespace: string): unknown => roles.find((role) => role['metadata'].namespace === namespace)?.['rules'];
@@ -77,7 +77,7 @@ async function priority(...values: readonly string[]): Promise<unknown> {
   return deployment?.['spec'].template.spec.priorityClassName;
 }
 
-test('the operator stands above jobs as storage pods do, or as it is told', async () => {
+test('the operator has priority over jobs, like storage pods, unless configured otherwise', async () => {
   assert.equal(await priority(), 'openlake-openlake-operator-storage');
   assert.equal(await priority('--set', 'priorityClassName=mine'), 'mine');
   assert.equal(await priority('--set', 'storagePriorityClass.create=false'), undefined);

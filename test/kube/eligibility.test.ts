@@ -134,7 +134,7 @@ describe('nodes that are not eligible', () => {
     assert.deepEqual(podsOf('minimal'), []);
   });
 
-  test('with nodes.names, those that do not exist come first, and all others say that they were not named', async () => {
+  test('with nodes.names, those that do not exist come first, and all others are reported as not listed', async () => {
     await cluster.apply(pool({ names: ['gone-0', 'gone-1', 'gone-2', 'gone-3'] }), 'named');
     const status = await cluster.waitFor('the candidates', (seen) => (seen.candidates ?? []).length >= nodes.length + 4, 'named');
     assert.match(

@@ -50,12 +50,12 @@ describe('the drain guard', () => {
   const evict = (index: number): Promise<number> => askEviction(cluster, index);
   const allowed = (): Promise<number | undefined> => allowedBy(cluster, 'minimal-guard');
 
-  test('one node may be drained while all are whole', async () => {
+  test('one node may be drained while all are fully redundant', async () => {
     await cluster.waitUntil('the budget to allow one', async () => (await allowed()) === 1);
     assert.equal(await evict(0), 201);
   });
 
-  test('while a node is away no other may be drained, and no operator is needed for that', async () => {
+  test('while a node is down no other may be drained, and no operator is needed for that', async () => {
     await operator.stop('SIGKILL');
     const pod = cluster.runner.podOn(cluster.nodes[2]?.name ?? '');
     await pod.hold();
@@ -80,7 +80,7 @@ describe('guards of nodes that have no set in common', () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  test('a node that is away holds back its neighbour alone', async () => {
+  test('a node that is down blocks only its neighbor', async () => {
     const budgets = ['minimal-guard-0', 'minimal-guard-2'];
     const allowed = async (): Promise<string> => (await Promise.all(budgets.map((name) => allowedBy(cluster, name)))).join();
     await cluster.waitUntil('each budget to allow one', async () => (await allowed()) === '1,1');

@@ -71,7 +71,7 @@ describe('odd orders', () => {
   const settle = (): Promise<ClusterStatus> =>
     cluster.waitFor('the cluster to be whole', (seen, object) => isWhole(seen) && seen.observedGeneration === object.metadata.generation);
 
-  test('the resource before its Secret, then a wrong Secret: status names it, and goes on when it is right', async () => {
+  test('the resource before its Secret, then a wrong Secret: status names it, and recovers once it is fixed', async () => {
     await cluster.apply(spec('openlake/no-such-image', '100Gi'));
     const missing = await cluster.waitFor('the missing Secret', (seen) => condition(seen, 'CredentialsValid').reason === 'SecretMissing');
     assert.equal(condition(missing, 'Stalled').message, `Secret ${cluster.namespace}/root-keys does not exist`);
@@ -107,7 +107,7 @@ describe('odd orders', () => {
     load.start(proxy.url);
   });
 
-  test('an edit in the middle of a rollout turns it to the new goal, one node at a time and without approval', async () => {
+  test('an edit in the middle of a rollout retargets it, one node at a time and without approval', async () => {
     let mostAway = 0;
     const watch = setInterval(() => {
       mostAway = Math.max(mostAway, 4 - pods().filter((pod) => pod.ready).length);
@@ -199,7 +199,7 @@ describe('odd orders', () => {
     assert.ok(load.requests() > 200, `only ${load.requests()} requests were made`);
   });
 
-  test('what is wrong with a resource is said with its field, its value and what was expected', async () => {
+  test('a validation error names the field, its value and the expectation', async () => {
     const wrong: readonly (readonly [object, RegExp])[] = [
       [{ version: 'latest' }, /spec\.version: Invalid value: "latest".*should match/],
       [{ colour: 'red' }, /OpenLakeCluster\.spec\): unknown field "colour"/],

@@ -114,7 +114,7 @@ describe('TLS between nodes', () => {
     if (cluster !== undefined) await forgetCertificates(cluster.plane);
   });
 
-  test('without its Secret nothing changes, and the condition says what is missing', async () => {
+  test('without its Secret nothing changes, and the condition reports what is missing', async () => {
     await cluster.apply(spec('Require'));
     const status = await cluster.waitFor(
       'the missing Secret to be told',
@@ -148,7 +148,7 @@ describe('TLS between nodes', () => {
     assert.deepEqual(new Set(await links()), new Set([true]));
   });
 
-  test('a certificate by another authority takes the place of the old one, round by round', async () => {
+  test('a certificate from another CA replaces the old one in steps', async () => {
     await request('lake-other-ca');
     await cluster.waitUntil('both authorities to be trusted', async () => (await applied()).authorities === 2);
     await cluster.waitUntil('the old authority to be gone', async () => (await applied()).authorities === 1);
@@ -156,7 +156,7 @@ describe('TLS between nodes', () => {
     assert.deepEqual(new Set(await links()), new Set([true]));
   });
 
-  test('a Secret of no use is told and not passed on; a node that restarts comes back with the last good one', async () => {
+  test('an unusable Secret is reported and not distributed; a restarted node uses the last valid one', async () => {
     const good = await cluster.secret('minimal-config');
     // It would mend the Secret at once.
     await certManager?.stop();

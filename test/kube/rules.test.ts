@@ -93,7 +93,7 @@ describe('rules of the resource', () => {
     assert.deepEqual(Object.keys(breaking).toSorted(), all.map(({ rule }) => rule.expected).toSorted());
   });
 
-  test('a resource that keeps all rules is taken, and its status says at once that nothing was observed', async () => {
+  test('a valid resource is accepted, and its initial status shows that nothing was observed', async () => {
     const plane = await sharedControlPlane();
     const namespace = await createNamespace(plane);
     const created = await plane.admin.must<OpenLakeCluster>('POST', collection(namespace), { body: resource() });

@@ -86,7 +86,7 @@ describe('TLS with S3 clients by default', () => {
     assert.ok(asked.every(({ metadata }) => metadata?.ownerReferences?.[0]?.name === 'later'));
   });
 
-  test('then clients come over TLS by the authority in its Secret, or without as before', async () => {
+  test('then clients connect over TLS with the CA in its Secret, or without TLS as before', async () => {
     ({ uid } = cluster.runner.podOn(cluster.nodes[1]?.name ?? ''));
     certManager = startCertManager(cluster.plane, cluster.namespace);
     await cluster.waitFor('the certificate', (seen) => condition(seen, 'CertificatesValid').reason === 'CertificatesFound', 'later');
@@ -109,7 +109,7 @@ describe('TLS with S3 clients by default', () => {
     assert.match((await cluster.aws(secured, 's3', 'ls')).stdout, /bucket/);
   });
 
-  test('the node takes renewed certificates while it runs, and clients know them by the authority as before', async () => {
+  test('the node reloads renewed certificates, and clients verify them with the same CA', async () => {
     for (const name of ['later-s3', 'later-s3-ca', 'later-s3']) {
       await renewCertificate(cluster.plane, { namespace: cluster.namespace, name });
       const { 'tls.crt': renewed = '' } = await cluster.secret('later-s3-tls');
@@ -127,7 +127,7 @@ describe('TLS with S3 clients by default', () => {
     assert.equal(cluster.runner.podOn(cluster.nodes[1]?.name ?? '').uid, uid, 'the pod was restarted');
   });
 
-  test('an issuer of the company takes the place of the own authority', async () => {
+  test('a custom issuer replaces the CA of the cluster', async () => {
     const make = (kind: string, name: string, content: object): object => ({
       apiVersion: 'cert-manager.io/v1',
       kind,

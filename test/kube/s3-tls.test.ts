@@ -107,7 +107,7 @@ describe('TLS with S3 clients', () => {
     load.start(endpoint);
   });
 
-  test('a renewed certificate is shown by all nodes, while connections go on', async () => {
+  test('all nodes present a renewed certificate, and connections stay open', async () => {
     for (let round = 0; round < 2; round += 1) {
       const renewed = await certify();
       await cluster.waitUntil('the renewed certificate to be shown', () => isShown(renewed));
@@ -117,7 +117,7 @@ describe('TLS with S3 clients', () => {
     await cluster.waitFor('the operator to reach its nodes', (seen) => condition(seen, 'ConfigApplied').status === 'True');
   });
 
-  test('a certificate of no use is told, and the last good one stays', async () => {
+  test('an unusable certificate is reported, and the last valid one stays', async () => {
     const good = await shownBy(cluster.nodes[0]?.address ?? '');
     const { key } = authority.issue({ names: 'DNS:a' });
     const cases = [

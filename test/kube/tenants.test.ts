@@ -111,7 +111,7 @@ describe('buckets and users as resources', () => {
     await assert.rejects(apply(place, { bucketName: 'others' }), /bucketName is immutable/);
   });
 
-  test('a user reads and writes with the variables of his Secret, and nothing else', async () => {
+  test('a user reads and writes with the variables of their Secret, and nothing else', async () => {
     const place: Place = { kind: 'OpenLakeUser', namespace: cluster.namespace, name: 'trainer' };
     await apply(place, { buckets: [{ name: 'models', access: 'ReadWrite' }] });
     await waitFor(place, 'InForce');
@@ -161,7 +161,7 @@ describe('buckets and users as resources', () => {
       assert.match((await aws(keys, ...refused)).text, /AccessDenied|Forbidden/, refused.join(' '));
   });
 
-  test('no resource gets at what belongs to another namespace, whatever it says', async () => {
+  test('no resource can access what belongs to another namespace, whatever its spec', async () => {
     // The name of a bucket that is the other team's, or the cluster's own.
     for (const [name, bucketName] of [
       ['thief', 'blue-data'],
@@ -204,7 +204,7 @@ describe('buckets and users as resources', () => {
     assert.equal((await aws(await keysOf(blue, 'job'), 's3', 'ls', 's3://blue-data/')).code, 0);
   });
 
-  test('over TLS a user finds the authority in his Secret, as long as there is one', async () => {
+  test('with TLS, the Secret of a user contains the CA bundle, as long as there is one', async () => {
     const folder = mkdtempSync(path.join(tmpdir(), 'openlake-kube-tenants-'));
     const file = path.join(folder, 'ca.crt');
     const names = cluster.nodes.map(({ address }) => `IP:${address}`).join();
@@ -236,7 +236,7 @@ describe('buckets and users as resources', () => {
     }
   });
 
-  test('a policy with a mistake gives a condition that names it; without it, the policy is in force', async () => {
+  test('an error in a policy is named in a condition; once it is fixed, the policy is applied', async () => {
     const place: Place = { kind: 'OpenLakeBucket', namespace: red, name: 'red-data' };
     await apply(place, { policy: publicPolicy('s3:GetObjekt'), tags: { team: 'red' } });
     const { conditions } = await waitFor(place, 'SettingRefused');
@@ -274,7 +274,7 @@ describe('buckets and users as resources', () => {
     await waitFor({ kind: 'OpenLakeUser', namespace: blue, name: 'job' }, 'InForce');
   });
 
-  test('a deleted user is refused at once; a bucket stays, or goes when it is empty, as its resource says', async () => {
+  test('a deleted user is rejected at once; a bucket is retained, or deleted when empty, as its resource specifies', async () => {
     const keys = await keysOf(blue, 'job');
     await cluster.plane.kubectlMust('delete', 'openlakebucket', 'blue-data', '-n', blue, '--wait=false');
     await waitFor({ kind: 'OpenLakeBucket', namespace: blue, name: 'blue-data' }, 'BucketNotEmpty');

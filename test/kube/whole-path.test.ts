@@ -90,7 +90,7 @@ describe('a cluster on Kubernetes', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test('a resource that asks for more nodes than match says which nodes failed and why', async () => {
+  test('a resource that requests more nodes than match reports which nodes failed and why', async () => {
     await writeRootKeys(FIRST);
     for (const node of cluster.nodes.slice(0, 3)) await node.label(GPU_AND_RDMA);
     await cluster.nodes[3]?.label({ 'nvidia.com/gpu.present': 'true' });
@@ -276,7 +276,7 @@ describe('a cluster on Kubernetes', () => {
     await checkObjects(SECOND);
   });
 
-  test('an operator that is killed changes nothing for the data path; the next one goes on', async () => {
+  test('an operator that is killed changes nothing for the data path; the next one takes over', async () => {
     const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
     await operator.stop('SIGKILL');
     const client = sdk(endpoint(0), SECOND);

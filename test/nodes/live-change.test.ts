@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { condition } from '../kube/kube-cluster.ts';
 import { sharedLake } from './lake.ts';
 
-test('a live change is in force everywhere, and no container was restarted', async (context) => {
+test('a live change is applied everywhere, and no container was restarted', async (context) => {
   const lake = await sharedLake();
   const containers = (): Promise<string> =>
     lake.kubectl(

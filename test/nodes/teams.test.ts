@@ -112,7 +112,7 @@ describe('two teams', () => {
     await runJobs('job');
   });
 
-  test('do the same when the cluster requires TLS, with the authority as a file', async (context) => {
+  test('do the same when the cluster requires TLS, with the CA bundle as a file', async (context) => {
     const folder = mkdtempSync(join(tmpdir(), 'openlake-teams-'));
     context.after(() => rmSync(folder, { recursive: true, force: true }));
     const authority = new Authority(folder, 'ours');

@@ -43,7 +43,7 @@ function devicesInUse({ node }: Machines, { secrets }: NodeConfig): readonly str
   return (rdma?.devices ?? []).filter(({ endpoints }) => endpoints > 0).map(({ name }) => name);
 }
 
-test('the card that the kernel would take is used, and the other one when it fails', { skip }, async () => {
+test('the NIC that the kernel routes through is used, with failover to the other one', { skip }, async () => {
   using machines = startMachines();
   using folder = temporaryFolder();
   const config = await configOf(folder.path, { rdma_devices: ['card1', 'card2'] });
@@ -59,7 +59,7 @@ test('the card that the kernel would take is used, and the other one when it fai
   await until(async () => node.log.includes('did not get it reason="timed out connecting'), 'the log to tell the reason');
 });
 
-test('a card that the configuration names is used although the kernel would take another one', { skip }, async () => {
+test('a configured NIC is used although the kernel would route through another one', { skip }, async () => {
   using machines = startMachines();
   using folder = temporaryFolder();
   const config = await configOf(folder.path, { rdma_devices: ['card2'] });
@@ -69,7 +69,7 @@ test('a card that the configuration names is used although the kernel would take
   assert.deepEqual(devicesInUse(machines, config), ['card2']);
 });
 
-test('a node that must have a card says what there is instead, and does not start', { skip }, async () => {
+test('a node that requires an RDMA NIC reports what it found instead, and does not start', { skip }, async () => {
   using machines = startMachines();
   using folder = temporaryFolder();
   const cases: readonly (readonly [NonNullable<NodeConfig['network']>, RegExp])[] = [

@@ -38,7 +38,7 @@ async function moved(to: string): Promise<{ readonly sent: number; readonly rece
   return { sent: sum('sent'), received: sum('received') };
 }
 
-test('uploads and downloads go by RDMA, also after a node was killed and came back', async () => {
+test('uploads and downloads use RDMA, also after a node was killed and came back', async () => {
   const { nodes } = await cluster.status();
   // One that holds data, not parity: reads go there.
   const killed = nodes.find(({ drives }) => drives.some((drive) => drive.slot === 0))?.name ?? assert.fail(JSON.stringify(nodes));

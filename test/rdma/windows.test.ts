@@ -74,7 +74,7 @@ test('over shared memory, while the node comes back', async () => {
   assert.deepEqual(seen, WHOLE);
 });
 
-test('the node that was asked tells what it moved, over what, and that it declined nothing', async () => {
+test('the serving node reports what it transferred, over which provider, and that it declined nothing', async () => {
   const { nodes } = await cluster.status();
   const [asked] = nodes.filter(({ endpoints }) => endpoints.s3 === cluster.env['AWS_ENDPOINT_URL']);
   assert.ok(asked !== undefined);

@@ -9,7 +9,7 @@ import { NodeProcess } from '../node/engine/node-process.ts';
 import { PREVIOUS_RELEASE, previousReleaseFolder } from '../provision/previous-release.mjs';
 import { pythonFolder } from '../provision/python-clients.mjs';
 
-test(`nodes of ${PREVIOUS_RELEASE} serve beside upgraded nodes`, async () => {
+test(`nodes of ${PREVIOUS_RELEASE} serve alongside upgraded nodes`, async () => {
   const main = join(previousReleaseFolder, 'node/main.ts');
   await using cluster = await fourNodes({ encryption: { keys: [makeMasterKey('first')] } }, { main });
   await using upgraded = new AsyncDisposableStack();

@@ -65,7 +65,7 @@ test('lists above transition rules are maps, so that entries can be matched with
   assert.deepEqual(pools?.['x-kubernetes-list-map-keys'], ['name']);
 });
 
-test('every rule has a message that says what is expected', () => {
+test('every rule has a message that states what is expected', () => {
   const rules = [...schemas(schemaOf(buildCrd()))].flatMap(
     ({ schema }) => (schema['x-kubernetes-validations'] ?? []) as { rule: string; message: string }[],
   );
@@ -76,7 +76,7 @@ test('every rule has a message that says what is expected', () => {
   }
 });
 
-test('status is a subresource that says at once that nothing was observed yet', () => {
+test('status is a subresource whose default shows that nothing was observed yet', () => {
   const { versions } = buildCrd()['spec'] as { versions: Json[] };
   assert.deepEqual(versions[0]?.['subresources'], { status: {} });
   const status = [...schemas(schemaOf(buildCrd()))].find(({ path }) => path === '.status')?.schema;
@@ -85,7 +85,7 @@ test('status is a subresource that says at once that nothing was observed yet', 
 
 const isWithin = (field: string, table: string): boolean => field === table || field.startsWith(`${table}.`);
 
-test('the fields that a rule keeps from changing are those that say "Immutable"', () => {
+test('the fields that a rule makes immutable are those described as "Immutable"', () => {
   const all = [...schemas(schemaOf(buildCrd()))];
   const ruled = all.flatMap(({ path, schema }) =>
     ((schema['x-kubernetes-validations'] ?? []) as { rule: string }[]).flatMap(({ rule }) =>

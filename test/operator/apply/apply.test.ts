@@ -104,7 +104,7 @@ test('Secrets travel in the form that forgets removed keys', async () => {
   context.client.close();
 });
 
-test('a request that cert-manager refuses is told, and what follows is carried out', async () => {
+test('a request that cert-manager rejects is reported, and later actions still run', async () => {
   await using kube = await startFakeKube();
   const { context } = setUp(kube);
   kube.fail('certificates', { status: 500, reason: 'InternalError', times: 1 });
@@ -140,7 +140,7 @@ test('a pod is deleted by its uid, so that old news cannot hit its successor', a
   context.client.close();
 });
 
-test('an annotation of a pod leaves the others; a pod that is gone and a missing right are no failure', async () => {
+test('annotating a pod keeps its other annotations; a deleted pod or a missing permission is not a failure', async () => {
   await using kube = await startFakeKube();
   const { context } = setUp(kube);
   const place = { collection: '/api/v1/namespaces/ns/pods', name: 'pod' };

@@ -27,7 +27,7 @@ function resourceFile(change?: Parameters<typeof sampleDocument>[0]): string {
   return file;
 }
 
-test('status says what needs attention and what it means for the data', async () => {
+test('status shows what needs attention and what it means for the data', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   await using operator = startOperator(kube);
@@ -41,7 +41,7 @@ test('status says what needs attention and what it means for the data', async ()
   assert.match(output, /member 0: NoPod: there is no pod on node node-0 yet/);
 });
 
-test('plan tells nodes and tolerance of a new cluster, and what would be refused', async () => {
+test('plan shows the nodes and fault tolerance of a new cluster, and what would be rejected', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   kube.store.remove(place);
@@ -124,7 +124,7 @@ test('a report holds no secret, names what it could not read, and never writes i
   assert.match(again.errors, /Cannot write the report to .*EEXIST/);
 });
 
-test('wrong usage and a missing cluster are said in a line', async () => {
+test('usage errors and a missing cluster are reported in one line', async () => {
   await using kube = await startFakeKube();
   const run = on(kube);
   const none = await run('status', 'nowhere');

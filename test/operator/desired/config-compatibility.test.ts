@@ -60,7 +60,7 @@ for (const [name, change] of Object.entries(resources)) {
   });
 }
 
-test('keys that came later are told apart, in tables of old and of their own', () => {
+test('later keys are separated, both in existing tables and in new ones', () => {
   const config = {
     cluster: { id: 'x' },
     s3: { domains: ['a'], certificate_file: '/tls.crt' },

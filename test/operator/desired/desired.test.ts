@@ -62,12 +62,12 @@ function receiveWindows(network: object): string[] {
   return Object.values(files).flatMap((file) => file.match(/^receive_window_bytes.*$/gm) ?? []);
 }
 
-test('nodes are told of a receive window only if the resource names one', () => {
+test('nodes get a receive window only if the resource sets one', () => {
   assert.deepEqual(receiveWindows({ receiveWindow: '16Mi' }), ['receive_window_bytes = 16777216']);
   assert.deepEqual(receiveWindows({}), []);
 });
 
-test('nodes are told what to log, and into which bucket', () => {
+test('nodes are configured with what to log, and the target bucket', () => {
   const service = { accessLog: 'All', accessLogBucket: 'logs/all/', logDeliverySeconds: 9 };
   const cluster = sampleCluster(({ spec }) => Object.assign(spec, { service }));
   const files = applied(planCluster(samplePlanInput(cluster, sampleCandidates(4)))).children.config.stringData;
@@ -80,7 +80,7 @@ test('nodes are told what to log, and into which bucket', () => {
   });
 });
 
-test('a recorded layout is returned as it stands, and another pool only adds to it', () => {
+test('a recorded layout is returned unchanged, and another pool only adds to it', () => {
   fc.assert(
     fc.property(anyCluster, ({ cluster, candidates }) => {
       const first = applied(planCluster(samplePlanInput(cluster, candidates)));
@@ -99,7 +99,7 @@ test('a recorded layout is returned as it stands, and another pool only adds to 
   );
 });
 
-test('bootstrap stands in the configuration until the latch, and never with adopted drives', () => {
+test('bootstrap is in the configuration until the latch, and never with adopted drives', () => {
   const cluster = sampleCluster();
   const input = samplePlanInput(cluster, sampleCandidates(4));
   assert.ok(configs(planCluster(input)).every((config) => config.cluster.bootstrap));
@@ -153,7 +153,7 @@ function serviceOf(policy: object, prefersSameNode: boolean): object {
   return { internalTrafficPolicy, trafficDistribution };
 }
 
-test('clients are sent to their own node first, or only, as the resource says and the cluster can', () => {
+test('clients are routed to their own node first, or only, as the resource specifies and the cluster supports', () => {
   assert.deepEqual(serviceOf({}, true), { internalTrafficPolicy: 'Cluster', trafficDistribution: 'PreferSameNode' });
   assert.deepEqual(serviceOf({}, false), { internalTrafficPolicy: 'Cluster', trafficDistribution: undefined });
   assert.deepEqual(serviceOf({ internalTrafficPolicy: 'Local' }, true), { internalTrafficPolicy: 'Local', trafficDistribution: undefined });
@@ -176,7 +176,7 @@ function confinementOf(pod: object): unknown {
   return { profile, seLinuxOptions };
 }
 
-test('a profile of the node, and SELinux, as the resource says', () => {
+test('a profile of the node, and SELinux, as the resource specifies', () => {
   const ours = { type: 'Localhost', localhostProfile: 'openlake/node.json' };
   assert.deepEqual(confinementOf({ seccompProfile: 'Localhost' }), { profile: ours, seLinuxOptions: undefined });
   assert.deepEqual(confinementOf({ seccompProfile: 'Localhost', localhostProfile: 'mine.json', seLinuxOptions: { type: 'spc_t' } }), {
@@ -220,7 +220,7 @@ function warnings(count: number, erasure: object): readonly string[] {
   return applied(planCluster(samplePlanInput(cluster, sampleCandidates(count, 2)))).warnings;
 }
 
-test('what a layout costs is said before anything is created', () => {
+test('the cost of a layout is reported before anything is created', () => {
   assert.deepEqual(warnings(4, { setSize: 4, parity: 2 }), []);
   assert.deepEqual(warnings(2, { setSize: 2, parity: 1 }), [
     'pool p0: writes stop while any one node is down (1+1)',
@@ -228,7 +228,7 @@ test('what a layout costs is said before anything is created', () => {
   ]);
 });
 
-test('a pool without a sensible default says what to write', () => {
+test('a pool without a sensible default reports what to specify', () => {
   const cluster = sampleCluster(({ pool }) => {
     delete pool['erasure'];
     pool['nodes'] = { count: 2, gpu: 'Ignore', rdma: 'Ignore' };
@@ -247,7 +247,7 @@ test('quantities are bytes', () => {
   assert.deepEqual(['1024', '512Mi', '8Gi', '1Ti', '4Ki'].map(parseBytes), [1024, 536870912, 8589934592, 1099511627776, 4096]);
 });
 
-test('the largest cluster fits into one Secret, and each node reads the whole of it', () => {
+test('the largest cluster fits into one Secret, and each node reads all of it', () => {
   // The API server counts the bytes of all values.
   const MAXIMUM_SECRET_BYTES = 1_048_576;
   const cluster = sampleCluster(({ pool }) => {

@@ -28,7 +28,7 @@ const setOf =
       erasure,
     });
 
-test('one guard beside every member, ready when its node is whole', () => {
+test('one guard for every member, ready when its node is fully redundant', () => {
   const [guard, ...others] = childrenOf(() => undefined).guards;
   assert.deepEqual(others, []);
   const spec = guard?.deployment.spec;
@@ -97,7 +97,7 @@ function resourcesOf(change: Change, rdma?: Record<string, string>): unknown {
   return childrenOf(change, rdma === undefined ? {} : { rdma }).daemonSets[0]?.spec?.template.spec?.containers[0]?.resources;
 }
 
-test('pods ask for a processor and for what io.memory needs, unless the user says it', () => {
+test('pods request a CPU and the memory for io.memory, unless the user overrides that', () => {
   assert.deepEqual(
     resourcesOf(({ spec }) => Object.assign(spec, { io: { memory: '2Gi' } })),
     { requests: { cpu: '1', memory: '2560Mi' } },
@@ -145,7 +145,7 @@ function priorities(pod: object, from?: typeof platform): { readonly names: unkn
   };
 }
 
-test('storage pods and guards stand above jobs where the installation has a class for that, or as the resource says', () => {
+test('storage pods and guards get the PriorityClass of the installation, if any, or that of the resource', () => {
   assert.deepEqual(priorities({}).names, [undefined, undefined]);
   assert.deepEqual(priorities({}, platform).names, [platform.priorityClass, platform.priorityClass]);
   assert.deepEqual(priorities({ priorityClassName: 'mine' }, platform).names, ['mine', 'mine']);

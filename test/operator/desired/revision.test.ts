@@ -41,7 +41,7 @@ test('what concerns no running pod restarts none', () => {
   assert.deepEqual(changes(others), []);
 });
 
-test('fields that one of two releases does not know count only where somebody set them', () => {
+test('fields that one of two releases does not know count only if they are set', () => {
   const now = fieldsOf();
   const without = now
     .split(' ')
@@ -52,7 +52,7 @@ test('fields that one of two releases does not know count only where somebody se
   assert.deepEqual(changedFields(`${now} io.colour=12345678`, now), [], 'of a later release');
 });
 
-test('a field that a later release adds below the drives of a pool counts only where somebody set it', () => {
+test('a field that a later release adds below the drives of a pool counts only if it is set', () => {
   const later = { properties: { directories: { properties: { names: {}, added: { default: 'Off' } } }, adoptBlank: { default: true } } };
   const directories = { names: ['d0'] };
   assert.deepEqual(withoutDefaults({ directories: { ...directories, added: 'Off' }, adoptBlank: true }, later), { directories });

@@ -90,7 +90,7 @@ test('sees only what its selector asks for', async () => {
   assert.deepEqual(names(watched.informer), ['mine']);
 });
 
-test('a watch that the server ends goes on from its last version, without another list', async () => {
+test('a watch that the server ends resumes from its last version, without another list', async () => {
   await using watched = await watch({ before: (kube) => put(kube, 'a') });
   const { kube, informer } = watched;
   await eventually(() => kube.watches() === 1);
@@ -101,7 +101,7 @@ test('a watch that the server ends goes on from its last version, without anothe
   assert.deepEqual(watched.errors, []);
 });
 
-test('a version that is too old leads to a new list, which also tells what vanished meanwhile', async () => {
+test('an expired version causes a relist, which also reports objects deleted meanwhile', async () => {
   await using watched = await watch({
     before: (kube) => {
       put(kube, 'a');
@@ -135,7 +135,7 @@ test('bookmarks keep a quiet watch from becoming too old', async () => {
   assert.equal(kube.requests.filter((request) => request.includes('limit=')).length, 1);
 });
 
-test('a watch that says nothing is followed by another one, and is no error: its connection may be dead, or nothing happened', async () => {
+test('an idle watch is restarted without an error: its connection may be dead, or nothing changed', async () => {
   await using watched = await watch({ silenceMs: 150 });
   const { kube, informer, errors } = watched;
   await eventually(() => kube.watches() === 1);

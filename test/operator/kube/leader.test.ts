@@ -78,7 +78,7 @@ test('of many that try at once one gets it', async () => {
   await Promise.all(all.map((leadership) => leadership.release()));
 });
 
-test('a Lease that somebody else took is lost', async () => {
+test('a Lease that another replica acquired is lost', async () => {
   await using kube = await startFakeKube();
   await using stack = new AsyncDisposableStack();
   const first = elect(kube, 'a', stack);

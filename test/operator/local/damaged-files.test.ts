@@ -88,7 +88,7 @@ test('links over TLS stay so when the state is lost', async (context) => {
   await assert.rejects(prepare(paths, {}), /Cannot start: Secret default\/links: key tls\.crt is missing/);
 });
 
-test('a directory without a whole cluster begins anew', async (context) => {
+test('a directory with an incomplete cluster starts from scratch', async (context) => {
   const { paths } = await ranOnce(context);
   rmSync(paths.state);
   for (const index of [0, 1, 2, 3]) rmSync(paths.node(`p0-${index}`).root, { recursive: true });

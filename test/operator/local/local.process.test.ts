@@ -18,7 +18,7 @@ function mode(file: string): string {
   return (statSync(file).mode & 0o777).toString(8);
 }
 
-test('up --detach returns when every node is ready; status tells all about it; down stops it', options, async (context) => {
+test('up --detach returns when every node is ready; status describes it; down stops it', options, async (context) => {
   const { data, file } = directory(context);
   const up = await openlake('up', '--file', file, '--data', data, '--detach');
   assert.equal(up.code, 0, up.errors);
@@ -66,7 +66,7 @@ test('up --detach returns when every node is ready; status tells all about it; d
   assert.match(readFileSync(path.join(data, 'p0-0/log'), 'utf8'), /drained/);
 });
 
-test('the next start keeps ids, credentials and layout, and never says bootstrap again', options, async (context) => {
+test('the next start keeps ids, credentials and layout, and never bootstraps again', options, async (context) => {
   const { data, file } = directory(context);
   assert.equal((await openlake('up', '--file', file, '--data', data, '--detach')).code, 0);
   const toml = path.join(data, 'p0-0/config/p0-0.toml');

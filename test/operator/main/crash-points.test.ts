@@ -29,7 +29,7 @@ async function live(kube: FakeKube): Promise<string[]> {
   return [before?.clusterId ?? '', after?.clusterId ?? '', Buffer.from(data['clusterId'] ?? '', 'base64').toString()];
 }
 
-test('whichever write was the last one of an operator, the next one goes on from there', async () => {
+test('after an operator crashes at any write, the next one resumes from there', async () => {
   let points = 0;
   for (let cut = 1; cut <= MAXIMUM_WRITES; cut += 1) {
     await using kube = await startFakeKube();

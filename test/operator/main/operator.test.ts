@@ -10,7 +10,7 @@ import { eventually } from '../../support/wait.ts';
 import { startFakeKube } from '../fake-kube/fake-kube.ts';
 import { children, condition, createResource, EXPECTED, isDone, place, startOperator, status } from './running-operator.ts';
 
-test('a resource becomes children; members stand in status before there is a DaemonSet', async () => {
+test('a resource becomes children; members are recorded in status before there is a DaemonSet', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   let early = false;
@@ -27,7 +27,7 @@ test('a resource becomes children; members stand in status before there is a Dae
   assert.ok(events.some((event) => event.reason === 'MembersChosen'));
 });
 
-test('a deleted resource is gone at once, and an Event says what is left and how to get it back', async () => {
+test('a deleted resource is gone at once, and an Event reports what is retained and how to adopt it', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   await using operators = new AsyncDisposableStack();
@@ -44,7 +44,7 @@ test('a deleted resource is gone at once, and an Event says what is left and how
   );
 });
 
-test('every request lies within the permissions', async () => {
+test('every request is allowed by the RBAC rules', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   {
@@ -116,7 +116,7 @@ test('whichever write fails, the end is the same', async () => {
   }
 });
 
-test('what is forbidden is Stalled, with verb and resource, until the right is given', async () => {
+test('a forbidden request is Stalled, with verb and resource, until the permission is granted', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   kube.fail('PATCH /apis/apps/v1/namespaces/ns/daemonsets', { status: 403, reason: 'Forbidden', times: 1_000 });
@@ -137,7 +137,7 @@ test('what the API server refuses is Stalled at once, in its own words', async (
   assert.match(condition(kube, 'Stalled'), /PATCH daemonsets ns\/sample-p0: the API server returned 422 Invalid: as the test asked for/);
 });
 
-test('times are those of the API server, whatever our own clock says', async () => {
+test('timestamps follow the clock of the API server, despite clock skew', async () => {
   for (const skewMs of [-3_600_000, 3_600_000]) {
     await using kube = await startFakeKube();
     createResource(kube);
@@ -149,7 +149,7 @@ test('times are those of the API server, whatever our own clock says', async () 
   }
 });
 
-test('an operator waits for a definition that has all that it writes, and says what is missing', async () => {
+test('an operator waits for a CRD with all fields that it writes, and reports those missing', async () => {
   await using kube = await startFakeKube();
   createResource(kube);
   kube.serveDefinition(undefined);
@@ -179,7 +179,7 @@ test('an object in the place of a child is Stalled, and left alone', async () =>
   assert.deepEqual(kube.store.get({ collection: '/api/v1/namespaces/ns/services', name: 'sample' })?.spec, { theirs: 1 });
 });
 
-test('a stand-by does nothing, and goes on where the first one ended', async () => {
+test('a standby is idle, and takes over where the leader stopped', async () => {
   await using kube = await startFakeKube();
   const first = startOperator(kube, 'a');
   await eventually(() => first.lines.some((line) => line.includes('"leading"')));

@@ -49,7 +49,7 @@ function pod(status: V1Pod['status'], metadata: V1Pod['metadata'] = {}): V1Pod {
   };
 }
 
-test('what a container said last stands behind why it does not run', () => {
+test('the termination message follows the reason why a container is not running', () => {
   const ended = { exitCode: 2, message: 'earlier lines\nCannot use /etc/openlake/gpu-1.toml: 1 problem\n' };
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 5m0s restarting failed container' };
   const container = {
@@ -67,7 +67,7 @@ test('what a container said last stands behind why it does not run', () => {
   assert.equal(observePod(pod({ containerStatuses: [silent] })).trouble, 'CrashLoopBackOff: back-off 5m0s restarting failed container');
 });
 
-test('a pod without a place says since when', () => {
+test('an unschedulable pod records since when', () => {
   const lastTransitionTime = new Date(5000);
   const condition = {
     type: 'PodScheduled',
@@ -81,7 +81,7 @@ test('a pod without a place says since when', () => {
   assert.equal(observePod(pod({ conditions: [{ type: 'PodScheduled', status: 'True' }] })).unschedulableSinceMs, undefined);
 });
 
-test('the secrets that nodes were told can be read back from their configuration', () => {
+test('the secrets given to nodes can be read back from their configuration', () => {
   const cluster = sampleCluster();
   const result = planCluster(samplePlanInput(cluster, sampleCandidates(4)));
   assert.ok(result.kind === 'apply');
@@ -92,7 +92,7 @@ test('the secrets that nodes were told can be read back from their configuration
 
 const since = '2026-01-01T00:00:00Z' as unknown as Date;
 
-test('a pod is ready since its condition says so, and idle while its container does not run', () => {
+test('a pod is ready since its Ready transition, and idle while its container does not run', () => {
   const running = { name: 'node', image: '', imageID: '', ready: true, restartCount: 0, state: { running: {} } };
   const seen = observePod(
     pod({ conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: since }], containerStatuses: [running] }),
@@ -132,7 +132,7 @@ test('a pod that is not scheduled names its node, and why it waits', () => {
   assert.equal(seen.adminPort, 7002);
 });
 
-test('a member that does not answer, or answers nonsense, says so without an exception', async () => {
+test('a missing or invalid response from a member is reported without an exception', async () => {
   const server = http.createServer((request, response) => {
     const authorized = request.headers.authorization === 'Bearer token';
     response.writeHead(authorized ? 200 : 401).end(request.url === '/v1/sets' ? '{"sets":[]}' : 'nonsense');

@@ -58,7 +58,7 @@ test('a backup from before that key is not enough', () => {
   assert.equal(condition(waiting.cluster.status, 'CredentialsValid'), 'False MasterKeyLost');
 });
 
-test('a resource that is told to adopt after its start does not take the key of its first, empty cluster along', () => {
+test('a resource that is set to adopt after its start does not keep the key of its first, empty cluster', () => {
   const backup = backupOf(NAMED);
   const first = settle(resource({ id: 'b'.repeat(32), spec: NAMED }));
   const waiting = settle(withSpec(first, (spec) => Object.assign(spec, { adopt: OLD })));
@@ -69,7 +69,7 @@ test('a resource that is told to adopt after its start does not take the key of 
   assert.deepEqual(restored.applied?.masterKeys, keysIn(backup));
 });
 
-test('drives that are adopted without a named key get a new one, beside which the backup can be restored', () => {
+test('drives that are adopted without a named key get a new one, and the backup can still be restored', () => {
   const backup = backupOf({});
   const adopted = settle(resource({ id: 'b'.repeat(32), spec: { adopt: OLD } }));
   assert.deepEqual(settle(restore(adopted, backup)).applied?.masterKeys, keysIn([...keySecrets(adopted), ...backup]));
@@ -81,7 +81,7 @@ test('once it serves them, a resource that adopted drives changes its key like a
   assert.deepEqual(changed.cluster.status.masterKeys, ['2027-01', 'bbbb']);
 });
 
-test('a cluster that begins anew gets a key of its own by the same name, and that of the earlier one stays', () => {
+test('a recreated cluster gets its own key with the same name, and the earlier key is retained', () => {
   const left = backupOf(NAMED);
   const anew = settle(resource({ id: 'b'.repeat(32), spec: NAMED, secrets: left }));
   assert.deepEqual(

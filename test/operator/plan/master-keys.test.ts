@@ -156,7 +156,7 @@ test('nothing is written while a key is lost, or another one has its id', () => 
   assert.equal(condition(planPass({ ...snapshot, secrets: [...others, cut] }).status, 'CredentialsValid'), 'False SecretInvalid');
 });
 
-test('a key that somebody brings is used by its name', () => {
+test('a user-provided key is used by its name', () => {
   const snapshot = runningWithKey();
   const own: ObservedSecret = { name: 'ours', labels: { [MASTER_KEY_LABEL]: CLUSTER }, data: { masterKey: makeMasterKey('ours') } };
   const named = withSpec({ ...snapshot, secrets: [...snapshot.secrets, own] }, (spec) =>
@@ -167,7 +167,7 @@ test('a key that somebody brings is used by its name', () => {
   assert.deepEqual(idsIn(filesOf(pass)), ['generated', 'ours']);
 });
 
-test('nodes get the address and token of a Vault, or the resource says what its Secret lacks', () => {
+test('nodes get the address and token of a Vault, or the status reports what its Secret lacks', () => {
   const named = withSpec(runningWithKey(), (spec) => {
     const kms = { address: 'https://vault.example', key: 'models', tokenSecretRef: { name: 'vault' } };
     Object.assign(spec, { encryption: { kms } });

@@ -39,7 +39,7 @@ test('secrets come first, then members in status, and only when they were read b
   assert.equal(condition(third.status, 'Reconciling'), 'True Progressing');
 });
 
-test('a cluster in service is Ready by all rules, and its status stands still', () => {
+test('a cluster in service is Ready by all rules, and its status is stable', () => {
   const snapshot = runningSnapshot();
   const pass = planPass(snapshot);
   assert.equal(pass.status.bootstrapped, true);
@@ -84,7 +84,7 @@ test('a lost member makes its set Degraded, with the reason; the latch stays', (
   assert.equal(two.bootstrapped, true);
 });
 
-test('a new cluster goes into service without a member that never starts, when nobody else comes up any more', () => {
+test('a new cluster goes into service without a member that never starts, once no more pods become ready', () => {
   const running = runningSnapshot();
   const status = { ...running.cluster.status, bootstrapped: false };
   const secrets = running.secrets.map((secret) => ({ ...secret, data: { ...secret.data } }));
@@ -126,7 +126,7 @@ test('too few nodes: each is named with its reason, and nothing is made but the 
   assert.equal(pass.status.members, undefined);
 });
 
-test('an invalid resource is Stalled, and what runs goes on', () => {
+test('an invalid resource is Stalled, and running pods continue', () => {
   const running = runningSnapshot();
   const pass = planPass(withSpec(running, (spec) => Object.assign(spec, { network: { s3Port: 9001 } })));
   assert.deepEqual(kinds(pass), []);
@@ -146,7 +146,7 @@ test('nothing is written while the resource is paused', () => {
   assert.ok(fresh.requeueAfterMs > 0);
 });
 
-test('a lost label moves nothing and is told', () => {
+test('a lost label moves nothing and is reported', () => {
   const snapshot = runningSnapshot(({ pool }) => Object.assign(pool, { nodes: { count: 4, gpu: 'Ignore', rdma: 'Ignore' } }));
   const labelled = withSpec(snapshot, (spec) => {
     const [pool] = spec['pools'] as { nodes: object }[];
@@ -189,7 +189,7 @@ test('nodes that do not use the newest configuration yet are named', () => {
   assert.equal(condition(status, 'Ready'), 'True Serving');
 });
 
-test('a Secret of ours that was removed comes back with what the nodes were told', () => {
+test('a deleted generated Secret is restored from the configuration of the nodes', () => {
   const running = runningSnapshot();
   const applied = {
     peerSecrets: ['ef'.repeat(32)],
@@ -208,7 +208,7 @@ test('a Secret of ours that was removed comes back with what the nodes were told
   );
 });
 
-test('a layout that cannot spare a node says so from the first day', () => {
+test('a layout that cannot tolerate a node restart is reported from the start', () => {
   const pass = planPass(
     runningSnapshot(({ pool }) => {
       Object.assign(pool, { drives: { directories: { parent: '/mnt', names: ['d0', 'd1'] } }, erasure: { setSize: 8, parity: 2 } });

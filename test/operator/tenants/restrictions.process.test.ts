@@ -132,7 +132,7 @@ describe("a namespace's bucket", () => {
     await assert.rejects(write(tenant, 'shared?quota'), { code: 'AccessDenied' });
   });
 
-  test("in the cluster's own namespace is kept as its resource says", async () => {
+  test("in the cluster's own namespace is kept as its resource specifies", async () => {
     await tenants.apply(bucket(HOME, 'home'), { quota: { maxObjects: 100 } });
     await write(root, 'home?quota', quota(1));
     await tenants.apply(bucket(HOME, 'home'), { quota: { maxObjects: 200 } });

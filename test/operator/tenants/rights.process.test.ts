@@ -74,7 +74,7 @@ test('a user gets all the buckets and policies that a resource can have', async 
   assert.deepEqual(rights, [true, false, true]);
 });
 
-test('where the cluster has no room for more buckets, a user keeps those that he had and may still have', async () => {
+test('if the cluster has no room for more buckets, a user keeps the existing grants that are still allowed', async () => {
   await using tenants = await runTenants([]);
   const { storage } = tenants;
   const buckets = MOST_BUCKETS.slice(2, 16).map(({ name }) => ({ name, access: 'ReadWrite' as const }));
@@ -101,7 +101,7 @@ test("other policies of a resource's user have the room that AWS gives them", as
   await assert.rejects(put('openlake.more-16', 200), /LimitExceeded: Cannot exceed quota for ResourcePoliciesPerUser: 16/);
 });
 
-test('a team can empty the bucket that it is deleting, and has no rights to the name afterwards', async () => {
+test('a team can empty the bucket that it is deleting, and has no permissions on the name afterwards', async () => {
   await using tenants = await runTenants(['team']);
   const [data, job] = [bucket('team', 'data'), user('team', 'job')];
   const buckets = [{ name: 'data', access: 'ReadWrite' }];

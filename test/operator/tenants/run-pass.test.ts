@@ -80,12 +80,12 @@ describe('a pass over a bucket', () => {
   });
   after(() => server.close());
 
-  test('says that older nodes do not know what it needs', async () => {
+  test('reports that older nodes lack a required feature', async () => {
     const [reason = ''] = readyOf(await run({ s3Port: port, clusterName: 'trial' }));
     assert.match(reason, /^NodesTooOld: .*NotImplemented/);
   });
 
-  test('says that no node answers', async () => {
+  test('reports that no node responds', async () => {
     const [reason = ''] = readyOf(await run({ s3Port: 1, clusterName: 'trial' }));
     assert.match(reason, /^StorageUnavailable: no node responds: .*ECONNREFUSED/);
   });

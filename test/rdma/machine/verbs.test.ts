@@ -60,7 +60,7 @@ async function contentOf(key: string): Promise<Uint8Array> {
   return (await Body?.transformToByteArray()) ?? new Uint8Array();
 }
 
-test('objects go over RoCE from a window and into one', async () => {
+test('objects are transferred over RoCE from and into a memory region', async () => {
   const [, source = ''] = await machine.printed(/^source (\S+)$/m);
   const [, target = ''] = await machine.printed(/^target (\S+)$/m);
   await withToken(source, () => client.send(new PutObjectCommand({ Bucket: 'bucket', Key: 'window', Body: '' })));
@@ -100,7 +100,7 @@ test('a client with a queue pair stores an object and reads a range of it', asyn
   assert.equal(read.status, 200, read.body.toString());
 });
 
-test('what a client does wrong is told apart, and hurts no other transfer', async () => {
+test('client errors are distinguished, and affect no other transfer', async () => {
   const pairs = new PairClient(machine);
   const wrong = await pairs.prepare('PUT', { bytes: 1000, key: 'wrong' });
   assert.equal((await wrong.ready({ 'x-amz-rdma-cookie': '00000001' })).status, 403, 'the session is not its own');

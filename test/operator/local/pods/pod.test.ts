@@ -55,7 +55,7 @@ test('probes ask the address of their own node', () => {
   assert.deepEqual({ address: probe?.address, port: probe?.port, path: probe?.path }, { address: '10.0.0.3', port: 9000, path: '/-/live' });
 });
 
-test('drives in the configuration are the folders that stand for them', () => {
+test('drives in the configuration are mapped to local directories', () => {
   const { pods, config } = samplePods();
   const result = parseNodeConfig(mapConfig(config.get('node-3') ?? '', { mounts: pods[3]?.mounts ?? [], limitOf: () => 2 ** 30 }));
   assert.ok(result.kind === 'ok');
@@ -77,7 +77,7 @@ test('only whole path elements are mapped', () => {
   );
 });
 
-test('a local cluster says what it does differently', () => {
+test('a local cluster reports what it does differently', () => {
   const { cluster, notes } = localize(
     sampleCluster(({ spec, pool }) => {
       pool['nodes'] = { count: 4, gpu: 'Require', rdma: 'Require' };

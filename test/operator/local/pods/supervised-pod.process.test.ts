@@ -135,7 +135,7 @@ test('a command that does not exist counts as an end', async (context) => {
   assert.equal(pod.state.lastExit?.code, 127);
 });
 
-test('the log keeps the lines of every run and says where the last one begins', async (context) => {
+test('the log keeps the lines of every run and records where the last one begins', async (context) => {
   const { pod, logFile } = await supervise(context);
   pod.start();
   await eventually(() => pod.state.ready);

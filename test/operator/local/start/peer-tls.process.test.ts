@@ -8,7 +8,7 @@ import { readPeerTls } from '../../../../node/config/peer-tls.ts';
 import { Authority } from '../../../certificates.ts';
 import { directory, openlake } from '../openlake.ts';
 
-test('without the folder it says where it looks; with it, nodes get their certificates in files', {
+test('without the folder the error names its path; with it, nodes get their certificates in files', {
   concurrency: false,
 }, async (context) => {
   const { data, file } = directory(context, ({ spec }) =>

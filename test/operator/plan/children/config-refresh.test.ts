@@ -27,11 +27,11 @@ function later(snapshot: Snapshot, from: { readonly news: ReadonlyMap<string, st
   return { ...snapshot, nowMs, pods, answers };
 }
 
-test('where nothing changed nobody is told anything', () => {
+test('no pod is annotated if nothing changed', () => {
   assert.deepEqual(newsOf(planPass(runningSnapshot())), new Map());
 });
 
-test('a changed configuration is told to every kubelet, after the Secret was written', () => {
+test('a changed configuration is announced to every kubelet, after the Secret was written', () => {
   const pass = planPass(changed());
   const order = kinds(pass);
   assert.deepEqual([...newsOf(pass).keys()], ['pod-node-0', 'pod-node-1', 'pod-node-2', 'pod-node-3']);
@@ -39,7 +39,7 @@ test('a changed configuration is told to every kubelet, after the Secret was wri
   assert.ok(!order.includes('delete-pod'));
 });
 
-test('it is told once more where it did not help within ten seconds, and then no more', () => {
+test('it is announced only once more if it had no effect within ten seconds', () => {
   const snapshot = changed();
   const first = newsOf(planPass(snapshot));
   const soon = later(snapshot, { news: first, afterMs: 9_000 });

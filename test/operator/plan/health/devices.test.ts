@@ -62,7 +62,7 @@ for (const [reason, lacking] of [
   ['the plugin reports none', ['node-2']],
   ['jobs have them all', []],
 ] as const) {
-  test(`a pod that waits for a device in vain is made anew without, as ${reason}`, () => {
+  test(`a pod that times out waiting for a device is recreated without it, as ${reason}`, () => {
     let snapshot = waiting(running(lacking));
     const revision = revisionsOf(planPass(snapshot))['p0'] ?? '';
     let pass = planPass(snapshot);

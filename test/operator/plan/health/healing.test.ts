@@ -45,7 +45,7 @@ test('drives that lack something count, with all that waits for them', () => {
   assert.equal(words(drive(0, 'Blank'), drive(1, 'Dirty')), '2 drives healing: 0 objects done, remainder unknown');
 });
 
-test('time is told only where every drive that heals has a pace', () => {
+test('a time estimate is reported only if every healing drive has a rate', () => {
   const filled = drive(0, 'Dirty', { objectsTotal: 900, objectsLeft: 5_000, secondsLeft: 605 });
   assert.equal(words(filled), '1 drive healing: 900 objects done, about 5000 left, about 11 min');
   assert.equal(words(filled, drive(1, 'Healing', { hintsWaiting: 10 })), '2 drives healing: 900 objects done, about 5000 left');
@@ -67,7 +67,7 @@ test('the column of kubectl sums up all members, and is empty where nothing heal
   assert.equal(summarizeProgress([member(some), member({ drives: 1, objectsDone: 0 })]), '2 drives');
 });
 
-test('a member that heals says in status how far it is, and what it waits for', () => {
+test('the status shows the progress of a healing member, and what it waits for', () => {
   const snapshot = runningSnapshot();
   const answers = answersOf(snapshot.cluster.status, { away: new Set(), healing: new Set([2]), nowMs: NOW_MS });
   const answer = answers.get(2);

@@ -39,7 +39,7 @@ function describe(...warnings: readonly (readonly string[] | undefined)[]): Retu
   return describeMember({ member, pod: samplePod('node-0'), node: undefined, answer, drives: 1, serving: 1, healing: [] });
 }
 
-test('a member whose drives share a disk serves, and says so once', () => {
+test('a member whose drives share a disk serves, and reports that once', () => {
   const shared = '/mnt/d0 and /mnt/d1 lie on one disk (sda): they fail together';
   const { state, reason, message } = describe([shared], [shared, '/mnt/d1 lies on the thin pool vg-pool-tpool']);
   assert.deepEqual([state, reason, message], ['Serving', 'DrivesAtRisk', `${shared}; /mnt/d1 lies on the thin pool vg-pool-tpool`]);
@@ -69,7 +69,7 @@ function silent(pod: ObservedPod | undefined, more: { readonly node?: ObservedNo
   return [state, reason, message];
 }
 
-test('a pod that nobody admits is no mystery', () => {
+test('a pod that is not admitted is explained', () => {
   const refusal = 'FailedCreate: Error creating: pods "lake-p0-" is forbidden: violates PodSecurity "baseline:latest"';
   assert.deepEqual(silent(undefined, { refusal }), ['Joining', 'NoPod', `there is no pod on node node-0 yet: ${refusal}`]);
   assert.deepEqual(silent(undefined), ['Joining', 'NoPod', 'there is no pod on node node-0 yet']);

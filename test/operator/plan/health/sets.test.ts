@@ -50,7 +50,7 @@ function healView(
   return { ...base, sets, hintsHeld };
 }
 
-test('a version may have W shards until all slots are whole and no hint is left, then all of them', () => {
+test('a version may have W shards until all slots are fully redundant and no hint is left, then all of them', () => {
   const nodes = [0, 1, 2, 3];
   const all = merged(nodes.map((node) => healView(node)));
   assert.deepEqual([all.minShards, all.healing], [4, '']);

@@ -13,7 +13,7 @@ test('a resource has no finalizer, and loses that of older operators', () => {
   assert.deepEqual(kinds(old), ['remove-finalizer', ...kinds(planPass(running))]);
 });
 
-test('a deleted resource that somebody keeps loses what makes pods, then the pods, then the rest; Secrets with data stay', () => {
+test('a deleted resource held by a finalizer loses its workloads, then the pods, then the rest; Secrets with data stay', () => {
   const running = runningSnapshot();
   const children = ['DaemonSet', 'Deployment', 'Service', 'Secret'].map((kind) => ({ kind, name: `sample-${kind}`, uid: kind }));
   const deleting: Snapshot = {
@@ -84,7 +84,7 @@ function overOldDrives(owner: string): Snapshot {
   };
 }
 
-test('over drives of an earlier cluster without its Secret, the resource names that cluster, and adopts it when told to', () => {
+test('with drives of an earlier cluster without its Secret, the resource names that cluster, and adopts it on request', () => {
   const old = 'a'.repeat(32);
   const snapshot = overOldDrives(old);
   const { status } = planPass(snapshot);

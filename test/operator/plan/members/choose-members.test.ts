@@ -33,7 +33,7 @@ test('required RDMA is any of its labels or resources, with a driver that is rea
   assert.match(reason({ rdma: 'Require' }, { labels: waiting }) ?? '', /its network driver is not ready/);
 });
 
-test('a selector narrows, and says which label did not match', () => {
+test('a selector filters nodes, and reports which label did not match', () => {
   const selector = { matchLabels: { tier: 'storage' }, matchExpressions: [{ key: 'rack', operator: 'NotIn', values: ['r9'] }] };
   assert.equal(reason({ selector }, { labels: { tier: 'storage' } }), undefined);
   assert.equal(reason({ selector }, { labels: { tier: 'compute' } }), 'label tier is compute, not storage');
@@ -52,7 +52,7 @@ test('names are exact, and nothing else is looked at', () => {
 
 const taint = (key: string, effect = 'NoSchedule', value?: string): Taint => ({ key, effect, ...(value === undefined ? {} : { value }) });
 
-test('a taint keeps a node out, unless pods tolerate it or its condition will take it away', () => {
+test('a taint excludes a node, unless pods tolerate it or it follows a node condition', () => {
   const pool = sampleCluster().spec.pools[0];
   assert.ok(pool !== undefined);
   const why = (taints: Candidate['taints'], tolerations: object[] = []): string | undefined => {

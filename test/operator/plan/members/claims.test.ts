@@ -80,7 +80,7 @@ test('however reading and writing of two operators interleave, no node gets pods
   );
 });
 
-test('the one that has to look for others says who has its nodes', () => {
+test('the cluster that must select other nodes reports which cluster has its nodes', () => {
   const [own, other] = [side('b', 4), side('a', 4)];
   for (let turn = 0; turn < 2; turn += 1) for (const cluster of [own, other]) act(cluster, cluster.snapshot);
   const { status } = planPass(look(own, other));

@@ -51,7 +51,7 @@ test('without the mode nothing is looked at', () => {
   assert.equal(words({ peer: { mode: 'Disabled' }, data: { 'tls.crt': 'nothing' } }), 'off CertificatesNotAsked: ');
 });
 
-test('a certificate as cert-manager makes it is taken, and its end is told', () => {
+test('a certificate in the format of cert-manager is accepted, and its expiry is reported', () => {
   assert.equal(words({}), 'known CertificatesFound: it is valid until 2099-01-01T00:00:00Z');
   const named = { wish: { names: 'DNS:*.store.example' }, peer: { name: 'node-{id}.store.example' } };
   assert.match(words(named), /^known/);
@@ -109,7 +109,7 @@ test('every mistake names the Secret, its key and what was expected', () => {
   }
 });
 
-test('a certificate that nobody renewed is told in time, and used', () => {
+test('a certificate that was not renewed is reported before it expires, and still used', () => {
   const seen = words({ nowMs: Date.UTC(2095, 0, 1) });
   assert.equal(
     seen,

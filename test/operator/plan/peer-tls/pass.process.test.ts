@@ -62,7 +62,7 @@ function carried(snapshot: Snapshot, pass: Pass, afterMs = 0): Snapshot {
   return { ...next, nowMs, answers, applied: readAppliedSecrets(files), appliedHashes: readAppliedHashes(files) };
 }
 
-test('a running cluster comes to require TLS by itself, and no pod is restarted for it', () => {
+test('a running cluster moves to required TLS automatically, and no pod is restarted for it', () => {
   const plain = runningSnapshot();
   let snapshot = carried(plain, planPass(plain));
   const revisions = revisionsOf(planPass(snapshot));
@@ -145,7 +145,7 @@ test('a new cluster that asks for TLS waits for its Secret, and then requires it
   assert.equal(tableOf(planPass(snapshot))?.mode, 'require');
 });
 
-test('where what the nodes were told is lost, they are never told to go without TLS that they may require', () => {
+test('if the applied configuration is lost, TLS is never disabled while nodes may require it', () => {
   const asked = withSpec(runningSnapshot(), ask('Require'));
   const plain: Snapshot = { ...asked, secrets: [...asked.secrets, certify()] };
   for (const applied of [undefined, { ...plain.generated, peerTlsLost: true }]) {

@@ -82,7 +82,7 @@ test('each gate that is shut is the reason in status', () => {
   assert.deepEqual(paused.actions, []);
 });
 
-test('the member in flight must be whole and ready for a while, the canary twice as long', () => {
+test('the member in flight must be fully redundant and ready for a while, the canary twice as long', () => {
   const edited = edit(running(small), image);
   let snapshot = carryOut(edited, planPass(edited));
   const pass = planPass(snapshot);
@@ -144,7 +144,7 @@ test('a layout that cannot spare a node waits for approval of this very rollout'
   assert.equal(planPass(other).status.rollout?.blockedReason, 'LayoutCannotSpareNode');
 });
 
-test('a set with nothing to spare on W slots restarts once all of it is whole, and waits while it heals', () => {
+test('a set with nothing to spare on W slots restarts once it is fully redundant, and waits while it heals', () => {
   const edited = edit(running({ nodes: 4, drives: 2, data: 5, parity: 3 }), image);
   const ready = carryOut(edited, planPass(edited));
   const healing = { ...ready, answers: answersOf(ready.cluster.status, { away: new Set(), healing: new Set([1]), nowMs: NOW_MS }) };
@@ -183,7 +183,7 @@ test('by approval only: each rollout waits for its own', () => {
   assert.equal(approved.status.rollout?.current, 3);
 });
 
-test('a change that nodes take live restarts nobody', () => {
+test('a change that nodes apply live restarts no pod', () => {
   const snapshot = running(small);
   for (const change of [{ service: { type: 'NodePort' } }, { disruption: { guard: false } }, { update: { minReadySeconds: 5 } }]) {
     assert.equal(planPass(edit(snapshot, change)).status.rollout, undefined, JSON.stringify(change));

@@ -33,7 +33,7 @@ function written(snapshot: Snapshot, pass: Pass): Snapshot {
   return { ...snapshot, children: [{ kind: 'DaemonSet', name: 'sample-p0', uid: 'd', revision, restartFields, image }] };
 }
 
-test('pods of 0.1.0 go on, and are of the newest revision', () => {
+test('pods of 0.1.0 keep running, and have the latest revision', () => {
   const snapshot = takenOver();
   const pass = planPass(snapshot);
   assert.equal(templateOf(pass)?.[REVISION], OLD);
@@ -43,7 +43,7 @@ test('pods of 0.1.0 go on, and are of the newest revision', () => {
   assert.equal(again.status.rollout, undefined);
 });
 
-test('what is changed after the upgrade restarts them, and status says for what', () => {
+test('a change after the upgrade restarts them, and the status names the cause', () => {
   const snapshot = takenOver();
   const upgraded = written(snapshot, planPass(snapshot));
   const edited = withSpec(upgraded, (spec) => Object.assign(spec, { io: { cores: 3 }, region: 'us-east-1' }));

@@ -62,7 +62,7 @@ test('a new cluster starts without waiting, and has TLS once cert-manager answer
   assert.ok(other?.dnsNames.includes('*.s3.example.com'), 'other names need another one');
 });
 
-test('nothing changes for clusters that exist, and for resources that say what they want', () => {
+test('nothing changes for existing clusters, or for resources that specify TLS', () => {
   const before = runningSnapshot();
   assert.deepEqual(planPass(place(before)), planPass(place(before, false)));
   const decided = passes(place(freshSnapshot(), false), 3);
@@ -73,7 +73,7 @@ test('nothing changes for clusters that exist, and for resources that say what t
   assert.equal(isRequested(passes(place(named), 3)), false);
 });
 
-test('a resource may ask for it at any time: a running cluster goes on, a new one waits', () => {
+test('a resource may request it at any time: a running cluster keeps serving, a new one waits', () => {
   const running = planPass(withSpec(place(runningSnapshot()), ask));
   assert.deepEqual(
     requested(running).map(({ issuerRef }) => issuerRef),
@@ -89,7 +89,7 @@ test('a resource may ask for it at any time: a running cluster goes on, a new on
   assert.match(message(without.status, 'CertificatesValid'), /is not set, and cert-manager.* is not installed/);
 });
 
-test("cert-manager is not let loose on somebody's Secret, nor are nodes that know no TLS told of it", () => {
+test("cert-manager never overwrites a user's Secret, and nodes without TLS support get no TLS settings", () => {
   const chosen = passes(place(freshSnapshot()), 3);
   const taken = { ...chosen, secrets: [...chosen.secrets, { ...issue(planPass(chosen)), labels: { [REQUEST_LABEL]: 'x' } }] };
   assert.equal(isRequested(taken), true);

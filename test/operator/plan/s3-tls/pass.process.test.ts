@@ -157,7 +157,7 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
   );
 });
 
-test('the authority goes with the certificate to the configuration, and nothing else of what stands there', () => {
+test('the CA bundle is copied to the configuration with the certificate, without any other content', () => {
   let snapshot = withSpec(runningSnapshot(), ask('Accept'));
   const authorityAfter = (secret: ObservedSecret): string | undefined => {
     snapshot = withSecret(snapshot, secret);
