@@ -1,4 +1,4 @@
-/** A request gets one verdict, however it is spelt or batched, and its reply shows only what the caller may read. */
+/** A request gets one authorization decision however it is encoded or batched; its response shows only what the caller may read. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import fc from 'fast-check';

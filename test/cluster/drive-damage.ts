@@ -1,4 +1,4 @@
-/** Damages a node's drives the way a failing medium does: single bytes change, nothing says so. And copies drives, for mistaken identities. */
+/** Injects silent corruption into a node's drives, as failing media do. Also copies drives, to test identity mismatches. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, globSync, openSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

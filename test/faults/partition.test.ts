@@ -1,4 +1,4 @@
-/** Partitions between real processes, also one-way: who is cut off refuses writes and says so, all others go on, and everybody agrees afterwards. */
+/** Network partitions, also one-way: an isolated node rejects writes and reports it, the others continue, and all converge later. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, test } from 'node:test';

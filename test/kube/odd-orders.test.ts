@@ -82,7 +82,7 @@ describe('odd orders', () => {
     await cluster.waitFor('the members', (seen) => seen.members?.length === 4 && condition(seen, 'Stalled').status === 'False');
   });
 
-  test('more memory than nodes have, then an image that cannot be pulled: each member says so; the corrected resource comes up', async () => {
+  test('more memory than nodes have, then an image that cannot be pulled: each member reports it; the fixed resource starts', async () => {
     await cluster.waitFor('the scheduler to be quoted', (seen) =>
       (seen.members ?? []).every(({ message = '' }) => /Unschedulable: .*Insufficient memory/.test(message)),
     );
