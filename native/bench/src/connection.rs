@@ -1,6 +1,6 @@
 //! A connection to a server, with TLS or without.
 
-use crate::authorities::Authorities;
+use crate::ca_bundle::CaBundle;
 use crate::options::Endpoint;
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Runtime, Socket};
@@ -23,8 +23,8 @@ pub struct Connection {
 impl Connection {
     pub async fn open(runtime: &Runtime, endpoint: &Endpoint) -> io::Result<Connection> {
         let socket = runtime.connect(endpoint.address).await?;
-        let session = match &endpoint.authorities {
-            Some(authorities) => Some(handshake(runtime, &socket, &endpoint.host, authorities).await?),
+        let session = match &endpoint.ca_bundle {
+            Some(ca_bundle) => Some(handshake(runtime, &socket, &endpoint.host, ca_bundle).await?),
             None => None,
         };
         Ok(Connection { socket, session })
@@ -44,9 +44,9 @@ impl Connection {
     }
 }
 
-async fn handshake(runtime: &Runtime, socket: &Socket, host: &str, authorities: &Authorities) -> io::Result<Session> {
+async fn handshake(runtime: &Runtime, socket: &Socket, host: &str, ca_bundle: &CaBundle) -> io::Result<Session> {
     let name = ServerName::try_from(name_in(host).to_owned()).map_err(io::Error::other)?;
-    let connection = ClientConnection::new(authorities.config_at(runtime.wall_ms()), name).map_err(io::Error::other)?;
+    let connection = ClientConnection::new(ca_bundle.config_at(runtime.wall_ms()), name).map_err(io::Error::other)?;
     let session = Session::shake_hands(socket, TlsConnection::Client(connection), Bytes::new(), ROOM).await;
     session.map_err(|error| match error {
         NoSession::NotSpoken(_) => io::Error::new(io::ErrorKind::InvalidData, "the server does not use TLS"),

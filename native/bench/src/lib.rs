@@ -5,7 +5,7 @@
 
 #![forbid(unsafe_code)]
 
-mod authorities;
+mod ca_bundle;
 mod client;
 mod connection;
 mod content;
@@ -19,7 +19,7 @@ mod run;
 mod sign;
 mod worker;
 
-pub use authorities::Authorities;
+pub use ca_bundle::CaBundle;
 pub use drive::phase::{DriveBenchOptions, DrivePhase};
 pub use drive::{DriveReport, run_drive};
 pub use options::{BenchOptions, Endpoint, OperationMix, Rdma};

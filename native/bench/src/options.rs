@@ -1,6 +1,6 @@
 //! The options of a run.
 
-use crate::authorities::Authorities;
+use crate::ca_bundle::CaBundle;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ pub struct Endpoint {
     /// Value of the Host header, as the server expects it.
     pub host: String,
     /// Who vouches for it; `None`: without TLS.
-    pub authorities: Option<Authorities>,
+    pub ca_bundle: Option<CaBundle>,
 }
 
 /// The operations of a run, as weights.

@@ -6,7 +6,7 @@ use napi::threadsafe_function::ThreadsafeFunctionCallMode;
 use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_bench::{
-    Authorities, BenchOptions, DriveBenchOptions, DriveReport, Endpoint, OperationMix, OperationReport, Progress, Rdma, Report,
+    BenchOptions, CaBundle, DriveBenchOptions, DriveReport, Endpoint, OperationMix, OperationReport, Progress, Rdma, Report,
 };
 use openlake_io::Runtime;
 use std::time::Duration;
@@ -121,8 +121,8 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
             config.mix
         ))
     })?;
-    let authorities = config.authorities.as_deref().map(Authorities::new).transpose();
-    let authorities = authorities.map_err(Error::from_reason)?;
+    let ca_bundle = config.authorities.as_deref().map(CaBundle::new).transpose();
+    let ca_bundle = ca_bundle.map_err(Error::from_reason)?;
     let endpoints = config.endpoints.into_iter().map(|endpoint| {
         let address = endpoint
             .address
@@ -131,7 +131,7 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
         Ok(Endpoint {
             address,
             host: endpoint.host,
-            authorities: authorities.clone().filter(|_| endpoint.secure),
+            ca_bundle: ca_bundle.clone().filter(|_| endpoint.secure),
         })
     });
     let options = BenchOptions {
@@ -215,9 +215,9 @@ pub struct DriveBenchReport {
 
 fn drive_report(report: DriveReport) -> DriveBenchReport {
     let phases = report.phases.iter().map(|phase| DriveBenchPhase {
-        floor: phase.floor,
+        floor: phase.is_baseline,
         per_second: phase.rate(),
-        processor_us: phase.processor.as_secs_f64() * 1e6 / phase.figures.count.max(1) as f64,
+        processor_us: phase.cpu_time.as_secs_f64() * 1e6 / phase.figures.count.max(1) as f64,
         figures: operation(phase.name, &phase.figures),
     });
     DriveBenchReport {

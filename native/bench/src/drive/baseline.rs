@@ -41,7 +41,7 @@ pub(super) async fn measure(runtime: &Runtime, options: &DriveBenchOptions) -> R
         timed("raw durable 4 KiB writes", baseline.write_small(options.concurrency)).await?,
         timed("raw 4 KiB reads", baseline.read_small(writes * LARGE_BYTES, options.concurrency)).await?,
     ];
-    phases.iter_mut().for_each(|phase| phase.floor = true);
+    phases.iter_mut().for_each(|phase| phase.is_baseline = true);
     drop(baseline);
     runtime.remove(&path).await.map_err(failed)?;
     Ok(phases)

@@ -31,11 +31,11 @@ pub struct DriveBenchOptions {
 pub struct DrivePhase {
     pub name: &'static str,
     /// Measures the bare disk, not the store.
-    pub floor: bool,
+    pub is_baseline: bool,
     pub figures: OperationReport,
     pub elapsed: Duration,
     /// CPU time of the process, without the kernel's own threads.
-    pub processor: Duration,
+    pub cpu_time: Duration,
 }
 
 impl DrivePhase {
@@ -47,13 +47,13 @@ impl DrivePhase {
 
 /// Runs a phase and measures it.
 pub(super) async fn timed(name: &'static str, work: impl Future<Output = Result<OperationReport, String>>) -> Result<DrivePhase, String> {
-    let (start, processor) = (std::time::Instant::now(), process_time());
+    let (start, cpu_time) = (std::time::Instant::now(), process_time());
     let figures = work.await?;
     Ok(DrivePhase {
         name,
-        floor: false,
+        is_baseline: false,
         figures,
         elapsed: start.elapsed(),
-        processor: process_time().saturating_sub(processor),
+        cpu_time: process_time().saturating_sub(cpu_time),
     })
 }

@@ -7,20 +7,20 @@ use std::sync::Arc;
 
 /// A CA bundle. Cheap to clone.
 #[derive(Clone)]
-pub struct Authorities {
+pub struct CaBundle {
     config: Arc<ClientConfig>,
     wall: Arc<Wall>,
 }
 
-impl fmt::Debug for Authorities {
+impl fmt::Debug for CaBundle {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("Authorities")
+        formatter.write_str("CaBundle")
     }
 }
 
-impl Authorities {
+impl CaBundle {
     /// Reads certificates in PEM.
-    pub fn new(pem: &str) -> Result<Authorities, String> {
+    pub fn new(pem: &str) -> Result<CaBundle, String> {
         let mut roots = RootCertStore::empty();
         let (known, _) = roots.add_parsable_certificates(certificates("CA", pem)?);
         if known == 0 {
@@ -32,7 +32,7 @@ impl Authorities {
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?;
         let config = builder.with_root_certificates(roots).with_no_client_auth();
-        Ok(Authorities {
+        Ok(CaBundle {
             config: Arc::new(config),
             wall,
         })
