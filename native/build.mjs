@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { prepareCompiler } from './c-compiler.mjs';
 import { trustContent } from './content-freshness.mjs';
-import { followCargo, say, formatDuration, startProgress } from './progress.mjs';
+import { followCargo, formatDuration, say, startProgress } from './progress.mjs';
 import { prepareRust } from './rust-toolchain.mjs';
 
 const workspace = dirname(fileURLToPath(import.meta.url));

@@ -81,8 +81,8 @@ function installCommand() {
 }
 
 function installPackages(folder) {
-  const packages = [COMPILER, UNPACKER].map(({ name, version }) => `${name}@${version}`);
-  const words = ['install', '--prefix', folder, '--no-save', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error', ...packages];
+  const specs = [COMPILER, UNPACKER].map(({ name, version }) => `${name}@${version}`);
+  const words = ['install', '--prefix', folder, '--no-save', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error', ...specs];
   const child = spawn('npm', words, { cwd: folder, stdio: ['ignore', 'ignore', 'pipe'] });
   return ended(child, 'npm install');
 }
