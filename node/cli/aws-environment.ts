@@ -2,7 +2,7 @@
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Without line ends: a shell that reads a file saved on Windows leaves a carriage return at the end of each value. */
+/** Strips line endings: sourcing a file that was saved on Windows leaves a carriage return at the end of each value. */
 export function awsEnvironment(environment: Environment): Environment {
   return Object.fromEntries(Object.entries(environment).map(([name, value]) => [name, value?.replace(/[\r\n]+$/, '')]));
 }

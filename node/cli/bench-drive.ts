@@ -1,7 +1,4 @@
-/**
- * `openlake bench drive`: one drive on this machine's disk, without cluster or network, beside what the bare disk gives in the same
- * run. The drive is a scratch one; a directory is cleaned up afterwards.
- */
+/** `openlake bench drive`: benchmarks a scratch drive on a local disk, and compares it with the raw disk in the same run. */
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';

@@ -6,7 +6,7 @@ import { durationOption, numberOption, sizeOption } from './option-values.ts';
 
 export const OPERATIONS: readonly string[] = ['put', 'get', 'head', 'delete', 'list', 'mixed', 'prepare'];
 
-/** A run as asked for; units stand last in the names. */
+/** The parsed options of a run. */
 export type BenchRequest = {
   readonly operation: string;
   readonly endpoints: readonly URL[];
@@ -28,7 +28,7 @@ export type BenchRequest = {
   readonly cleanup: boolean;
   /** `shm`, or the address of a network interface. */
   readonly rdma: string | undefined;
-  /** A file with the authorities of servers with TLS; undefined: the public ones. */
+  /** The CA bundle for HTTPS endpoints; undefined: the public CAs. */
   readonly authorityFile: string | undefined;
   readonly json: boolean;
 };
@@ -77,7 +77,7 @@ function rdmaPlace(text: string | undefined): string | undefined {
   throw new Error(`--rdma is '${text}': expected the address of a network interface, or shm`);
 }
 
-/** Parses the words behind `openlake bench`. Throws an Error that says which option is wrong and what was expected. */
+/** Parses the arguments of `openlake bench`. Throws an Error that names the invalid option and the expected value. */
 export function parseBenchArguments(
   words: readonly string[],
   options: { readonly environment: Readonly<Record<string, string | undefined>>; readonly randomSeed: number },

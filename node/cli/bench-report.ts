@@ -1,4 +1,4 @@
-/** How a finished benchmark run is shown to a person. Pure. */
+/** Formats the results of a benchmark run. Pure. */
 import type { BenchFigures, BenchReport } from '../engine/bench.ts';
 import { OPERATIONS } from './bench-options.ts';
 

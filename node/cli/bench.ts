@@ -1,7 +1,4 @@
-/**
- * `openlake bench`: the quick smoke test and the load generator. Requests are made by native threads; this file only says what to do
- * and shows what came of it.
- */
+/** `openlake bench`: smoke test and load generator. Native threads send the requests; this file configures them and prints the results. */
 
 import { lookup } from 'node:dns/promises';
 import { rootCertificates } from 'node:tls';
@@ -22,7 +19,7 @@ async function resolveEndpoint(url: URL): Promise<BenchConfig['endpoints'][numbe
   return { address: family === 6 ? `[${address}]:${port}` : `${address}:${port}`, host: url.host, secure };
 }
 
-/** The authorities of servers with TLS; nothing where there are none. */
+/** The CA certificates to trust, if an endpoint uses HTTPS. */
 function authoritiesFor({ endpoints, authorityFile }: BenchRequest): { readonly authorities?: string } {
   if (!endpoints.some(({ protocol }) => protocol === 'https:')) return {};
   return { authorities: authorityFile === undefined ? rootCertificates.join('\n') : readTextLossily(authorityFile) };

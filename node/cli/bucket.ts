@@ -1,4 +1,4 @@
-/** `openlake bucket`: shows what buckets use, and sets their quotas, with nothing but an S3 endpoint and its keys. */
+/** `openlake bucket`: shows bucket usage, and sets quotas and namespaces, through the S3 API. */
 
 import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';

@@ -1,8 +1,8 @@
-/** What `openlake drive` prints: reports as text. */
+/** Formats the reports of `openlake drive`. */
 import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from '../engine/addon.ts';
 import { formatBytes } from './bench-report.ts';
 
-/** Whose the drive at `path` is and how it is, or what else lies there. */
+/** The identity and state of the drive at `path`, or what else the path contains. */
 export function formatPlace(path: string, place: DrivePlace): string {
   const { identity } = place;
   if (place.kind === 'blank') return `${path} is blank`;

@@ -1,8 +1,7 @@
 /**
- * `openlake drive`: looks at a drive while its node is stopped, and at disks that may hold one. The work is done by native code; this file
- * says what to do and shows what came of it.
+ * `openlake drive`: inspects and repairs a drive while its node is stopped. Native code does the work; this file prints the results.
  *
- * Exit codes: 0 done and sound, 1 errors were found or it could not be done, 2 wrong usage.
+ * Exit codes: 0 success, 1 errors were found or the action failed, 2 usage error.
  */
 import { parseArgs } from 'node:util';
 import {

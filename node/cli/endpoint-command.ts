@@ -1,4 +1,4 @@
-/** What the commands have in common that need nothing but an S3 endpoint and its keys: some options, help, errors and exit codes. */
+/** Shared options, help, error handling and exit codes of the commands that need only an S3 endpoint and credentials. */
 
 import { Semaphore } from '../engine/semaphore.ts';
 import { messageOf } from '../text/message-of.ts';
@@ -19,7 +19,7 @@ type EndpointCommand<Order> = {
   readonly help: string;
   /** Options that name what to act on. If one were repeated, all but its last value would be skipped silently. */
   readonly once?: readonly string[];
-  /** Throws an Error that says what is wrong with the words. */
+  /** Throws an Error that describes the usage error. */
   readonly parse: (words: readonly string[]) => Order;
   /** Gives what is to be printed. */
   readonly carryOut: (order: Order) => Promise<string>;
@@ -55,7 +55,7 @@ export function chosen<Name extends string>(values: Readonly<Partial<Record<Name
   return given[0];
 }
 
-/** The name that stands without an option, if there is one. */
+/** The positional argument, if there is one. */
 export function oneName(what: string, positionals: readonly string[]): string | undefined {
   if (positionals.length > 1) throw new Error(`the ${what} is '${positionals.join(' ')}': expected one name`);
   return positionals[0];

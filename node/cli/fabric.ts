@@ -1,7 +1,7 @@
 /**
- * `openlake fabric check`: whether this machine, or the pod that it is called in, can use RDMA, and what helps if it can't.
+ * `openlake fabric check`: diagnoses whether this host or pod can use RDMA, and suggests fixes.
  *
- * Exit codes: 0 RDMA works, 1 it does not, 2 wrong usage.
+ * Exit codes: 0 RDMA is available, 1 it is not, 2 usage error.
  */
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -45,7 +45,7 @@ function formatFindings(
   return [...ports, library, ...troubles, ...verdict].join('\n');
 }
 
-/** What the configuration of the node here says. Without one there is nothing to compare with. */
+/** What the local node's configuration requires. Without a configuration there is nothing to compare with. */
 async function readWishes(file: string | undefined): Promise<Wishes> {
   const ofPod = `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`;
   if (file === undefined && !existsSync(ofPod)) return { devices: [], others: [] };

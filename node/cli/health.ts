@@ -1,5 +1,5 @@
 /**
- * The health command of the image, for runtimes that have no HTTP probes: asks the node of this container whether it serves.
+ * The image's health check, for container runtimes without HTTP probes: checks whether the node in this container is ready.
  *
  *     node node/cli/health.ts [--config FILE]
  *
@@ -12,7 +12,7 @@ import { httpRequest } from '../client/http-request.ts';
 import { loadNodeConfig } from '../config/load.ts';
 import { messageOf } from '../text/message-of.ts';
 
-/** Below the five seconds that the image gives the whole command. */
+/** Less than the image's health check timeout of five seconds. */
 const TIMEOUT_MS = 3000;
 
 /** Where the admin API of the configured node listens, as seen from the same network namespace. */

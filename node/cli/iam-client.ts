@@ -1,4 +1,4 @@
-/** Operations of IAM at an S3 endpoint, for commands. */
+/** The IAM calls of the CLI. */
 import path from 'node:path';
 import { type IamCall, type IamParameters, iamRequest, listMembers, parseResponse } from '../client/aws-client.ts';
 import type { XmlElement } from '../xml/reader.ts';

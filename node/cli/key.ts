@@ -1,4 +1,4 @@
-/** `openlake key`: shows, makes, replaces and ends the access keys of users, with nothing but an S3 endpoint and its keys. */
+/** `openlake key`: lists, creates, rotates, deactivates and deletes access keys, through the IAM API. */
 
 import { parseArgs } from 'node:util';
 import type { IamParameters } from '../client/aws-client.ts';
@@ -74,7 +74,7 @@ async function rotate(order: Order, UserName: string): Promise<string> {
     throw new Error(`${UserName} has the access keys ${older.id} and ${other.id}: delete one of them first, or wait until it expires`);
   }
   for (const { id } of keys.filter((key) => key !== older)) await iam.call('DeleteAccessKey', { UserName, AccessKeyId: id });
-  // Shown at once: if the next step fails, nobody could see it any more.
+  // Printed immediately: if the next step fails, the secret key cannot be retrieved again.
   console.log(newKeyText(await iam.createKey({ UserName, ...expiration }), order));
   if (older === undefined) return '';
   const of = { UserName, AccessKeyId: older.id };

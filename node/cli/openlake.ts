@@ -1,6 +1,6 @@
 #!/usr/local/bin/node
 /**
- * `openlake drive`, `fabric` and others in the image of a storage node: the commands that a node names in its log work there as printed.
+ * The `openlake` command in the storage node's image, so that the commands that a node suggests in its log work there as printed.
  *
  *     kubectl exec POD -- openlake drive repair /dev/nvme0n1
  */

@@ -1,4 +1,4 @@
-/** `openlake policy`: shows, writes and removes policies, and gives them to users, groups and roles. It needs an S3 endpoint and its keys. */
+/** `openlake policy`: lists, writes, deletes, attaches and detaches managed policies, through the IAM API. */
 import { parseArgs } from 'node:util';
 import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient } from './iam-client.ts';
@@ -68,7 +68,7 @@ async function write(iam: IamClient, { name, arn }: { readonly name: string; rea
   return arn;
 }
 
-/** False: the holder has no policy of his own under this name. */
+/** Returns false if the entity has no inline policy of this name. */
 async function removeOwn(iam: IamClient, PolicyName: string, { word, name }: Holder): Promise<boolean> {
   const of = { [`${word}Name`]: name };
   if (!(await iam.names(`List${word}Policies`, '', of)).includes(PolicyName)) return false;
@@ -96,7 +96,7 @@ async function carryOut(order: Order): Promise<string> {
   return deletes || document !== undefined || attach.length + detach.length > 0 ? '' : await print(iam, arn());
 }
 
-/** It may deny something, so it is not taken from anybody in passing. */
+/** A policy may contain a Deny, so deleting it never detaches it implicitly. */
 async function remove(iam: IamClient, PolicyArn: string): Promise<void> {
   const holders = await holdersOf(iam, PolicyArn);
   if (holders.length > 0) throw new Error(`the policy is attached: expected ${holders.map((one) => `--detach ${one}`).join(' ')} first`);

@@ -11,7 +11,7 @@ const TIMEOUT_MS = 120_000;
 /** Endpoint and credentials. `ca`: the CA bundle in PEM; by default the public CAs. */
 export type S3Access = Signer & { readonly endpoint: URL; readonly ca?: string | undefined };
 
-/** Reads endpoint and keys as all S3 tools do. Throws an Error that says what is missing. */
+/** Reads endpoint and credentials from the standard AWS variables. Throws an Error that names what is missing. */
 export function s3Access(
   variables: Environment,
   options: { readonly endpoint?: string | undefined; readonly region?: string | undefined },

@@ -1,4 +1,4 @@
-/** `openlake user`: shows, makes and removes users, with nothing but an S3 endpoint and its keys. */
+/** `openlake user`: lists, creates, changes and deletes users, through the IAM API. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import type { XmlElement } from '../xml/reader.ts';

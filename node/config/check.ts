@@ -1,12 +1,11 @@
 /**
- * Checks a value against a schema and reports everything that is wrong at once.
+ * Validates a value against a schema, fills in defaults, and reports all problems at once.
  *
- * A schema validator's own messages name schema keywords. People who edit a file need the field, the value they wrote and
- * what was expected instead, and for a misspelt key the one they meant. This walk knows just the keywords that our
- * schemas use, and fills in defaults on the way.
+ * The messages of a generic validator name schema keywords. Users need the field, the value and the expectation instead, and a suggestion
+ * for a misspelled key. This validator supports only the keywords that our schemas use.
  *
- * Messages end in logs, and files hold secrets. So a value is shown only where the schema knows its key and marks nothing in it as
- * `sensitive`: what stands under a misspelt key, or where a whole table was expected, may be anything.
+ * Messages end up in logs, and files hold secrets. So a value is shown only if the schema knows its key and marks nothing in it as
+ * `sensitive`: a value under a misspelled key, or in place of a table, may be anything.
  */
 
 import { isIP } from 'node:net';
@@ -14,10 +13,10 @@ import { readDuration } from '../text/duration.ts';
 import { readSize } from '../text/size.ts';
 import { expectedKey, shownKey } from './nearest-key.ts';
 
-/** One thing that is wrong: where, what was seen (undefined: nothing), what would be right. */
+/** One validation error: the field, the value found (undefined: missing), and the expectation. */
 export type Problem = { readonly path: string; readonly value: unknown; readonly expected: string };
 
-/** In place of a value that must not be shown: what a message says of it. */
+/** The description that replaces a redacted value in a message. */
 export class Unshown {
   readonly text: string;
 
@@ -26,7 +25,7 @@ export class Unshown {
   }
 }
 
-/** Who mistook the whole file needs no longer list; a file made to have a million problems must not take long. */
+/** A longer list helps no user, and a file crafted to have a million problems must not take long. */
 const MAXIMUM_PROBLEMS = 100;
 
 /** The part of JSON Schema that the walk understands, plus `expected`, `sensitive` (see above) and `unit`. */
@@ -145,7 +144,7 @@ function walkArray(schema: Schema, value: unknown, place: Place): unknown {
   }
   if (value.length < (schema.minItems ?? 0) || value.length > (schema.maxItems ?? Number.POSITIVE_INFINITY)) {
     place.problems.push({ path: place.path, value: new Unshown(` = ${value.length} entries`), expected: expectation(schema) });
-    // The entries of a list that is far too long say nothing more.
+    // Do not also report the entries of an oversized list.
     if (value.length > (schema.maxItems ?? 0)) return value;
   }
   const items = schema.items ?? {};
@@ -216,7 +215,7 @@ function isSensitive(schema: Schema): boolean {
   return parts.some(isSensitive);
 }
 
-/** Where a key that stands in the wrong table belongs, for example because a line `[secrets]` was forgotten. */
+/** The tables in which a misplaced key is valid, for example when the line `[secrets]` is missing. */
 function placesOf(key: string, root: Schema): string[] {
   return Object.entries(root.properties ?? {}).flatMap(([name, table]) =>
     Object.hasOwn((table.items ?? table).properties ?? {}, key) ? [join(name, key)] : [],

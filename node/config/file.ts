@@ -1,13 +1,13 @@
 /**
  * A node's configuration as files: its own part, and the part that all nodes of a cluster share.
  *
- * Members and layout are the same on every node and grow with the cluster, so a file per node that repeats them grows with
- * its square: 128 nodes with 16 drives each would take 10 MB, ten times what a Kubernetes Secret holds. So a file may say
+ * Members and layout are the same on every node and grow with the cluster, so repeating them in each node's file grows quadratically: 128
+ * nodes with 16 drives each would take 10 MB, ten times the limit of a Kubernetes Secret. So a file may contain
  *
  *     include = "_cluster.toml"
  *
- * before its first table; the file of that name in the same folder is then read as if it stood at the end. Keys that the first release did
- * not know stand in a third file (later-keys.ts).
+ * before its first table; the file of that name in the same folder is then appended to it. Keys that 0.1.0 does not know are in a third
+ * file (later-keys.ts).
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -31,7 +31,7 @@ export function readConfigText(file: string): string {
   const name = own.includes('include') ? includedFile(own) : undefined;
   if (name === undefined) return own;
   const lines = own.split('\n');
-  // However it is written: the line that says the same when it stands alone. It is emptied, so that the others keep their numbers.
+  // Finds the line by parsing it alone, whatever its spelling. It is blanked, so that the other lines keep their numbers.
   const at = lines.findIndex((line) => line.includes('include') && includedFile(line) === name);
   if (at < 0) return own;
   const folder = path.dirname(file);

@@ -1,7 +1,7 @@
 /**
- * The hash of a configuration: how the operator knows which one a node runs with.
+ * The hash of a configuration, by which the operator recognizes which one a node has applied.
  *
- * The rendered text is canonical (render.ts), so its hash is that of the content; secrets stay hidden behind it.
+ * The rendered text is canonical (render.ts), so equal content has an equal hash. The hash does not reveal secrets.
  */
 import { createHash } from 'node:crypto';
 import { renderNodeConfig } from './render.ts';

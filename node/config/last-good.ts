@@ -1,7 +1,7 @@
 /**
- * The last configuration that a node could use, kept with its certificates for a restart that finds a broken one.
+ * Stores the last valid configuration with its certificates, as a fallback for a restart that finds an invalid one.
  *
- * It holds secrets and a private key, as the files do that it was made of: only the node's own user may read it.
+ * It contains secrets and a private key, so only the node's own user may read it.
  */
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';

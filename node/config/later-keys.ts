@@ -1,19 +1,19 @@
 /**
- * Keys that came after the first release, as an operator writes them.
+ * Configuration keys that were added after 0.1.0, as the operator writes them.
  *
- * A node refuses a configuration with a key that it does not know, and operators may be newer than nodes. So such keys stand in a file of
- * their own beside the shared part, which nodes of the first release never read. Later nodes take what they know of it and name the rest,
- * as the operator has to tell what is not in force.
+ * A node rejects a configuration with an unknown key, and the operator may be newer than the nodes. So these keys are in a separate file,
+ * which 0.1.0 nodes never read. Newer nodes apply the keys that they know and report the rest, so that the operator can show what is not in
+ * effect.
  */
 import { createHash } from 'node:crypto';
 import { check } from './check.ts';
 import { NodeConfigSchema } from './schema.ts';
 
-/** Beside the shared part; no node can have this name. */
+/** Next to the shared part; no node can have this name. */
 export const LATER_FILE = '_cluster.later.toml';
 
 export type LaterKeys = {
-  /** SHA-256 of what stands in the file. */
+  /** SHA-256 of the file's content. */
   readonly hash: string;
   /** Keys that this release does not know, or not with this value. */
   readonly ignored: readonly string[];

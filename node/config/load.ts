@@ -1,8 +1,7 @@
 /**
- * Reads the node's TOML: strict, and all errors at once.
+ * Loads and strictly validates the node's TOML.
  *
- * Somebody who fixes a file wants the whole list, not the first entry of it. So every step that can run on what is there
- * does run, and each problem names the field, the value seen and what was expected.
+ * Every check that can run does run, so the user gets all problems at once. Each names the field, the value and the expectation.
  */
 
 import { messageOf } from '../text/message-of.ts';
@@ -23,7 +22,7 @@ export type ParseResult =
       readonly config: NodeConfig;
       /** There where the file has the short form (host-file.ts): keys of it that are ignored, as sentences. */
       readonly hostWarnings?: readonly string[];
-      /** There where an operator wrote keys that came after the first release. */
+      /** Present if the operator wrote keys that were added after 0.1.0. */
       readonly later?: LaterKeys & { /** Of the configuration without them. */ readonly ownHash: string };
     }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
@@ -43,13 +42,13 @@ export class ConfigError extends Error {
 /**
  * Parses TOML text into a complete configuration, defaults filled in, or returns every problem.
  *
- * `record` is what the host remembers of its cluster: a file of the short form must still describe that one.
+ * `record` is the host's record of its cluster, which a file of the short form must still match.
  */
 export function parseNodeConfig(text: string, record?: HostRecord): ParseResult {
   const parsed = parseToml(text);
   if (parsed.kind === 'invalid') return { kind: 'invalid', problems: [parsed.problem] };
   const { document } = parsed;
-  // Whoever read the file took it away if it could be followed.
+  // The file reader removes an include that it could resolve.
   if (document['include'] !== undefined) return { kind: 'invalid', problems: [notIncluded(document['include'])] };
   if (Object.keys(document).length === 0) return { kind: 'invalid', problems: [nothing] };
   if (!isHostFile(document)) return parsed.later === undefined ? checkDocument(document) : checkWithLaterKeys(document, parsed.later);
@@ -109,7 +108,7 @@ function notIncluded(value: unknown): Problem {
   return { path: 'include', value, expected: 'the name of one file in the same folder, in a line of its own' };
 }
 
-/** What the host of a file remembers of its cluster, if it does. Throws ConfigError for a damaged record: without it nobody knows what blank disks are. */
+/** The host's cluster record, if it exists. Throws ConfigError if it is corrupt: without it, blank disks are ambiguous. */
 export function loadHostRecord(file: string): HostRecord | undefined {
   try {
     return readHostRecord(file);
@@ -120,7 +119,7 @@ export function loadHostRecord(file: string): HostRecord | undefined {
   }
 }
 
-/** `[listen]` defaults depend on node.address, which a schema cannot say. */
+/** The defaults of `[listen]` depend on node.address, which the schema cannot express. */
 function withListenDefaults(document: unknown): unknown {
   if (!isTable(document) || !isTable(document['node'])) return document;
   const address = document['node']['address'];

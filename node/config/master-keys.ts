@@ -1,8 +1,8 @@
 /**
- * Master keys of encryption at rest: `ID:KEY`, as they stand in `[encryption] keys`.
+ * Parses the master keys for encryption at rest: the `ID:KEY` entries of `[encryption] keys`.
  *
- * People paste keys as their tools print them, so line breaks, hex and both alphabets of base64 are taken. An id is shorter than any key,
- * so a key that somebody wrote in its place is never taken for one, and messages can name ids.
+ * Users paste keys as their tools print them, so line breaks, hex and both base64 alphabets are accepted. An id is shorter than any key, so
+ * a misplaced key is never mistaken for an id, and messages can safely show ids.
  */
 import { randomBytes } from 'node:crypto';
 
@@ -13,7 +13,7 @@ export const MASTER_KEY_ID_TEXT = '1 to 32 letters, digits, "_", "." or "-"';
 const KEY_BYTES = 32;
 const ID = /^[A-Za-z0-9_.-]{1,32}$/;
 const HEX = /^[0-9A-Fa-f]+$/;
-/** The last letter of 43 stands for 4 bits, so two of its 6 are zero. Otherwise something is missing behind it. */
+/** The last of 43 characters encodes 4 bits, so its other two bits are zero. Otherwise the key is truncated. */
 const BASE64 = /^[A-Za-z0-9+/_-]{42}[AEIMQUYcgkosw048]=?$/;
 
 /** The key, or what is wrong with the text, without any of its secret. */

@@ -1,4 +1,4 @@
-/** Files that a configuration names, such as certificates: read once, so that whoever judges and whoever uses them see the same. */
+/** Reads the files that a configuration references, such as certificates, exactly once, so that validation and use see the same content. */
 import { messageOf } from '../text/message-of.ts';
 import { readTextLossily } from '../text/text-file.ts';
 
@@ -6,7 +6,7 @@ import { readTextLossily } from '../text/text-file.ts';
 export type NamedFile = { readonly text: string } | { readonly problem: string };
 export type NamedFiles = Readonly<Record<string, NamedFile>>;
 
-/** Many times the longest chain, or all authorities of an operating system. */
+/** Far more than the longest chain, or the CA bundle of an operating system. */
 const MAXIMUM_BYTES = 1024 * 1024;
 
 export function readNamedFiles(paths: readonly string[]): NamedFiles {
@@ -21,7 +21,7 @@ function readNamedFile(file: string): NamedFile {
   }
 }
 
-/** The paths that stand under these keys of a table, which may be anything still. */
+/** The paths under these keys of a table that is not validated yet. */
 export function pathsIn(table: unknown, keys: readonly string[]): readonly string[] {
   if (typeof table !== 'object' || table === null) return [];
   return keys.map((key) => (table as Readonly<Record<string, unknown>>)[key]).filter((file) => typeof file === 'string');

@@ -1,7 +1,7 @@
 /**
- * What to say of a key that nobody knows: the one that was meant.
+ * Suggests the intended key for an unknown one.
  *
- * Somebody may have written a secret where a key belongs, so a key is only repeated if it looks like one.
+ * The user may have written a secret in place of a key, so a key is quoted only if it looks like one.
  */
 
 /** Longer ones are no misspelt keys of ours, and comparing them would take long. */

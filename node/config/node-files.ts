@@ -1,8 +1,7 @@
 /**
- * All that a node reads from outside, read at one time: its configuration, what that includes, and the files that it names.
+ * A snapshot of all files that a node reads: its configuration, the includes, and the referenced files.
  *
- * Whoever judges it, uses it, compares it with the last and keeps it for the next start has the same texts in hand, whatever becomes of the
- * files meanwhile.
+ * Validation, use, change detection and the fallback copy all work on the same snapshot, even if the files change meanwhile.
  */
 import { readConfigText } from './file.ts';
 import { type NamedFiles, readNamedFiles } from './named-files.ts';

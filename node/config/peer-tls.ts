@@ -1,8 +1,8 @@
 /**
- * The files that `[peer_tls]` names: read, and checked as far as one node can tell (peer-certificates.ts).
+ * Reads the files of `[peer_tls]`, and validates them as far as one node can (node/tls/peer-certificates.ts).
  *
- * A wrong certificate shows only when another node refuses it, so whatever can be seen from here is said here. That a certificate has
- * expired is no error of the configuration: the node starts, says so, and takes the renewed one when it comes.
+ * Otherwise a wrong certificate would show only when a peer rejects it. An expired certificate is not a configuration error: the node
+ * starts, logs it, and loads the renewed one when it arrives.
  */
 import path from 'node:path';
 import {
@@ -16,7 +16,7 @@ import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
 import type { NodeConfig, PeerTlsConfig } from './schema.ts';
 
-/** What the data plane is given; texts are PEM, written anew from what was read. */
+/** The input of the data plane, re-encoded as canonical PEM. */
 export type PeerTls = {
   /** Links without TLS are refused. */
   readonly required: boolean;

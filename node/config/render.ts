@@ -1,8 +1,8 @@
 /**
  * Writes a configuration as TOML, the inverse of load.ts: parse(render(config)) equals config.
  *
- * The operator renders one file per node with it. Everything is written out, defaults included, so that a later release
- * with other defaults cannot change what a running node was told.
+ * The operator renders one file per node with it. Defaults are written explicitly, so that a later release with different defaults does not
+ * change the configuration of a running node.
  */
 import { stringify } from 'smol-toml';
 import { INCLUDE_SHARED, joinParts } from './file.ts';
@@ -29,7 +29,7 @@ export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'd
   ].join('\n');
 }
 
-/** Keys that came after the first release (later-keys.ts). */
+/** Keys that were added after 0.1.0 (later-keys.ts). */
 export function renderLaterKeys(later: Readonly<Record<string, unknown>>): string {
   return `${header}${renderTables(later)}`;
 }

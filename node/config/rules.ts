@@ -1,8 +1,4 @@
-/**
- * Rules of the configuration that no single field can tell: what must be unique, what must refer to what.
- *
- * Each rule is a named function from a configuration whose fields are all well formed to problems.
- */
+/** Cross-field validation: uniqueness and references. Each rule is a function from a schema-valid configuration to its problems. */
 import path from 'node:path';
 import { layoutHash } from '../layout/hash.ts';
 import { type Problem, splitEndpoint, Unshown } from './check.ts';
@@ -122,7 +118,7 @@ function websitesHaveTheirOwnDomains({ s3 }: NodeConfig): Problem[] {
   return shared.map((name) => ({ path: 's3.website_domains', value: name, expected: 'a name that s3.domains does not have' }));
 }
 
-/** Braces only stand around `id`. */
+/** The only placeholder is `{id}`. */
 function peerNameIsAName(config: NodeConfig): Problem[] {
   const name = config.peer_tls?.name;
   if (name === undefined || !/[{}]/.test(name.replaceAll('{id}', ''))) return [];

@@ -1,7 +1,7 @@
 /**
- * The files that `[s3_tls]` names: read, and checked as far as the node can tell (server-certificate.ts).
+ * Reads and validates the files of `[s3_tls]` (node/tls/server-certificate.ts).
  *
- * That a certificate has expired is no error of the configuration: the node starts, says so, and takes the renewed one when it comes.
+ * An expired certificate is not a configuration error: the node starts, logs it, and loads the renewed one when it arrives.
  */
 import path from 'node:path';
 import { firstCertificate } from '../tls/peer-certificates.ts';
@@ -10,7 +10,7 @@ import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
 import type { NodeConfig } from './schema.ts';
 
-/** What the data plane is given; texts are PEM, written anew from what was read. */
+/** The input of the data plane, re-encoded as canonical PEM. */
 export type S3Tls = ServerCertificate & {
   /** Requests without TLS are refused, but for probes. */
   readonly required: boolean;

@@ -1,9 +1,8 @@
 /**
- * Parses the TOML of a configuration; every text of one goes through here.
+ * Parses the TOML of every configuration.
  *
- * A running node reads its file again whenever it changes, on the thread that answers lists and uploads. So what would take long is
- * refused by its length before it is parsed. And a message says where the text is wrong, never what stands there: a forgotten quote
- * is as likely in the line of a secret as in any other.
+ * A running node reloads its file on the thread that serves lists and uploads, so oversized input is rejected before it is parsed. A
+ * message gives the position of a syntax error, never the text: the line may contain a secret.
  */
 import { parse, TomlError } from 'smol-toml';
 import { type Problem, Unshown } from './check.ts';
@@ -16,13 +15,13 @@ const MAXIMUM_DEPTH = 16;
 /** Before the text of an included file, so that a message can name it. */
 const FILE_MARK = '#: file ';
 
-/** What comes along from a page or a document, and looks right. */
+/** Look-alike characters that come from pasting out of web pages and documents. */
 const pasted: readonly (readonly [RegExp, string])[] = [
   [/[\u2018-\u201f\u00ab\u00bb]/, 'a typographic quote; enclose strings in " or \''],
   [/[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/, 'a non-ASCII space; use a plain space'],
 ];
 
-/** Between a configuration and keys that came after the first release (later-keys.ts), which may name the same tables. */
+/** Separates a configuration from the keys added after 0.1.0 (later-keys.ts), which may repeat its tables. */
 const LATER_MARK = '\n#: later keys\n';
 
 type Document = Readonly<Record<string, unknown>>;
@@ -35,7 +34,7 @@ export type TomlResult =
 const RECENT_TEXTS = 4;
 const recent: { readonly text: string; readonly result: TomlResult }[] = [];
 
-/** The tables in a text, or what is wrong with it. They are shared with whoever asks for the same text: copy what you change. */
+/** The parsed tables, or the syntax error. The result is cached and shared between callers: copy it before you change it. */
 export function parseToml(text: string): TomlResult {
   const known = recent.find((entry) => entry.text === text);
   if (known !== undefined) return known.result;
@@ -63,7 +62,7 @@ function parsePart(text: string): TomlResult {
   }
 }
 
-/** A configuration with keys that came after the first release. */
+/** Appends the keys that were added after 0.1.0. */
 export function appendLaterKeys(text: string, later: string): string {
   return `${text}${LATER_MARK}${later}`;
 }

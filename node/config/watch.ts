@@ -1,8 +1,9 @@
 /**
- * Tells when the content of the configuration file, or of a certificate file that it names, changes.
+ * Detects changes in the content of the configuration file and the certificate files that it references.
  *
- * Kubernetes replaces a mounted Secret by turning a symbolic link, editors replace files by renaming, and both defeat a
- * plain watch of the file. So its folder, in which included files lie too, is watched to be quick, and the content compared once a second to be sure.
+ * Kubernetes updates a mounted Secret by swapping a symbolic link, and editors replace files by renaming; both defeat a watch on the file
+ * itself. So the folder, which also holds the includes, is watched for low latency, and the content is polled once a second for
+ * reliability.
  */
 import { type FSWatcher, watch } from 'node:fs';
 import path from 'node:path';
@@ -10,7 +11,7 @@ import { messageOf } from '../text/message-of.ts';
 import { type NodeFiles, readNodeFiles } from './node-files.ts';
 
 const PERIOD_MS = 1000;
-/** A file that is replaced by removing it first is away for a moment, and no news. */
+/** A file that is deleted and then recreated is missing briefly, which is not an error. */
 const LOOKS_IN_VAIN = 3;
 
 export type WatchOptions = {

@@ -1,4 +1,4 @@
-/** The operations of IAM on the admin port, as JSON: `POST /v1/iam/CreateUser`. Who has the admin token acts as the owner. */
+/** The IAM operations on the admin port, as JSON: `POST /v1/iam/CreateUser`. The admin token acts as the root user. */
 import { randomBytes } from 'node:crypto';
 import { Type } from 'typebox';
 import type { TypedServer } from '../admin/routes/health.ts';
@@ -25,7 +25,7 @@ export type IamAdmin = {
 const OWNER: Sender = { principal: 'root', accessKey: '' };
 
 export function addIamRoutes(server: TypedServer, admin: IamAdmin): void {
-  // curl calls whatever it sends a form, unless it is told more. So every body is read as JSON.
+  // curl declares every body as a form by default, so bodies are parsed as JSON whatever their content type.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
   server.setValidatorCompiler(() => () => true);

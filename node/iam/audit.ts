@@ -1,4 +1,4 @@
-/** What the access log tells of a request of IAM or STS: whom and what it was about. Names alone, so never a secret, a token or a document. */
+/** The access log fields of an IAM or STS request: the entities that it concerns. Only names, never a secret, token or document. */
 
 import { escapedLines } from '../text/lines.ts';
 import type { XmlContent, XmlValue } from '../xml/writer.ts';
@@ -25,7 +25,7 @@ const PARAMETERS = [
 /** No value that is valid is longer by much. */
 const MOST_CHARACTERS = 256;
 
-/** A line with name and value for each. With the id of a new key, later requests lead back to whoever got it. */
+/** One line per field. The ID of a new access key links later requests to the caller who received it. */
 export function aboutLines(form: Form, result: XmlContent = {}): string {
   const keys = (result['AccessKey'] ?? result['Credentials'] ?? {}) as XmlContent;
   const about: Readonly<Record<string, XmlValue>> = {

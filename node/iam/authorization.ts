@@ -1,4 +1,4 @@
-/** Who may call which operation: the owner all of them, everybody else what a policy allows, on the ARN of what the operation is about. */
+/** Authorizes IAM operations: the root user may call all, other callers those that a policy allows on the target's ARN. */
 import { evaluate } from '../engine/access.ts';
 import type { Decision, Facts } from '../engine/addon.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
@@ -10,7 +10,7 @@ import { type Form, tagKeys, tags } from './parameters.ts';
 
 type Names = Pick<Context, 'identities' | 'account' | 'caller'>;
 
-/** Throws AccessDenied. Without terms, a caller who is not the owner may do nothing. */
+/** Throws AccessDenied. Without `terms`, only the root user is allowed. */
 export function authorize({ name, subject }: Operation, form: Form, names: Context): void {
   const { terms } = names;
   if (subject === 'anything' || subject === 'bearer') return;

@@ -1,4 +1,4 @@
-/** Carries out an operation of IAM or STS, by whichever port it came: finds who asks, judges that, and stores what has changed. */
+/** Runs an IAM or STS operation from either port: identifies and authorizes the caller, and stores the change. */
 
 import { wallMs } from '../engine/clock.ts';
 import { EngineError } from '../engine/errors.ts';
@@ -25,7 +25,7 @@ export type IamService = {
   readonly account: string;
   /** Reads tokens of OpenID providers. */
   readonly webTokens: Pick<WebTokens, 'read'>;
-  /** By which temporary keys are signed. It may change. */
+  /** Signs temporary credentials. It may be rotated. */
   readonly ownerSecretKey: () => string;
   readonly clusterVersion: () => Promise<number>;
 };
@@ -102,7 +102,7 @@ async function usesOf(who: string | undefined, { uses }: IamService): Promise<Re
   return new Map(who === undefined || use === undefined ? [] : [[who, use]]);
 }
 
-/** If they were ignored, a user might have more rights than he was meant to have. */
+/** Ignoring a parameter could give a user more permissions than intended. */
 function refuseUnknownParameters({ name, parameters }: Operation, form: Form): void {
   const unknown = [...form.keys()].find((key) => !['Action', 'Version', ...parameters].includes(key.split('.')[0] ?? ''));
   if (unknown === undefined) return;
@@ -120,7 +120,7 @@ async function bearerOf(
   }
 }
 
-/** What STS calls the problems of tokens, and what it says. */
+/** STS's error code and message for each problem with a token. */
 const refusals = {
   'unknown provider': ['InvalidIdentityToken', 'No OpenIDConnect provider found in your account for '],
   expired: ['ExpiredTokenException', 'Token expired'],

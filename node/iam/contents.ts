@@ -1,4 +1,4 @@
-/** Users, groups, roles and policies as replies show them. */
+/** The representation of users, groups, roles and policies in responses. */
 import { arnOf } from '../identity/arns.ts';
 import {
   countHolders,

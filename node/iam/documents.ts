@@ -1,4 +1,4 @@
-/** Checks documents of policies that come in, and their lengths, of which IAM counts no white space. */
+/** Validates incoming policy documents and their sizes, which in IAM exclude white space. */
 import type { PolicyText } from '../identity/identities.ts';
 import { policyText } from '../identity/managed-policies.ts';
 import { compactBytes } from '../policy/json.ts';

@@ -1,4 +1,4 @@
-/** The errors of IAM's and STS's APIs: codes and statuses after its reference, and messages in its words, because programs compare them. */
+/** The errors of the IAM and STS APIs, with AWS's codes, statuses and messages, because programs compare them. */
 
 const statuses = {
   AccessDenied: 403,
@@ -29,7 +29,7 @@ export type IamErrorCode = keyof typeof statuses;
 
 export class IamError extends Error {
   readonly code: IamErrorCode;
-  /** What else there is to say, for people. */
+  /** An additional explanation for the user. */
   readonly detail: string | undefined;
 
   constructor(code: IamErrorCode, message: string, detail?: string) {
@@ -50,7 +50,7 @@ export function invalidValue(field: string, constraint: string, value?: string):
   return new IamError('ValidationError', `1 validation error detected: ${shown} at '${field}' failed to satisfy constraint: ${constraint}`);
 }
 
-/** What a client is told of a fault of ours. */
+/** The response to an internal fault. */
 export function internalError(): IamError {
   return new IamError('ServiceFailure', 'An internal error occurred. Try again.');
 }

@@ -1,4 +1,4 @@
-/** Finds what parameters name, or says in IAM's words that it is not there. */
+/** Looks up the entities that parameters name, or throws IAM's error for a missing one. */
 import { arnOf } from '../identity/arns.ts';
 import {
   type AccessKey,
@@ -80,7 +80,7 @@ export function findKey(user: User | undefined, id: string): AccessKey {
   return key;
 }
 
-/** Whoever still has policies cannot be deleted. */
+/** An entity that still has policies cannot be deleted. */
 export function requireNoPolicies({ inline, attached }: Holder): void {
   if (attached.length > 0) throw new IamError('DeleteConflict', 'Cannot delete entity, must detach all policies first.');
   if (inline.length > 0) throw new IamError('DeleteConflict', 'Cannot delete entity, must delete policies first.');

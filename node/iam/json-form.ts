@@ -6,7 +6,7 @@ import type { Form } from './parameters.ts';
 /** `Tags.member.1.Key` is the longest name. */
 const MOST_DEPTH = 3;
 
-/** `{"Tags": [{"Key": "a"}]}` becomes `Tags.member.1.Key`. A policy may stand there as it is, or as a text. */
+/** `{"Tags": [{"Key": "a"}]}` becomes `Tags.member.1.Key`. A policy may be given as an object or as a string. */
 export function formOfJson(parameters: Readonly<Record<string, unknown>>): Form {
   return new Map(Object.entries(parameters).flatMap(([name, value]) => pairsOf(name, value, 1)));
 }

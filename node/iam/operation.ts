@@ -1,7 +1,4 @@
-/**
- * What an operation of IAM's API is: one object that says everything of it. Its work is a pure function of the identities, which the router
- * (router.ts) reads and stores.
- */
+/** The definition of an IAM operation. Its handler is a pure function of the identities, which calls.ts reads and stores. */
 import type { AccessTerms } from '../engine/addon.ts';
 import type { Identities } from '../identity/identities.ts';
 import type { LastUse } from '../identity/key-uses.ts';
@@ -13,9 +10,9 @@ import type { Form, Parameter } from './parameters.ts';
 export type Caller =
   | { readonly kind: 'root' }
   | { readonly kind: 'user'; readonly name: string }
-  /** `session`: what he calls himself. */
+  /** `session`: the role session name. */
   | { readonly kind: 'role'; readonly name: string; readonly session?: string | undefined }
-  /** Nobody here, but somebody whom an OpenID provider knows. */
+  /** A web identity, authenticated by an OpenID provider. */
   | { readonly kind: 'bearer'; readonly token: WebToken };
 
 /** What an operation works with. */
@@ -29,7 +26,7 @@ export type Context = {
   /** The access key that the request is signed with, and whether it is a temporary one. */
   readonly accessKey: string;
   readonly isSession: boolean;
-  /** What decides what the caller may do; absent for the owner. */
+  /** The input for policy evaluation; absent for the root user. */
   readonly terms: AccessTerms | undefined;
   readonly nowMs: number;
   /** When keys and roles were last used, by access key or id; only for operations that show it. */
@@ -43,8 +40,8 @@ export type Context = {
 export type Outcome = { readonly identities?: Identities; readonly result?: XmlContent };
 
 /**
- * What policies have to allow it on: the ARN of what its parameters name, or with `list` any. What is about anything is allowed to everybody.
- * `bearer`: nobody signs it, but brings the token of an OpenID provider.
+ * The resource that policies must allow: the ARN that its parameters name, or any with `list`. An operation on `anything` is open to every
+ * caller. `bearer`: the request is unsigned, and carries the token of an OpenID provider.
  */
 export type Subject = 'user' | 'group' | 'role' | 'policy' | 'provider' | 'owner of a key' | 'list' | 'anything' | 'bearer';
 

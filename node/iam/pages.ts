@@ -1,4 +1,4 @@
-/** Lists in pages, as all lists of IAM have them. */
+/** Pagination of IAM lists. */
 import type { Entity } from '../identity/identities.ts';
 import type { XmlContent, XmlValue } from '../xml/writer.ts';
 import { invalidValue } from './errors.ts';

@@ -1,4 +1,4 @@
-/** What the parameters of operations may be, and how they are read from the form of a request. */
+/** Parses and validates the form parameters of IAM operations. */
 
 import type { Tag } from '../identity/identities.ts';
 import { readInteger } from '../text/number.ts';
@@ -22,7 +22,7 @@ export function required(check: Check): Parameter<string> {
   };
 }
 
-/** The same, for operations where IAM says in other words that it is missing. */
+/** The same, for operations where IAM has a different message for a missing parameter. */
 export function demanded(check: Check): Parameter<string> {
   return (form, name) => {
     const isThere = (form.get(name) ?? '') !== '';
@@ -40,7 +40,7 @@ export function withDefault(check: Check, value: string): Parameter<string> {
   return (form, name) => optional(check)(form, name) ?? value;
 }
 
-/** Only what is absent is left to chance here: an empty text is no valid value. */
+/** Only an absent parameter is optional: an empty string is invalid. */
 export function unlessAbsent(check: Check): Parameter<string | undefined> {
   return (form, name) => (form.has(name) ? required(check)(form, name) : undefined);
 }
@@ -121,7 +121,7 @@ export const versionId: Check = (value, field) => {
   if (!new RegExp(`^${pattern}$`).test(value)) throw invalidValue(field, `Member must satisfy regular expression pattern: ${pattern}`);
 };
 
-/** What somebody who takes a role calls himself. */
+/** The name of a role session. */
 export const sessionName: Check = (value, field) => {
   checkLength(value, field, { least: 2, most: 64 });
   checkPattern(value, field, '[\\w+=,.@-]*');
@@ -151,7 +151,7 @@ function checkPattern(value: string, field: string, pattern: string): void {
   if (!new RegExp(`^${pattern}$`).test(value)) throw invalidValue(field, `Member must satisfy regular expression pattern: ${pattern}`);
 }
 
-/** `Names.member.1` and so on; `end` stands behind the numbers. */
+/** `Names.member.1` and so on; `end` is the suffix after the index. */
 export function listOf(check: Check, { most, end = '' }: { readonly most: number; readonly end?: string }): Parameter<readonly string[]> {
   return (form, name) => {
     const found: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Answers requests of AWS's IAM and STS APIs: forms that name an operation and its parameters. Everybody who has a key may send them; what he
- * may do is decided in authorization.ts.
+ * Handles IAM and STS requests, which are forms with an action and its parameters. Every authenticated caller may send them;
+ * authorization.ts decides what is allowed.
  */
 import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest, RequestHandler } from '../engine/requests.ts';
@@ -24,7 +24,7 @@ export function isQuery({ method, bucket, query, headers }: ControlRequest): boo
   return method === 'POST' && /^application\/x-www-form-urlencoded\b/i.test(headers.get('content-type') ?? '');
 }
 
-/** Of a parameter that stands twice, the first counts. */
+/** If a parameter is repeated, the first value is used. */
 function formOf({ method, query, body }: ControlRequest): Form {
   return method === 'GET' ? query : new Map([...new URLSearchParams(body.toString())].toReversed());
 }

@@ -58,7 +58,7 @@ function isCaller(context: Context, { trustBindings = {} }: Role, principal: Tru
   if (context.caller.kind === 'bearer') return kind === 'Federated' && name === callerArn(context);
   if (kind !== 'AWS' || isEveryone(principal)) return isEveryone(principal);
   const [id, own] = [boundId(context, name, trustBindings), callerId(context)];
-  // A role stands for all of its sessions.
+  // A role matches all of its sessions.
   return id !== undefined && (id === own || id === own?.split(':')[0]);
 }
 

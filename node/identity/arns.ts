@@ -1,4 +1,4 @@
-/** How AWS names users, groups, roles and policies everywhere. */
+/** The ARNs of users, groups, roles and policies. */
 import type { Entity, Kind } from './identities.ts';
 import { managedPolicies } from './managed-policies.ts';
 
@@ -16,7 +16,7 @@ export function arnOf(account: string, kind: Kind, { id, path, name }: Pick<Enti
   return `arn:aws:iam::${owner}:${TYPES[kind]}${path}${name}`;
 }
 
-/** Somebody who has taken a role. */
+/** The ARN of an assumed-role session. */
 export function sessionArn(account: string, role: string, session: string): string {
   return `arn:aws:sts::${account}:assumed-role/${role}/${session}`;
 }

@@ -1,10 +1,10 @@
 /**
- * The users, groups, roles and policies of a cluster, and how they belong together: like those of one AWS account, whose owner is the root of
- * the configuration. And the OpenID providers whose tokens it takes.
+ * The users, groups, roles, policies and OpenID providers of a cluster, and their relationships. They form one AWS account, whose root user
+ * has the credentials in the configuration.
  */
 import { SortedMap } from './sorted-map.ts';
 
-/** A policy as its author wrote it, and its statements as the data plane judges by them (`node/policy`). */
+/** A policy's source, and its compiled statements for the data plane (`node/policy`). */
 export type PolicyText = { readonly document: string; readonly statements: string };
 
 export type Tag = { readonly key: string; readonly value: string };
@@ -19,7 +19,7 @@ export type Entity = {
   readonly createdMs: number;
 };
 
-/** Whoever can have policies. */
+/** An entity that can have policies. */
 export type Holder = Entity & {
   /** Policies of its own, by name. */
   readonly inline: readonly (PolicyText & { readonly name: string })[];
@@ -32,7 +32,7 @@ export type AccessKey = {
   readonly secret: string;
   readonly isActive: boolean;
   readonly createdMs: number;
-  /** From then on it is refused; in whole seconds. Absent: never. */
+  /** When the key expires, truncated to seconds. Absent: never. */
   readonly expiresMs?: number | undefined;
 };
 
@@ -57,11 +57,11 @@ export type Group = Holder;
 export type Role = Principal & {
   readonly tags: readonly Tag[];
   readonly description: string;
-  /** Who may take the role: a document like a policy. */
+  /** The trust policy, which defines who may assume the role. */
   readonly trust: string;
   /** The unique ids of the principals in `trust`. */
   readonly trustBindings?: Readonly<Record<string, string>>;
-  /** The longest time for which somebody can have it at once. */
+  /** The maximum session duration. */
   readonly sessionSeconds: number;
 };
 
@@ -83,7 +83,7 @@ export type Provider = Entity & {
   readonly tags: readonly Tag[];
   /** For whom its tokens have to be. */
   readonly clientIds: readonly string[];
-  /** Of certificates that it may prove itself by, if they are from no public authority: SHA-1, 40 digits. */
+  /** SHA-1 thumbprints (40 hex digits) of the certificates to trust if the provider has no public CA. */
   readonly thumbprints: readonly string[];
 };
 

@@ -118,7 +118,7 @@ export class IdentityStore {
 
   #abandoned(tasks: readonly Task[]): ReadonlySet<string> {
     this.#idle = new Map(tasks.map(progressOf).map((progress) => [progress, (this.#idle.get(progress) ?? -1) + 1]));
-    // Nobody waits for the sweep of orphans, so it starts without delay.
+    // No caller waits for the sweep of orphans, so it starts without delay.
     const isDue = (task: Task): boolean =>
       (task.records === 'orphans' && task.heartbeat === undefined) || (this.#idle.get(progressOf(task)) ?? 0) >= TAKEOVER_INTERVALS;
     return new Set(tasks.filter(isDue).map(keyOfTask));

@@ -1,4 +1,4 @@
-/** Policies that AWS has ready for every account, as far as they matter here. Nobody can change them. */
+/** The AWS managed policies that are relevant here. They are immutable. */
 import { encodeStatements } from '../policy/statement.ts';
 import { readUserPolicy } from '../policy/user-policy.ts';
 import type { Policy, PolicyText } from './identities.ts';

@@ -43,7 +43,7 @@ function personOf({ identities, account }: Directory, id: string): Person | unde
   return { id, arn: sessionArn(account, role.name, session), who: `role ${role.name}/${session}` };
 }
 
-/** The unique id for which a principal of a stored policy stands. Undefined: it stands for no user or role. */
+/** The unique id to which a principal of a stored policy is bound. Undefined if it is not a user or role. */
 export function boundId(directory: Directory, principal: string, bindings: Bindings): string | undefined {
   if (Object.hasOwn(bindings, principal)) return bindings[principal];
   const { identities, account } = directory;

@@ -1,12 +1,12 @@
 /**
- * Trust in providers whose certificate is from no public authority: as on AWS, whoever registers such a provider names the thumbprint of a
- * certificate that it sends. From then on this one is trusted as an authority is, and the others have to follow from it.
+ * Certificate pinning for providers without a public CA. As on AWS, a provider is registered with the thumbprint of a certificate in its
+ * chain. That certificate becomes the trust anchor.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 
-/** What Node calls a chain that ends at nobody whom it knows. */
+/** Node's error codes for a chain that ends at no trusted CA. */
 const UNKNOWN_AUTHORITY = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
@@ -19,7 +19,7 @@ export function isUnknownAuthority(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && UNKNOWN_AUTHORITY.includes(String(error.code));
 }
 
-/** The certificate (PEM) of those that a server sends that has one of these thumbprints; undefined if none has. Nothing is told to the server. */
+/** The certificate (PEM) in the server's chain that has one of these thumbprints, if any. No request is sent. */
 export async function findPinned(url: string, thumbprints: readonly string[], signal: AbortSignal): Promise<string | undefined> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');

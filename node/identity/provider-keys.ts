@@ -1,4 +1,4 @@
-/** Fetches the public keys of OpenID providers over HTTPS, from where they say that they lie (OpenID Connect Discovery 1.0). */
+/** Fetches the public keys of OpenID providers over HTTPS (OpenID Connect Discovery 1.0). */
 
 import { decodeJwt } from 'jose';
 import { type HttpRequest, httpRequest } from '../client/http-request.ts';
@@ -10,8 +10,8 @@ import type { FetchKeys } from './web-tokens.ts';
 const MAXIMUM_BYTES = 256 * 1024;
 
 /**
- * `apiServer`: that of the cluster in which this node is a pod. It has the keys for its ServiceAccounts at a fixed place. Where its issuer says
- * that they lie, there may be nobody, or nobody who answers to strangers.
+ * `apiServer`: that of the Kubernetes cluster in which this node runs. It serves the keys for ServiceAccount tokens at a fixed path,
+ * whereas its issuer URL may be unreachable or require authentication.
  */
 export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys {
   return async (url, signal, thumbprints) => {
@@ -38,7 +38,7 @@ const fetchPublicKeys: FetchKeys = async (url, signal, thumbprints) => {
   return await fetchPinned(keys, signal, thumbprints);
 };
 
-/** Thumbprints only count where no authority is known: those of others change each time that they renew their certificates. */
+/** Thumbprints apply only if the CA is unknown, because they change with every certificate renewal. */
 async function fetchPinned(url: string, signal: AbortSignal, thumbprints: readonly string[]): Promise<string> {
   try {
     return await fetchText(url, { signal });
@@ -56,7 +56,7 @@ function readObject(text: string, place: string): Readonly<Record<string, unknow
     const value = JSON.parse(text) as unknown;
     if (typeof value === 'object' && value !== null) return value as Readonly<Record<string, unknown>>;
   } catch {
-    // Said below.
+    // Reported below.
   }
   throw new Error(`${place} did not return a JSON object`);
 }

@@ -1,6 +1,6 @@
 /**
- * Makes temporary keys: an access key, its secret key, and a token that says whose rights they have. The data plane reads tokens
- * (`native/http/src/auth/session_token.rs`, which describes them), so no node has to store a session.
+ * Issues temporary credentials: an access key, a secret key, and a session token that names the principal. The token is self-contained
+ * (`native/http/src/auth/session_token.rs` describes and reads it), so no node stores sessions.
  */
 import { createHmac, randomInt } from 'node:crypto';
 import { encodeHeader } from '../policy/statement.ts';
@@ -9,14 +9,14 @@ const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const SECRET_DIGITS = 40;
 
 export type Session = {
-  /** Whose rights it has: `role.NAME`, `key.ACCESSKEY` of a user, or `root` for the owner. */
+  /** The signer record with its permissions: `role.NAME`, `key.ACCESSKEY` for a user, or `root`. */
   readonly record: string;
   /** That of the role. Another one may get its name, but none of its sessions. */
   readonly id?: string | undefined;
   readonly untilSeconds: number;
-  /** What whoever took a role calls himself. */
+  /** The role session name. */
   readonly name?: string | undefined;
-  /** Statements that allow no more than they say. */
+  /** The statements of the session policies. */
   readonly limits?: string | undefined;
 };
 

@@ -1,21 +1,21 @@
 /**
- * What the data plane knows of users and roles: for each access key and each role a record, from which a node learns who signs, with which
- * secret, and what he may do. `native/http` (state/signers.rs) reads them.
+ * Signer records: one for each access key and each role, with the principal, secret key and permissions that the data plane needs to
+ * authenticate and authorize a request. `native/http` (state/signers.rs) reads them.
  *
  *     as-of 17               which change of the identities this follows from
  *     user alice             or `role trainer`
  *     id AIDA2Q7...          what never changes, so that sessions of a role end with it
  *     path /staff/           with the name, this makes the ARN
  *     legacy-name alice      the name in bucket policies without bindings (people.ts), if it is not the current one; may be empty
- *     tag team               of his own; the value follows
+ *     tag team               a tag key; the value follows
  *     is vision
  *     secret wJalrXUtn...    only of a key
  *     until 1798027200       when it expires, in seconds since 1970
- *     allow                  the statements of all policies that he has
+ *     allow                  the statements of all of the principal's policies
  *     action s3:getobject
  *     resource arn:aws:s3:::models/*
  *
- * A record that only says `as-of` gives no rights: that of a key that is inactive, or of a role that is gone.
+ * A record with only `as-of` grants no permissions: that of an inactive key, or of a deleted role.
  */
 import { encodeHeader } from '../policy/statement.ts';
 import { findById, findNamed, type Holder, type Identities, ownerOfKey, type Policy, type Role, type User } from './identities.ts';

@@ -1,7 +1,7 @@
 /**
- * Gives the data plane keys of the key management service, in the form of a control request (`native/node/src/control/key_service.rs`).
+ * Serves the data plane's requests for KMS keys, which arrive as control requests (`native/node/src/control/key_service.rs`).
  *
- * Headers name the key, and have its sealed form where one is to be opened. The reply has both, and the key itself as hex digits.
+ * Headers carry the key name and, for decryption, the wrapped key. The reply has both, and the plaintext key in hex.
  */
 
 import type { KmsConfig } from '../config/schema.ts';

@@ -1,8 +1,8 @@
 /**
- * Keys that a key management service wraps, for objects with SSE-KMS.
+ * Generates, unwraps and caches the keys for SSE-KMS.
  *
- * A node asks Vault's transit engine for a key once in some minutes, and wraps the data keys of many objects with it, as S3's Bucket Keys do. So
- * the number of requests does not matter. No key is kept longer, not even while Vault is away: sealing it is a way to withdraw keys.
+ * Like S3 Bucket Keys, one key from Vault's transit engine wraps the data keys of many objects for a few minutes, so the load on Vault does
+ * not depend on the request rate. No key is cached longer, even while Vault is unavailable: sealing Vault is a way to revoke access.
  */
 import type { KmsConfig } from '../config/schema.ts';
 import { KmsError } from './kms-error.ts';
@@ -46,7 +46,7 @@ export class KeyService {
       const { plaintext, ciphertext } = await this.#vault.post(this.#path('datakey/plaintext', asked), { bits: 256 });
       return readKey(asked, { plaintext, sealed: ciphertext });
     });
-    // This node can read what it writes without another question.
+    // This node can then read what it writes without another request to Vault.
     if (!this.#kept.has(key.sealed)) this.#kept.set(key.sealed, { key: Promise.resolve(key), untilMs: this.#nowMs() + KEPT_MS });
     return key;
   }
@@ -68,7 +68,7 @@ export class KeyService {
     return `${this.#config.mount ?? 'transit'}/${operation}/${name}`;
   }
 
-  /** Requests that come at the same time share one question. Failures are not kept. */
+  /** Concurrent callers share one request. Failures are not cached. */
   #keep(id: string, ask: () => Promise<ServiceKey>): Promise<ServiceKey> {
     const nowMs = this.#nowMs();
     const known = this.#kept.get(id);

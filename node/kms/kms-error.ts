@@ -1,4 +1,4 @@
-/** Why a key management service gave no key, by S3's code for it. */
+/** A failure of the key management service, with its S3 error code. */
 export type KmsErrorCode = 'KMS.NotFoundException' | 'AccessDenied' | 'ServiceUnavailable';
 
 /** The message is for the S3 client, which may be anonymous. */

@@ -1,4 +1,4 @@
-/** Requests to a Vault server (or OpenBao, which has the same API), with the token that the configuration gives or that a login brings. */
+/** A client for Vault (or OpenBao, which has the same API) that authenticates with a configured token or a Kubernetes login. */
 import { existsSync } from 'node:fs';
 import type { KmsConfig } from '../config/schema.ts';
 import { SERVICE_ACCOUNT_FOLDER, VAULT_TOKEN_FILE } from '../runtime/service-account.ts';

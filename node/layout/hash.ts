@@ -1,8 +1,8 @@
 /**
- * The hash of a layout: what makes "epoch 3" mean one thing.
+ * The hash of a layout, which ties an epoch to exactly one layout.
  *
- * A drive stores (epoch, hash) and refuses the same epoch with another hash, so that two operators, or one that was
- * restored from a backup, can never give the same slot to two drives unnoticed.
+ * A drive stores (epoch, hash) and rejects the same epoch with a different hash. So two operators, or one that was restored from a backup,
+ * cannot silently assign one slot to two drives.
  */
 import { createHash } from 'node:crypto';
 import type { ErasureSet } from './layout.ts';

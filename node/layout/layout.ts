@@ -1,9 +1,9 @@
 /**
  * Assigns drives to the slots of erasure sets.
  *
- * Walk the nodes round and round, taking one more drive of each at every turn, and cut the walk into sets of N: any N
- * neighbours in a cyclic walk over n nodes meet each node at most ceil(N / n) times, which is the best there is. Zones
- * spread the same way if the walk alternates between them, so nodes are ordered by their relative rank in their zone.
+ * Takes one drive from each node in round-robin order, and cuts that sequence into sets of N. Any N consecutive drives include at most
+ * ceil(N / n) from each of the n nodes, which is optimal. Nodes are ordered by their relative rank in their zone, so the sequence
+ * alternates between zones and spreads sets across these failure domains too.
  *
  *     4 nodes in zones a a b b, 2 drives each, N = 4:   walk  a0.0 b0.0 a1.0 b1.0 | a0.1 b0.1 a1.1 b1.1
  *                                                             set 0               | set 1 (rotated by one)
@@ -25,7 +25,7 @@ export type ErasureSet = {
   readonly parity: number;
   /** Share in placement. */
   readonly weight: number;
-  /** Slot i stands at index i; the first `data` slots hold data shards. */
+  /** Indexed by slot; the first `data` slots hold data shards. */
   readonly slots: readonly SlotAssignment[];
 };
 
@@ -44,9 +44,9 @@ export type PoolLayoutInput = {
 };
 
 /**
- * The sets of one pool. Pure: the same input always gives the same sets, whatever the order of `nodes`.
+ * The sets of one pool. Deterministic, and independent of the order of `nodes`.
  *
- * Throws RangeError when the drives do not fill whole sets or a node id stands twice.
+ * Throws RangeError if the number of drives is not a multiple of the set size, or a node id is duplicated.
  */
 export function layoutPool(input: PoolLayoutInput): ErasureSet[] {
   const size = input.data + input.parity;

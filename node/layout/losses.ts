@@ -1,10 +1,10 @@
-/** Says in words what a layout survives: for people who choose set size and parity themselves. */
+/** Describes the fault tolerance of a layout, for users who choose set size and parity themselves. */
 import { describeWorst, type ErasureSet } from './layout.ts';
 
 export type Losses = {
-  /** What there is, and what may be away meanwhile. */
+  /** The layout, and the failures that it tolerates. */
   readonly facts: readonly string[];
-  /** What somebody should know before the cluster holds data. */
+  /** What the user should know before the cluster holds data. */
   readonly warnings: readonly string[];
 };
 

@@ -51,11 +51,10 @@ const MAXIMUM_DEFAULT_SIZE = 16;
 /**
  * The default coding of a pool of `nodes` with `drivesPerNode` drives each.
  *
- * For each set size up to 16 that divides the number of drives: the smallest parity of at least 2 that lets writes go on
- * without one node. A version that only the W slots took which acknowledged it may not be readable without a further node;
- * a rolling restart waits until it is healed (docs/internals/decisions/0008). Of these the one with most usable space, then the
- * larger. Undefined where there is none (two nodes, or one): then the numbers must be written, because somebody has to
- * accept what they cost.
+ * For each set size up to 16 that divides the number of drives, takes the smallest parity of at least 2 with which writes tolerate the loss
+ * of one node. A version that is stored on only W slots may be unreadable after the loss of a further node; a rolling restart waits until
+ * it is healed (docs/internals/decisions/0008). Picks the candidate with the most usable capacity, then the larger. Undefined if there is
+ * none (one or two nodes): the user must then set the numbers explicitly, and so accept the lower fault tolerance.
  */
 export function defaultCoding(nodes: number, drivesPerNode: number): Coding | undefined {
   const drives = nodes * drivesPerNode;

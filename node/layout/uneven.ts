@@ -1,14 +1,14 @@
 /**
  * Assigns drives to erasure sets where nodes have different numbers of them.
  *
- * Deal the drives out to the sets like cards, one node's after the other's: a node with d drives gives each of S sets at most
- * ceil(d / S), which is the best there is, so a set lies on one node only where that node has most of all drives.
+ * Distributes the drives over the sets round-robin, node by node. A node with d drives gives each of S sets at most ceil(d / S), which is
+ * optimal, so a set is confined to one node only if that node has most of all drives.
  *
  *     nodes with 4, 3 and 1 drives, N = 4:   set 0   0.0  0.2  1.0  1.2
  *                                            set 1   0.1  0.3  1.1  2.0   (rotated by one)
  *
- * Clusters without an operator compute their layout anew at every start. So what this function, or layoutPool, gives for an input
- * must never change.
+ * Clusters without an operator recompute their layout at every start. So the result of this function, and of layoutPool, must never change
+ * for a given input.
  */
 import { type ErasureSet, layoutPool, rotate, type SlotAssignment } from './layout.ts';
 import type { Coding } from './quorum.ts';
@@ -18,9 +18,9 @@ export type NodeDrives = { readonly id: number; readonly drives: number };
 export type UnevenLayoutInput = Coding & { readonly pool: string; readonly nodes: readonly NodeDrives[]; readonly weight: number };
 
 /**
- * The sets of a cluster, by layoutPool where all nodes have equally many drives. Pure; the order of `nodes` makes no difference.
+ * The sets of a cluster, from layoutPool if all nodes have the same number of drives. Independent of the order of `nodes`.
  *
- * Throws RangeError when the drives do not fill whole sets.
+ * Throws RangeError if the number of drives is not a multiple of the set size.
  */
 export function layoutNodes({ pool, nodes, weight, data, parity }: UnevenLayoutInput): ErasureSet[] {
   const ordered = nodes.toSorted((left, right) => left.id - right.id);

@@ -1,4 +1,4 @@
-/** Random access keys for S3, and ids in their letters. */
+/** Generates random access keys, and IDs in the same alphabet. */
 import { randomBytes } from 'node:crypto';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';

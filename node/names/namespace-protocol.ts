@@ -1,4 +1,4 @@
-/** The names by which the operator and the nodes tell what belongs to a Kubernetes namespace. */
+/** The tags, query parameters and messages by which the operator and the nodes identify what belongs to a Kubernetes namespace. */
 
 /** The tag of a user whom an OpenLakeUser made. Its value is the namespace. */
 export const NAMESPACE_TAG = 'openlake.dev/namespace';
@@ -11,7 +11,7 @@ export const LOCKOUT_POLICY: string = `${RESOURCE_POLICY_PREFIX}closed`;
 
 /** Query parameter: the root user makes this request on behalf of the namespace that it names. Older nodes ignore it. */
 export const ON_BEHALF_OF = 'x-openlake-namespace';
-/** Query parameter beside it: the settings that the namespace's resource has applied before, separated by dots. */
+/** A second query parameter: the settings that the namespace's resource has applied before, separated by dots. */
 export const APPLIED_SETTINGS = 'x-openlake-applied';
 
 /** The refusal of a change that would lift a restriction begins with this. */

@@ -1,4 +1,4 @@
-/** The number that ARNs call the cluster's owner by. */
+/** The account ID in the cluster's ARNs. */
 import { createHash } from 'node:crypto';
 
 /** Twelve digits, as AWS has them, always the same for one owner. The first is no zero: spreadsheets and YAML would drop it. */

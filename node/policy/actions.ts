@@ -1,6 +1,6 @@
 /**
- * The actions that a bucket's policy can name: those of Amazon's "Service Authorization Reference", and of quotas, which S3 does not have. Also
- * for features that are missing here: policies come from elsewhere, and what nobody can do needs no judge.
+ * The actions that a bucket policy can name: those of AWS's "Service Authorization Reference", and those for quotas. Actions of
+ * unimplemented features are accepted too, because users import policies and no request can have such an action.
  */
 import { fits } from './wildcards.ts';
 

@@ -1,4 +1,4 @@
-/** The policy of a bucket: who may do what in it. Checked in the order of S3, and refused in its words. */
+/** Compiles a bucket policy. Validates in the same order as S3, and with its error messages. */
 import { type Action, actionsOf } from './actions.ts';
 import { findKey, requireSupported } from './condition-keys.ts';
 import { invalidValue, rangeOf, readConditions } from './conditions.ts';

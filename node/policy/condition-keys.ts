@@ -1,6 +1,7 @@
 /**
- * The condition keys of AWS and S3, and which of them have their values here. A policy with any other one is refused: if the key were ignored, a
- * Deny might deny nothing. `native/http/src/access/context.rs` supplies the values, and `test/cluster/condition-keys.test.ts` holds it to these tables.
+ * The condition keys of AWS and S3, and which of them are implemented. A policy with any other key is rejected, because ignoring the key
+ * could disable a Deny. `native/http/src/access/context.rs` supplies the values; `test/cluster/condition-keys.test.ts` checks it against
+ * these tables.
  */
 import type { Action } from './actions.ts';
 import { PolicyError } from './policy-error.ts';

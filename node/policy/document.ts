@@ -1,4 +1,4 @@
-/** The outer form of a policy in AWS's language, which is the same for buckets and users: which fields there are, and of what kind. */
+/** Validates the structure that bucket policies and identity-based policies share: their elements and types. */
 import { type Json, type JsonObject, parseObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Statement } from './statement.ts';
@@ -18,7 +18,7 @@ export type RawStatement = {
 };
 
 export type Document = {
-  /** Whether `${aws:username}` stands for a value. In policies of the older version it is just text. */
+  /** Whether `${aws:username}` is a policy variable. In policies of the older version it is literal text. */
   readonly hasVariables: boolean;
   readonly statements: readonly RawStatement[];
 };

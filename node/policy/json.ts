@@ -1,10 +1,10 @@
-/** The JSON of policies. Of a name that stands twice in an object, JSON.parse would drop the first silently: a Deny, or half a Condition. */
+/** Parses policy JSON and rejects duplicate keys. JSON.parse would silently drop the first value: a Deny, or part of a Condition. */
 import { PolicyError } from './policy-error.ts';
 
 export type Json = string | number | boolean | null | readonly Json[] | JsonObject;
 export type JsonObject = { readonly [name: string]: Json };
 
-/** Values in the list of a condition lie five objects and lists deep. */
+/** The values of a condition are nested five levels deep. */
 const MOST_DEPTH = 10;
 
 /** Texts, with the colon behind those that are names; brackets; white space between them. */
@@ -28,7 +28,7 @@ export function invalidJson(detail: string): PolicyError {
   return new PolicyError('This policy contains invalid Json', detail);
 }
 
-/** Looks at the texts of a document that is valid, for what its values don't tell any more. */
+/** Scans the source of a valid document for problems that parsing would hide. */
 function checkTexts(document: string): void {
   const around: Set<string>[] = [];
   for (const [token, string, colon] of document.matchAll(TOKENS)) {

@@ -1,8 +1,8 @@
-/** The error for a policy that is not taken. Whoever reads the policy gives it the code of its service. */
+/** The error for a rejected policy. The caller maps it to an error code of S3 or IAM. */
 export class PolicyError extends Error {
   /** The statement, field and value that are wrong, and what is expected. The message is a sentence of AWS, which programs compare. */
   readonly detail: string;
-  /** AWS would take the policy, but nothing here can judge by it. */
+  /** AWS would accept the policy, but it uses a feature that is not implemented. */
   readonly isMissing: boolean;
 
   constructor(message: string, detail: string, isMissing = false) {

@@ -1,22 +1,22 @@
-/** Whom a bucket's policy names, in all the ways that AWS has for it. */
+/** Resolves the principals of a bucket policy, in all the forms that AWS accepts. */
 import { accountIdOf } from './account-id.ts';
 import { type Field, isObject, shown, textsOf } from './document.ts';
 import type { Json, JsonObject } from './json.ts';
 import { PolicyError } from './policy-error.ts';
 import type { Choice, Who } from './statement.ts';
 
-/** What a policy calls somebody by, besides the owner's own names. */
+/** A reference to a principal, apart from the fixed names of the root user. */
 export type Name =
   | { readonly kind: 'user' | 'role'; readonly path: string; readonly name: string }
   /** One session of the role `name`. */
   | { readonly kind: 'session'; readonly name: string; readonly session: string }
-  /** The id of a user or a role, or an access key of the owner. */
+  /** The unique ID of a user or role, or an access key of the root user. */
   | { readonly kind: 'id'; readonly name: string };
 /** Everyone whom a policy can name. */
 export type People = {
   /** The id of the cluster's owner, as lists of buckets show it. */
   readonly ownerId: string;
-  /** Who has a name; undefined if nobody has. `principal`: the name as the policy spells it. */
+  /** Resolves a reference; undefined if there is no such principal. `principal`: the text in the policy. */
   readonly find: (name: Name, principal: string) => Who | undefined;
 };
 

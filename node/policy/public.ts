@@ -37,7 +37,7 @@ function limitsAddresses({ operator, key, values }: Condition): boolean {
   return key === 'aws:SourceIp' && /^(ForAnyValue:)?IpAddress$/.test(operator) && isNarrow && !isBroad(values);
 }
 
-/** Whether ranges together have as many addresses as one that is public by itself. */
+/** Whether the ranges together have as many addresses as a single range that counts as public. */
 function isBroad(values: readonly string[]): boolean {
   return ([4, 6] as const).some((version) => {
     const ranges = [...PRIVATE_RANGES, ...values].flatMap((value, index) => {

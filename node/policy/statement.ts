@@ -4,7 +4,7 @@
  */
 import { escapedLines, type Line, verbatimLines } from '../text/lines.ts';
 
-/** Whom a statement is about: everyone, the owner, or somebody by name. */
+/** A principal of a statement: everyone, the root user, or a user or role by name. */
 export type Who = '*' | 'root' | `user ${string}` | `role ${string}`;
 
 /** What one of these has to fit; with `isNot` what none of them may fit. */

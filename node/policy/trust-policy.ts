@@ -1,4 +1,4 @@
-/** The policy of a role that says who may take it. Refused in the words of IAM, which here are almost those of S3. */
+/** Validates the trust policy of a role, which defines who may assume it. Uses IAM's error messages, which here resemble S3's. */
 import { readConditions } from './conditions.ts';
 import { type Document, type Field, isObject, type RawStatement, readDocument, shown, textsOf } from './document.ts';
 import { PolicyError } from './policy-error.ts';
@@ -6,14 +6,14 @@ import type { Choice, Condition, Statement } from './statement.ts';
 
 const KINDS = ['AWS', 'Federated', 'Service'] as const;
 
-/** What can be asked of whoever wants the role. Besides, providers have keys of their own, like `id.example.com:sub`. */
+/** The condition keys of a trust policy. Providers add keys of their own, such as `id.example.com:sub`. */
 export const TRUST_KEYS = (
   'aws:CurrentTime aws:EpochTime aws:PrincipalAccount aws:PrincipalArn aws:PrincipalIsAWSService aws:PrincipalTag/ aws:PrincipalType ' +
   'aws:referer aws:RequestedRegion aws:ResourceAccount aws:SecureTransport aws:SourceIp aws:UserAgent aws:userid aws:username aws:ViaAWSService ' +
   'aws:ResourceTag/ iam:ResourceTag/ sts:ExternalId sts:RoleSessionName'
 ).split(' ');
 
-/** Whom a statement names: somebody with an ARN, an identity provider or a service. */
+/** A principal of a statement: an ARN, an identity provider or a service. */
 export type TrustedName = { readonly kind: (typeof KINDS)[number]; readonly name: string };
 
 export type TrustStatement = {
@@ -21,7 +21,7 @@ export type TrustStatement = {
   readonly names: readonly TrustedName[];
   /** In lower case. */
   readonly actions: Choice;
-  /** With the names of keys as they stand there: providers have keys of their own. */
+  /** With the key names as written, because providers have keys of their own. */
   readonly conditions: readonly Condition[];
 };
 

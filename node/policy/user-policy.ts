@@ -1,7 +1,4 @@
-/**
- * The policy of a user or a role: what they may do, in any bucket and with their own keys. Refused in the words of IAM, which says little: the
- * detail says the rest.
- */
+/** Compiles an identity-based policy. Uses IAM's error messages, which are terse, and puts the specifics in the detail. */
 import { actionsOf } from './actions.ts';
 import { findKey, requireSupported } from './condition-keys.ts';
 import { readConditions } from './conditions.ts';
@@ -10,7 +7,7 @@ import { PolicyError } from './policy-error.ts';
 import type { Choice, Statement } from './statement.ts';
 import { readVariables } from './variables.ts';
 
-/** The statements of a document, which are about whoever has the policy. Throws PolicyError for the first thing that is wrong. */
+/** The statements, which have no principal. Throws PolicyError for the first problem. */
 export function readUserPolicy(text: string): readonly Statement[] {
   const { statements, hasVariables } = inWordsOfIam(() => readDocument(text));
   const ids = statements.flatMap(({ sid }) => (sid === undefined || sid === '' ? [] : [sid]));

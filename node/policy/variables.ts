@@ -1,4 +1,4 @@
-/** Variables in policies, like `${aws:username}`: the data plane puts the request's value in their place. */
+/** Validates policy variables such as `${aws:username}`. The data plane substitutes the values of each request. */
 import { suppliedKeys } from './condition-keys.ts';
 import { PolicyError } from './policy-error.ts';
 

@@ -1,4 +1,4 @@
-/** Patterns of policies: `*` stands for any text, `?` for one character. */
+/** Wildcard matching for policies: `*` matches any text, `?` one character. */
 
 /**
  * Whether a text fits a pattern. Not a regular expression, since users write the patterns: after a mismatch only the last `*` takes one more

@@ -1,4 +1,4 @@
-/** Configurations may name an RDMA device or the network interface over it. libfabric knows cards by the names of their devices only. */
+/** Maps network interfaces to RDMA devices: a configuration may name either, but libfabric accepts only device names. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { interfacesOf } from './frames.ts';
@@ -14,7 +14,7 @@ export function withDevices(names: readonly string[], root = '/'): readonly stri
   return [...new Set([...names, ...readdirSync(devices).toSorted().filter(isNamed)])];
 }
 
-/** Interfaces whose addresses stand in the tables of a device's ports: of VLANs too. */
+/** The interfaces in the GID tables of a device's ports, including VLAN interfaces. */
 function interfacesInTables(device: string): readonly string[] {
   const ports = path.join(device, 'ports');
   if (!existsSync(ports)) return [];

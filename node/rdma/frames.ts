@@ -1,13 +1,10 @@
-/**
- * How large the frames of a machine's RDMA cards are. Large transfers hang between two machines whose frames differ, without an error, so nodes
- * tell each other.
- */
+/** Reads the MTUs of a host's RDMA NICs. Nodes compare them, because large transfers hang without an error if the MTUs differ. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 export type Frames = { readonly interface: string; readonly mtuBytes: number };
 
-/** The network interfaces of all cards that do RDMA over Ethernet. `root` is / but in tests. */
+/** The network interfaces of all RoCE devices. Only tests pass a `root` other than /. */
 export function readFrames(root = '/'): readonly Frames[] {
   const devices = path.join(root, 'sys/class/infiniband');
   if (!existsSync(devices)) return [];
@@ -22,6 +19,6 @@ export function readFrames(root = '/'): readonly Frames[] {
 export function interfacesOf(device: string): readonly string[] {
   const [card, software] = [path.join(device, 'device/net'), path.join(device, 'parent')];
   if (existsSync(card)) return readdirSync(card);
-  // RoCE in the kernel has no card, but an interface that it was made for.
+  // Soft-RoCE has no NIC, only a parent interface.
   return existsSync(software) ? [readFileSync(software, 'utf8').trim()] : [];
 }

@@ -1,7 +1,7 @@
-/** What libfabric and the libraries below it read from the environment when they are loaded. */
+/** Sets the environment variables that libfabric and its dependencies read when they are loaded. */
 export function prepareFabricEnvironment(): void {
-  // One of them, for cards of another kind, would take over the signals of this process, and end it at SIGTERM.
+  // The library of another provider would install signal handlers, and terminate this process on SIGTERM.
   process.env['IPATH_NO_BACKTRACE'] ??= '1';
-  // Each endpoint would keep 70 MB ready for messages, which nobody sends here.
+  // Each endpoint would otherwise reserve 70 MB for receiving messages, which are not used here.
   process.env['FI_OFI_RXM_MSG_RX_SIZE'] ??= '8';
 }

@@ -1,10 +1,10 @@
 /**
- * Where this installation's own files lie. Two layouts, told apart by this very file's name:
+ * Locates the files of this installation. The extension of this file distinguishes the two layouts:
  *
  *     checkout, image      node/runtime/installation.ts          Node runs the TypeScript as it stands
  *     installed package    .dist/node/runtime/installation.js    Node strips no types below node_modules
  *
- * package.json, crds/ and the sources of native/ lie at the root in both.
+ * In both, package.json, crds/ and the sources of native/ are at the root.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,14 +31,13 @@ export const ownDataPlane: string = isPackage
   ? join(applicationRoot, 'native', `${process.platform}-${process.arch}.node`)
   : join(installationRoot, 'native', 'openlake.node');
 
-/** The data plane to load: whoever starts this process may name one that was built for this machine. */
+/** The data plane to load. The parent process may name one that was built for this host. */
 export function dataPlaneFile(): string {
   return process.env['OPENLAKE_DATA_PLANE'] ?? ownDataPlane;
 }
 
 /**
- * Instructions that the data plane leaves out although the processor has them, as `sha` or `sha,avx512`: tests and benchmarks see so what
- * other processors get.
+ * CPU instructions that the data plane must not use, such as `sha` or `sha,avx512`, so that tests and benchmarks can emulate other CPUs.
  */
 export function instructionsToLeaveOut(): string {
   return process.env['OPENLAKE_WITHOUT_INSTRUCTIONS'] ?? '';

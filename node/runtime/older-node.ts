@@ -1,6 +1,6 @@
 /**
- * What Node 20 lacks and the sources use. An installed package loads this before anything else (operator/cli/compile.mjs); checkouts and
- * images run Node 26. The `types` stage of the tests finds what else Node 20 lacks: operator/cli/package.tsconfig.json has its types.
+ * Polyfills for Node 20. An installed package loads them first (operator/cli/compile.mjs); checkouts and images run Node 26. The `types`
+ * test stage finds other APIs that Node 20 lacks, because operator/cli/package.tsconfig.json compiles against its types.
  */
 import { X509Certificate } from 'node:crypto';
 

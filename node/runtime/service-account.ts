@@ -1,4 +1,4 @@
-/** By what a pod proves itself to the API server of its Kubernetes cluster: files and variables that Kubernetes puts into it. */
+/** The pod's ServiceAccount credentials and the address of the API server, from the files and variables that Kubernetes provides. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
@@ -10,7 +10,7 @@ export const VAULT_TOKEN_FILE = 'vault-token';
 
 export type ApiServer = { readonly url: string; readonly token: string; readonly authority: string };
 
-/** Undefined outside of Kubernetes. Read anew each time, as the token is replaced every hour. */
+/** Undefined outside Kubernetes. Not cached, because the token is rotated every hour. */
 export function ownApiServer(folder = SERVICE_ACCOUNT_FOLDER): ApiServer | undefined {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
   if (host === undefined) return undefined;

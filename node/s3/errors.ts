@@ -1,9 +1,8 @@
 /**
- * The S3 error codes that this server uses, each with its status and the message that clients see.
+ * The registry of S3 error codes, each with its status and message.
  *
- * Both planes answer from this table; the data plane gets it with its other tables (node/main/node-tables.ts). Codes and
- * statuses are those of the S3 API reference, "Error responses", and the messages are what S3 says, word for word, because programs compare
- * them.
+ * Both planes use this table; the data plane receives it with its other tables (node/main/node-tables.ts). Codes and statuses follow the S3
+ * API reference, "Error responses". Messages match S3's exactly, because programs compare them.
  */
 
 import { EngineError } from '../engine/errors.ts';
@@ -13,7 +12,7 @@ import { buildErrorXml } from '../xml/writer.ts';
 type ErrorEntry = {
   readonly status: number;
   readonly message: string;
-  /** S3 words this error differently from case to case. So a text that was seen fit replaces the message, instead of standing beside it. */
+  /** S3's message for this code varies, so a specific message replaces the default instead of appearing in `Detail`. */
   readonly varies?: boolean;
 };
 
@@ -153,10 +152,10 @@ export type S3ErrorCode = keyof typeof entries;
 /** Every code with status and message. */
 export const s3ErrorTable: Readonly<Record<S3ErrorCode, ErrorEntry>> = entries;
 
-/** Elements of an error document beside its code and message, as S3 names them: `{ ArgumentName: 'max-keys', ArgumentValue: '-1' }`. */
+/** Additional elements of an error document, with S3's names: `{ ArgumentName: 'max-keys', ArgumentValue: '-1' }`. */
 export type ErrorElements = Readonly<Record<string, string>>;
 
-/** An answer that is an error. `message` says what is wrong in this case; `errorText` decides where a client finds it. */
+/** An error response. `message` describes this specific failure; `errorText` decides in which element it appears. */
 export class S3Error extends Error {
   readonly code: S3ErrorCode;
   readonly elements: ErrorElements;
@@ -177,7 +176,7 @@ export class S3Error extends Error {
   }
 }
 
-/** What a client reads: S3's own message, and whatever else there is to say in elements of the document. */
+/** The message and the additional elements that the client receives. */
 export function errorText({ code, message, elements }: S3Error): { readonly message: string; readonly elements: ErrorElements } {
   const entry: ErrorEntry = entries[code];
   if (entry.varies === true || message === entry.message) return { message, elements };

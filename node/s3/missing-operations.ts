@@ -1,8 +1,8 @@
-/** What S3 calls the operations that do not exist here, so that a refusal says what is missing. */
+/** The names of the S3 operations that are not implemented, for the message of NotImplemented. */
 import type { ControlRequest } from '../engine/requests.ts';
 import { findOperation, isIgnored } from './routes.ts';
 
-/** By the query parameter that selects them: what stands behind Get, Put or Delete. */
+/** By subresource: the part of the operation's name after Get, Put or Delete. */
 const BUCKET_SETTINGS: Readonly<Record<string, string>> = {
   abac: 'BucketAbac',
   accelerate: 'BucketAccelerateConfiguration',
@@ -46,10 +46,10 @@ const OTHERS: Readonly<Record<string, string>> = {
   'POST select': 'SelectObjectContent',
 };
 
-/** Parameters of the data plane's operations, which are not to blame beside an unknown one. */
+/** Parameters of data plane operations. If a request also has an unknown parameter, the message names that one. */
 const OF_DATA_PLANE: readonly string[] = ['partNumber', 'uploadId', 'versionId'];
 
-/** The name of an operation that is not here, or what makes the request one that nobody knows. */
+/** The name of an unimplemented operation, or a description of an unknown request. */
 export function describeMissing(request: ControlRequest): string {
   const { method, bucket, key, query } = request;
   const parameters = [...query.keys()].filter((name) => !isIgnored(name));

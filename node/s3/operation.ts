@@ -1,6 +1,6 @@
 /**
- * What an S3 operation is: one object that says everything of it. Each file in `operations/` exports one, or a table of several that
- * are alike, and `operations.ts` lists them.
+ * The definition of an S3 operation: route, limits and handler. The files in `operations/` and `settings/` export these, and
+ * `operations.ts` lists them.
  */
 import type { Facts } from '../engine/addon.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
@@ -14,7 +14,7 @@ type Route = {
   /** As the S3 API reference calls it. */
   readonly name: string;
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE' | 'POST form';
-  /** The query parameter that tells it from others of its method and target; with this value where one is named. */
+  /** The query parameter that distinguishes it from other operations of its method and target, and its value if that matters. */
   readonly selector?: { readonly name: string; readonly value?: string };
   /** Every other query parameter that it knows. With any other one a request is not this operation. */
   readonly parameters: readonly string[];

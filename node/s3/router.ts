@@ -1,7 +1,7 @@
 /**
- * Answers control requests: finds the operation, runs it, turns whatever it throws into S3's form.
+ * Handles control requests: finds the operation, runs it, and converts its errors into S3 error responses.
  *
- * Everything that is not in the list of operations is NotImplemented and changes nothing.
+ * A request that matches no operation gets NotImplemented and changes nothing.
  */
 
 import { monotonicMs } from '../engine/clock.ts';
@@ -77,7 +77,7 @@ async function run(
   }
 }
 
-/** S3 tells of a bucket that is not there before anything else that is wrong with a request. */
+/** S3 reports NoSuchBucket before any other error. */
 async function requireBucket({ bucket }: ControlRequest, { primitives }: S3Service): Promise<void> {
   if (bucket === undefined) return;
   try {

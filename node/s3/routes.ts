@@ -1,5 +1,5 @@
 /**
- * Which operation a control request is: exactly by method, target and query. Pure.
+ * Matches a control request to an operation, exactly by method, target and query. Pure.
  *
  * A request with a query parameter that an operation does not know is another operation, since in S3 a parameter often names one:
  * `DELETE /bucket?lifecycle` must never delete the bucket. GET and HEAD requests arrive without the parameters that they ignore

@@ -1,18 +1,16 @@
-/**
- * What S3 operations work with, and how they answer.
- */
+/** The dependencies of S3 operations, and helpers for their responses. */
 import type { Primitives } from '../engine/primitives.ts';
 import type { ControlReply } from '../engine/requests.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
 import { buildXml, type XmlValue } from '../xml/writer.ts';
 
-/** The engine, and what the configuration says. */
+/** The engine, and values from the configuration. */
 export type S3Service = {
   readonly primitives: Primitives;
   readonly region: string;
   /** Owner of all buckets and objects, as lists show it. */
   readonly owner: { readonly id: string; readonly displayName: string };
-  /** Whom policies can name besides the owner; absent where there is nobody else. */
+  /** The users and roles that policies can name; absent if there is only the root user. */
   readonly identities?: Pick<IdentityStore, 'read' | 'change'>;
   /** Whether objects can be encrypted by a key management service; absent: they can't. */
   readonly hasKeyService?: () => boolean;

@@ -1,4 +1,4 @@
-/** Reads durations, wherever people write them. */
+/** Parses the durations in options, files and resources. */
 
 /** For error messages. */
 export const DURATION_FORMS = 'a duration such as 500ms, 10s, 1h30m or 90d';

@@ -1,4 +1,4 @@
-/** What was thrown, in words: anything may be thrown, and most of it is an Error. */
+/** The message of a thrown value, which need not be an Error. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

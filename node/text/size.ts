@@ -1,4 +1,4 @@
-/** Reads sizes in bytes, wherever people write them: options, files and resources. */
+/** Parses the byte sizes in options, files and resources. */
 import { readWholeNumber } from './number.ts';
 
 /** For error messages. */

@@ -1,9 +1,8 @@
 /**
- * Reads text files as people and their editors save them; every text file that the product is given goes through here.
+ * Reads every text file that a user supplies.
  *
- * Windows editors begin a file with a byte-order mark, end lines with CR LF and may write UTF-16 (PowerShell's `>` does). None of that
- * changes what the file says, so nobody behind this function sees it. A file in another encoding, such as Windows-1252,
- * is refused, as its letters can only be guessed. A file that is too long is refused before it is read.
+ * Windows editors add a byte-order mark, end lines with CR LF and may write UTF-16 (PowerShell's `>` does); all of that is normalized.
+ * Other encodings, such as Windows-1252, are rejected, because they can only be guessed. An oversized file is rejected before it is read.
  */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
@@ -24,8 +23,8 @@ export function readTextFile(file: string | number, limits: TextLimits = { maxim
 }
 
 /**
- * The same, but bytes that are not UTF-8 pass as U+FFFD. Only for formats without free text, whose parsers report damage: PEM, beside whose
- * blocks tools write in any encoding, and state files, which are rebuilt.
+ * The same, but invalid UTF-8 becomes U+FFFD. Only for formats whose parsers detect corruption: PEM, which may have text in any encoding
+ * between its blocks, and state files, which are rebuilt.
  */
 export function readTextLossily(file: string, limits: TextLimits = { maximumBytes: MAXIMUM_TEXT_BYTES }): string {
   return decodeLossily(readBytes(file, limits));
@@ -68,7 +67,7 @@ function withoutComment(line: string): string {
 
 const TOML_LINE = /^\s*[\w.-]+\s*=/;
 
-/** By the byte-order mark; without one, UTF-16 shows by the zero beside its first character, which YAML, TOML, JSON and PEM have in ASCII. */
+/** From the byte-order mark, or else from the zero byte in the first character, which is ASCII in YAML, TOML, JSON and PEM. */
 function encodingOf([first, second, third, fourth]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   if (first === 0xfe && second === 0xff) return 'utf-16be';
@@ -79,7 +78,7 @@ function encodingOf([first, second, third, fourth]: Uint8Array): 'utf-8' | 'utf-
 
 /** Piece by piece, since a pipe (`--file <(...)`) has no size beforehand. */
 function readBytes(file: string | number, { maximumBytes, onlyFiles = false }: TextLimits): Uint8Array {
-  // To open a pipe takes until somebody writes, unless one says not to wait.
+  // Without O_NONBLOCK, opening a pipe blocks until it has a writer.
   const flags = onlyFiles ? constants.O_RDONLY | constants.O_NONBLOCK : constants.O_RDONLY;
   const descriptor = typeof file === 'number' ? file : openSync(file, flags);
   try {

@@ -1,4 +1,4 @@
-/** Reads dates and times as ISO 8601 and RFC 3339 write them. `Date.parse` alone takes almost any text, and the 31st of February. */
+/** Parses ISO 8601 and RFC 3339 timestamps strictly. `Date.parse` alone accepts almost any text, including February 31. */
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/;
 
@@ -17,7 +17,7 @@ export function readDateTime(text: string): DateTime | undefined {
   return { timeMs, form: time === undefined ? 'date' : zone === undefined ? 'no zone' : 'complete' };
 }
 
-/** Milliseconds since 1970, of whole seconds. Undefined: it is no time, or has no zone. */
+/** Milliseconds since 1970, truncated to seconds. Undefined if the text is invalid or has no time zone. */
 export function readTime(text: string): number | undefined {
   const read = readDateTime(text);
   return read?.form === 'complete' ? Math.floor(read.timeMs / 1000) * 1000 : undefined;

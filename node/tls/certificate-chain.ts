@@ -1,8 +1,8 @@
 /**
- * Whether a certificate leads to a trusted authority by steps that other nodes believe. Pure.
+ * Validates the chain from a certificate to a trusted CA. Pure.
  *
- * These are the rules of the data plane's TLS (rustls with ring): which signatures by which keys, how long a chain, who may issue what. A
- * test holds both to each other, and the node asks the data plane itself before it uses anything.
+ * It mirrors the rules of the data plane's TLS (rustls with ring): signature algorithms, key types, chain length and CA constraints. A test
+ * compares the two, and a node also tries certificates in the data plane before it uses them.
  */
 import type { X509Certificate } from 'node:crypto';
 import { type CertificateFields, certificateFields } from './certificate-fields.ts';
@@ -11,13 +11,13 @@ import { areNamesAllowed } from './certificate-names.ts';
 export type ChainOptions = { readonly between: readonly X509Certificate[]; readonly authorities: readonly X509Certificate[] };
 
 export type Chain = {
-  /** The authorities at which it ends. */
+  /** The trusted CAs at which the chain ends. */
   readonly issuers: readonly X509Certificate[];
-  /** Why it does not go on where somebody did sign: "this one ...". */
+  /** Why a validly signed step was rejected; completes the sentence "this one ...". */
   readonly refusals: readonly string[];
 };
 
-/** Certificates between that of a node and the authority. */
+/** The maximum number of intermediate CAs. */
 const LONGEST_CHAIN = 6;
 /** Both sides of a link are client and server. */
 export const PURPOSES = { clientAuth: '1.3.6.1.5.5.7.3.2', serverAuth: '1.3.6.1.5.5.7.3.1' } as const;
@@ -52,7 +52,7 @@ const SIGNATURES: Readonly<Record<string, readonly string[]>> = {
   [pss('3', '40')]: [RSA],
 };
 
-/** Follows a certificate to the authorities that it comes from. */
+/** Builds the paths from a certificate to the trusted CAs. */
 export function followChain(certificate: X509Certificate, options: ChainOptions): Chain {
   const refusals: string[] = [];
   const issuers = climb([{ certificate, fields: certificateFields(certificate) }], { ...options, refusals });
@@ -75,7 +75,7 @@ function climb(path: readonly Step[], options: ChainOptions & { readonly refusal
   if (found.length > 0 || path.length > LONGEST_CHAIN) return found;
   for (const certificate of between) {
     const issuer = readStep(certificate, 'shown');
-    // Authorities may have signed each other.
+    // CAs may be cross-signed.
     if (issuer === undefined || path.some((step) => isSameAuthority(step, issuer)) || !hasSigned(issuer, top)) continue;
     const reason = whyNot(issuer, path) ?? whyNotBetween(issuer, path);
     if (reason !== undefined) refusals.push(reason);
@@ -118,7 +118,7 @@ function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | 
   return undefined;
 }
 
-/** What moreover is asked of those that are not trusted by themselves. */
+/** The additional requirements for intermediate CAs. */
 function whyNotBetween({ fields }: Step, path: readonly Step[]): string | undefined {
   if (!fields.isAuthority) return 'was issued by a certificate that is not a CA';
   if (path.length - 1 > fields.pathLength) return 'has a chain that exceeds a CA path length constraint';
@@ -134,7 +134,7 @@ export function allowsLinks({ purposes }: CertificateFields): boolean {
   return purposes === undefined || Object.values(PURPOSES).every((purpose) => purposes.includes(purpose));
 }
 
-/** Odd, and not so long that it takes long. */
+/** Odd, and small enough for fast verification. */
 export function isSoundExponent(exponent: bigint, least: bigint): boolean {
   return exponent >= least && exponent < 2n ** 33n && exponent % 2n === 1n;
 }

@@ -1,13 +1,13 @@
 /**
- * What `node:crypto` does not tell of a certificate, and the data plane looks at. Pure.
+ * Parses the certificate fields that the data plane checks and `node:crypto` does not expose. Pure.
  *
- * Everything that the data plane refuses to read is refused here too, with the reason in words that fit behind "this one ...".
+ * Rejects everything that the data plane cannot parse, with a reason that completes the sentence "this one ...".
  */
 import type { X509Certificate } from 'node:crypto';
 import { type DerElement, notDer, objectIdentifier, onlyElement, readDer, readTruth } from './der.ts';
 
 export type CertificateFields = {
-  /** Names as they stand there: the issuer is who has just that subject. */
+  /** The encoded names: an issuer must match the subject of its CA byte for byte. */
   readonly issuer: Buffer;
   readonly subject: Buffer;
   /** Identifiers with their parameters, in hexadecimal. */
@@ -18,7 +18,7 @@ export type CertificateFields = {
   readonly validFromMs: number;
   readonly validUntilMs: number;
   readonly isAuthority: boolean;
-  /** Authorities that may stand below this one. */
+  /** The path length constraint: how many CAs may follow below this one. */
   readonly pathLength: number;
   /** Purposes, if they are restricted. */
   readonly purposes: readonly string[] | undefined;
@@ -29,7 +29,7 @@ export type CertificateFields = {
 
 const SEQUENCE = 0x30;
 const OBJECT_IDENTIFIER = 0x06;
-/** Extensions that are understood, each of which may stand there once. */
+/** The supported extensions. Each may appear once. */
 const EXTENSIONS = {
   keyUsage: '2.5.29.15',
   names: '2.5.29.17',
@@ -44,7 +44,7 @@ const UNDERSTOOD: readonly string[] = Object.values(EXTENSIONS);
 const CURVE_KEY = '06072a8648ce3d0201';
 const NAME_TAGS = new Set([0xa0, 0x81, 0x82, 0xa3, 0xa4, 0xa5, 0x86, 0x87, 0x88]);
 
-/** Throws what is unusual about it. Of a trusted authority no extension need be understood. */
+/** Throws for an unsupported certificate. A trusted CA may have unknown critical extensions. */
 export function certificateFields(certificate: X509Certificate, role: 'authority' | 'shown' = 'shown'): CertificateFields {
   const { signatureAlgorithm, issuer, validity, subject, key, extensions: element } = openCertificate(certificate.raw);
   const extensions = readExtensions(element, role);
@@ -78,7 +78,7 @@ type OpenCertificate = Readonly<Record<'signatureAlgorithm' | 'issuer' | 'validi
   readonly extensions: DerElement | undefined;
 };
 
-/** What stands in a certificate, in its order. */
+/** The fields of a certificate, in their encoded order. */
 function openCertificate(raw: Buffer): OpenCertificate {
   const [signed, signatureAlgorithm, signature] = readDer(onlyElement(raw, SEQUENCE));
   if (signed?.tag !== SEQUENCE || signatureAlgorithm === undefined || signature?.content[0] !== 0) throw notDer();
@@ -94,7 +94,7 @@ function openCertificate(raw: Buffer): OpenCertificate {
   return { signatureAlgorithm: signatureAlgorithm.content, issuer, validity, subject, key, extensions };
 }
 
-/** A point of a curve must stand there in full; one that is compressed makes the key another one than it is. */
+/** The data plane does not support compressed curve points. */
 function readKeyAlgorithm(key: Buffer): string {
   const [algorithm, bits] = readDer(key);
   const identifier = algorithm?.content.toString('hex') ?? '';

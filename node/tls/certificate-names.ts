@@ -1,4 +1,4 @@
-/** Names in certificates: whether one is for a node, and whether an authority is allowed to issue for it. Pure. */
+/** Matches subject alternative names against a node, and against the name constraints of a CA. Pure. */
 import type { CertificateFields } from './certificate-fields.ts';
 import { type DerElement, notDer, readDer } from './der.ts';
 
@@ -23,7 +23,7 @@ export function isForName({ names }: CertificateFields, wanted: string): boolean
   return names.some(({ tag, content }) => tag === DNS && accepted.includes(content.toString('latin1').toLowerCase()));
 }
 
-/** Whether an authority with these constraints may issue this certificate. What nobody can judge is refused. */
+/** Whether a CA with these name constraints may issue this certificate. Constraints that cannot be evaluated reject it. */
 export function areNamesAllowed(constraints: Buffer | undefined, certificate: CertificateFields): boolean {
   if (constraints === undefined) return true;
   try {
@@ -44,7 +44,7 @@ function judgeNames(subtrees: readonly DerElement[], names: readonly DerElement[
   });
 }
 
-/** Limits stand beside the base of a subtree, and are of no use. */
+/** The `minimum` and `maximum` fields of a subtree are unused. */
 function readSubtrees({ content }: DerElement): DerElement[] {
   return readDer(content).map((subtree) => {
     const [base, ...limits] = readDer(subtree.content);
@@ -53,7 +53,7 @@ function readSubtrees({ content }: DerElement): DerElement[] {
   });
 }
 
-/** Undefined for kinds that cannot be judged. */
+/** Undefined for unsupported kinds of name. */
 function covers(base: DerElement, name: DerElement): boolean | undefined {
   if (name.tag === ADDRESS) {
     const { length } = name.content;
@@ -67,6 +67,6 @@ function covers(base: DerElement, name: DerElement): boolean | undefined {
   const [parent, child] = [base, name].map(({ content }) => content.toString('latin1').toLowerCase()) as [string, string];
   if (parent === '' || child === parent) return true;
   if (child.endsWith(parent.startsWith('.') ? parent : `.${parent}`)) return true;
-  // What an asterisk stands for may lie within the subtree.
+  // A wildcard may match a name within the subtree.
   return child.startsWith('*.') && parent.endsWith(child.slice(1)) ? undefined : false;
 }

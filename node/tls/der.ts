@@ -1,11 +1,11 @@
-/** Reads DER, the binary form of certificates, as strictly as the data plane does. Pure. */
+/** Parses DER, the binary encoding of certificates, as strictly as the data plane does. Pure. */
 
 export type DerElement = { readonly tag: number; readonly content: Buffer };
 
 /** The data plane reads no longer elements. */
 const LONGEST = 0xfffe;
 
-/** The elements that stand one after the other. Throws for what is not DER. */
+/** The consecutive elements in `bytes`. Throws for invalid DER. */
 export function readDer(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
   for (let offset = 0; offset < bytes.length; ) {
@@ -26,7 +26,7 @@ export function onlyElement(bytes: Buffer, tag: number): Buffer {
   return element.content;
 }
 
-/** A truth value in its one right form; false where there is none. */
+/** A BOOLEAN in its canonical encoding; false if it is absent. */
 export function readTruth(element: DerElement | undefined): boolean {
   if (element?.tag !== 0x01) return false;
   const value = element.content.toString('hex');

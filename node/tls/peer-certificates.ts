@@ -1,9 +1,9 @@
 /**
- * What makes a certificate, its key and the authorities fit for links between nodes, as far as one can tell without another node. Pure.
+ * Validates a certificate, its key and the CA bundle for mTLS between nodes, as far as that is possible without a peer. Pure.
  *
- * The node judges its files by it, and the operator the Secret that those are made of: nothing reaches a node that it would refuse. What is
- * used afterwards is not the text but what was read in it, written anew: two readers of one text may see different things. That a
- * certificate has expired is not looked at here, since that is for a clock.
+ * The node validates its files with it, and the operator the Secret behind them, so no node receives what it would reject. The parsed
+ * content is then re-encoded, because two parsers may read one text differently. Expiration is not checked here, because that needs a
+ * clock.
  */
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { messageOf } from '../text/message-of.ts';
@@ -18,7 +18,7 @@ export type PeerCertificates = {
   /** That of the node, followed by its intermediate CAs. */
   readonly certificate: string;
   readonly key: string;
-  /** Certificates of all authorities that are trusted. */
+  /** The certificates of all trusted CAs. */
   readonly authority: string;
 };
 
@@ -40,7 +40,7 @@ const LABELS = ['CERTIFICATE', 'X509 CERTIFICATE'];
 /** Both are sent in a handshake, which has room for 64 KiB of each. */
 const MOST_BYTES = 48 * 1024;
 
-/** Certificates first: what is said of the key and the issuer needs them. */
+/** Certificates first, because the rules for key and issuer depend on them. */
 const rules: readonly (readonly Rule[])[] = [
   [certificateIsReadable, authoritiesAreReadable, keyIsReadable],
   [certificateIsUnderstood, authoritiesAreUnderstood],
@@ -56,7 +56,7 @@ export function judgeCertificates(parts: PeerCertificates, options: JudgeOptions
   return [];
 }
 
-/** A rule may stumble over what nobody ever made before. */
+/** A rule may throw on unforeseen input. */
 function apply(rule: Rule, { parts, options }: { readonly parts: PeerCertificates; readonly options: JudgeOptions }): Mistake[] {
   try {
     return rule(parts, options);
@@ -68,12 +68,12 @@ function apply(rule: Rule, { parts, options }: { readonly parts: PeerCertificate
   }
 }
 
-/** Parts that were judged, in the one form that every reader understands alike. */
+/** Re-encodes validated parts as canonical PEM. */
 export function rewriteCertificates({ certificate, key, authority }: PeerCertificates): PeerCertificates {
   return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)), authority: rewriteChain(authority) };
 }
 
-/** The certificates of a text that was judged, in that form. */
+/** Re-encodes the certificates of a validated text as canonical PEM. */
 export function rewriteChain(text: string): string {
   return certificatesOf(text)
     .map(({ raw }) => toPem({ label: 'CERTIFICATE', der: raw }))
@@ -85,7 +85,7 @@ export function certificatesOf(text: string): readonly X509Certificate[] {
   return pemBlocks(text, LABELS).map(({ der }) => new X509Certificate(der));
 }
 
-/** The certificate of a node, from a text that was judged. */
+/** The leaf certificate of a validated text. */
 export function firstCertificate(text: string): X509Certificate {
   const [first] = certificatesOf(text);
   if (first === undefined) throw new Error('No certificate found after validation');
@@ -160,7 +160,7 @@ function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: JudgeOptions
   return mistake('key', `the key of the first certificate in ${titles.certificate}; replace both together`);
 }
 
-/** The authorities of `authority` at which the chain in `certificate` ends. */
+/** The trusted CAs at which the chain in `certificate` ends. */
 export function issuersOf(parts: Pick<PeerCertificates, 'certificate' | 'authority'>): readonly X509Certificate[] {
   return chainOf(parts).issuers;
 }
@@ -170,7 +170,7 @@ function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate
   try {
     if (own !== undefined) return followChain(own, { between, authorities: certificatesOf(authority) });
   } catch {
-    // Nodes may have been told of one that would not be taken today.
+    // Nodes may still have a certificate that this version rejects.
   }
   return { issuers: [], refusals: [] };
 }

@@ -1,4 +1,4 @@
-/** The private key of a certificate for links: read, judged by what the data plane can sign with, and written anew. Pure. */
+/** Parses the private key of a peer certificate, checks that the data plane can sign with it, and re-encodes it. Pure. */
 import { createECDH, createPrivateKey, type KeyObject, type webcrypto } from 'node:crypto';
 import { isSoundExponent } from './certificate-chain.ts';
 import { pemBlocks, toPem } from './pem.ts';

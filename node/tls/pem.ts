@@ -1,12 +1,12 @@
 /**
- * Finds what is in PEM in a text, however it was saved or joined. Pure.
+ * Extracts the PEM blocks of a text, however it was saved or concatenated. Pure.
  *
- * Readers differ in what they take for PEM: one wants each mark at the beginning of a line, another one finds it anywhere. So whatever is
- * passed on is written anew, in the one form that all of them read.
+ * Parsers differ: some require each boundary at the start of a line, others find it anywhere. So blocks are always re-encoded in the
+ * canonical form before they are passed on.
  */
 
 const BEGIN = /-----BEGIN ([A-Z0-9 ]+)-----/g;
-/** White space, and line ends as they stand in a text that was copied out of JSON. */
+/** White space, and the escaped line endings of a text that was copied out of JSON. */
 const BETWEEN = /\s|\\[nr]/g;
 const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
 const LINE = /.{1,64}/g;

@@ -1,8 +1,8 @@
 /**
- * What makes a certificate and its key fit for a server, as far as one can tell without its clients. Pure.
+ * Validates a server certificate and its key, as far as that is possible without a client. Pure.
  *
- * The node judges the files of `[s3_tls]` by it, and the operator the Secret that those are made of. What is used afterwards is written anew
- * from what was read, as two readers of one text may see different things.
+ * The node validates the files of `[s3_tls]` with it, and the operator the Secret behind them. The parsed content is then re-encoded,
+ * because two parsers may read one text differently.
  */
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { messageOf } from '../text/message-of.ts';
@@ -31,14 +31,14 @@ export function judgeServerCertificate({ certificate, key }: ServerCertificate, 
   if (typeof own === 'string' || typeof readKey === 'string') return mistakes;
   if (!own.checkPrivateKey(readKey))
     mistakes.push({ part: 'key', expected: `the key of the first certificate in ${title}; replace both together` });
-  // TypeScript's types say that it is always there.
+  // The TypeScript declaration wrongly claims that it is always present.
   const purposes = own.keyUsage as readonly string[] | undefined;
   if (purposes !== undefined && !purposes.includes(PURPOSES.serverAuth) && !purposes.includes(ANY_PURPOSE))
     mistakes.push({ part: 'certificate', expected: 'a certificate whose extended key usage includes serverAuth, or is absent' });
   return mistakes;
 }
 
-/** Parts that were judged, in the one form that every reader understands alike. */
+/** Re-encodes validated parts as canonical PEM. */
 export function rewriteServerCertificate({ certificate, key }: ServerCertificate): ServerCertificate {
   return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)) };
 }

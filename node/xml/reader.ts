@@ -23,7 +23,7 @@ export class XmlElement {
   readonly #children: XmlElement[] = [];
   #text = '';
 
-  /** `attributes`: as they stand in the tag. */
+  /** `attributes`: the unparsed text in the tag. */
   constructor(name: string, attributes = '') {
     this.name = name;
     this.#attributes = attributes;
@@ -40,7 +40,7 @@ export class XmlElement {
     return this.#attributes === '' ? [] : Array.from(this.#attributes.matchAll(ATTRIBUTE), ([, name = '']) => name);
   }
 
-  /** Takes what stands inside, in order. */
+  /** Appends a child element or text. */
   append(inside: XmlElement | string): void {
     if (typeof inside === 'string') this.#text += inside;
     else this.#children.push(inside);
@@ -85,7 +85,7 @@ export class XmlElement {
     return /^(?:true|1)$/i.test(text);
   }
 
-  /** Throws XmlError for text beside elements. No document of S3 has that, and neither accessor would return it. */
+  /** Throws XmlError for mixed content. No S3 document has any, and no accessor would return it. */
   refuseMixedContent(): void {
     const [child] = this.#children;
     if (child === undefined || this.#text.trim() === '') return;
@@ -101,7 +101,7 @@ export class XmlElement {
     return this.#text;
   }
 
-  /** Whether both say the same; the order of elements and the white space around text do not matter. */
+  /** Compares the content, ignoring the order of elements and white space around text. */
   isSameAs(other: XmlElement): boolean {
     const [own, others] = [this.#children, other.#children];
     if (own.length === 0 && this.#text.trim() !== other.#text.trim()) return false;
@@ -165,7 +165,7 @@ function localName(name: string): string {
 
 function decodeBytes(body: Buffer): string {
   const start = body.toString('latin1', 0, 200);
-  // UTF-16 has its mark at the beginning, or a zero byte beside the first "<".
+  // UTF-16 starts with a byte-order mark, or has a zero byte next to the first "<".
   const isUtf16 = /^(?:\xff\xfe|\xfe\xff|\0<|<\0)/.test(start);
   const encoding = isUtf16 ? 'UTF-16' : /^(?:\xef\xbb\xbf)?<\?xml\s[^>]*?encoding\s*=\s*["']([^"']*)/.exec(start)?.[1];
   if (encoding !== undefined && !/^(?:utf-?8|us-ascii|ascii)$/i.test(encoding)) {
@@ -184,7 +184,7 @@ const ATTRIBUTE = /([^\s<>/"'=]+)\s*=\s*(?:"([^"<]*)"|'([^'<]*)')/g;
 const SECTION_ENDS: Readonly<Record<string, string>> = { '<!--': '-->', '<?': '?>', '<![CDATA[': ']]>' };
 const SECTION = /<!--|<\?|<!\[CDATA\[/y;
 
-/** Tells the tree what stands in a body, in order; comments and instructions left out. */
+/** Tokenizes a body into the tree, skipping comments and processing instructions. */
 function readMarkup(markup: string, tree: Tree): void {
   for (let at = 0; at < markup.length; ) {
     if (markup[at] !== '<') {
@@ -227,7 +227,7 @@ function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | n
 
 const AMPERSAND = 38;
 const SEMICOLON = 59;
-/** What stands between "&" and ";" is no longer. */
+/** The maximum length between "&" and ";". */
 const REFERENCE_LENGTH = 8;
 
 /**

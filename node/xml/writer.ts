@@ -4,8 +4,8 @@
 export const S3_NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
 
 /**
- * Text, or elements by name, in the order of the names; a list repeats its element; undefined leaves the element out. A name that starts
- * with `@` is an attribute, `#text` the text beside it, and `#elements` text that holds whole elements already.
+ * Text, or child elements in key order. A list repeats its element; undefined omits it. A key that starts with `@` is an attribute, `#text`
+ * is the text of an element with attributes, and `#elements` is markup that is already serialized.
  */
 export type XmlValue = string | number | boolean | undefined | readonly XmlValue[] | XmlContent;
 export type XmlContent = { readonly [name: string]: XmlValue };
@@ -43,7 +43,7 @@ export function buildErrorXml(error: {
 /** Twice the longest key. */
 const ERROR_FIELD_CHARACTERS = 2048;
 
-/** A text of an error, which may quote any value of the request. A long one loses its middle, as its end says what was expected. */
+/** A field of an error, which may quote any value of the request. Shortened in the middle, because its end states the expectation. */
 export function errorField(text: string): string {
   if (text.length <= ERROR_FIELD_CHARACTERS) return replaceUnprintable(text);
   const kept = ERROR_FIELD_CHARACTERS / 8;
@@ -52,7 +52,7 @@ export function errorField(text: string): string {
   return replaceUnprintable(shortened.replace(/\p{Surrogate}/gu, '\uFFFD'));
 }
 
-/** What the client of a form gets, with `{etag}` where the ETag will stand. This document has no namespace. */
+/** The response to a form upload, with the placeholder `{etag}`. This document has no namespace. */
 export function buildPostResponse(stored: { readonly location: string; readonly bucket: string; readonly key: string }): string {
   const key = escapeText(replaceUnprintable(stored.key)).replaceAll('{', '&#x7b;');
   return buildDocument('PostResponse', { Location: stored.location, Bucket: stored.bucket, Key: { '#elements': key }, ETag: '"{etag}"' });
@@ -91,8 +91,8 @@ export function replaceUnprintable(text: string): string {
 
 const UNPRINTABLE = new RegExp(String.raw`[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]`, 'g');
 /**
- * What cannot stand in a document as it is. Characters that XML 1.0 does not have go out as references all the same, as S3 sends them in
- * lists: another character would be the name of another object. Clients ask for `encoding-type=url` to be safe.
+ * Characters that must be escaped. Those that XML 1.0 forbids are still sent as references, as S3 does in lists, because a replacement
+ * character would name another object. Clients avoid this with `encoding-type=url`.
  */
 const UNSAFE = new RegExp(String.raw`[&<>"'\u0000-\u0008\u000b-\u001f\ufffe\uffff]`, 'g');
 const ANY_UNSAFE = new RegExp(UNSAFE.source);

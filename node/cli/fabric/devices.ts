@@ -1,4 +1,4 @@
-/** What this machine has for RDMA, as the kernel shows it below /sys, /dev and /proc. `root` is / but in tests. */
+/** Reads the RDMA devices of this host from /sys, /dev and /proc. Only tests pass a `root` other than /. */
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 
@@ -23,7 +23,7 @@ export type Device = {
 
 export type Machine = {
   readonly devices: readonly Device[];
-  /** Network interfaces whose card can do RDMA, while nothing offers it. */
+  /** Network interfaces whose NIC supports RDMA, but which have no RDMA device. */
   readonly idle: readonly { readonly interface: string; readonly driver: string }[];
   /** Whether connections can be made: /dev/infiniband/rdma_cm. */
   readonly hasConnections: boolean;
@@ -34,7 +34,7 @@ export type Machine = {
   readonly inPod: boolean;
 };
 
-/** Network drivers, and the module that offers RDMA on their cards. */
+/** For each network driver, the kernel module that provides RDMA on its NICs. */
 export const RDMA_MODULES: Readonly<Record<string, string>> = {
   mlx5_core: 'mlx5_ib',
   mlx4_core: 'mlx4_ib',

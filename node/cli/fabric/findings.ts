@@ -1,4 +1,4 @@
-/** What keeps a node from using RDMA, and what helps. Pure. */
+/** Finds what prevents a node from using RDMA, and how to fix it. Pure. */
 import type { FabricTools } from '../../engine/addon.ts';
 import { type Device, type Machine, type Port, RDMA_MODULES } from './devices.ts';
 import type { OtherNode } from './others.ts';
@@ -19,13 +19,13 @@ export type Wishes = {
 
 const NO_WISHES: Wishes = { devices: [], others: [] };
 
-/** The provider of libfabric for cards that do RDMA. */
+/** The libfabric provider for RDMA NICs. */
 export const CARDS = 'verbs;ofi_rxm';
 
 /** RoCE carries up to 4096 bytes a packet, and 62 more of its own. */
 const FULL_FRAME_BYTES = 4200;
 
-/** A provider needs that much for its queues and for buffers under way. */
+/** What a provider needs for its queues and for buffers in flight. */
 const LEAST_LOCKED_BYTES = 64 * 1024 * 1024;
 
 /** All that is wrong, the first cause first. */

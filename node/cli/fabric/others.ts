@@ -1,4 +1,4 @@
-/** What the other nodes of a cluster say of their frames, for a node that has its configuration at hand. */
+/** Fetches the MTUs that the other nodes of the cluster report. */
 import { askNode } from '../../admin/ask-node.ts';
 import type { NodeConfig } from '../../config/schema.ts';
 import type { Frames } from '../../rdma/frames.ts';
@@ -8,7 +8,7 @@ export type OtherNode = { readonly address: string; readonly frames: readonly Fr
 
 const TIMEOUT_MS = 3000;
 
-/** Nodes that do not answer, or are too old to tell, are left out. */
+/** Omits nodes that are unreachable, or too old to report their MTU. */
 export async function askOthers({ nodes, node, secrets, s3_tls }: NodeConfig): Promise<readonly OtherNode[]> {
   const others = nodes.filter(({ id }) => id !== node.id);
   const answers = await Promise.all(

@@ -1,9 +1,9 @@
 /**
- * The keys of `openlake serve`: those of the environment, or a pair that is made once and kept in the user's configuration.
+ * The credentials of `openlake serve`: those in the environment, or a key pair that is generated once and stored.
  *
  *     $XDG_CONFIG_HOME/openlake/.openlake-keys.json    {"accessKey": "...", "secretKey": "..."}, readable by the owner alone
  *
- * Names that begin with `.openlake` are never served, so the keys stay hidden where somebody serves his home.
+ * Names that begin with `.openlake` are never served, so the file stays hidden if the user serves their home directory.
  */
 
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -47,7 +47,7 @@ function readKeys(file: string): Keys {
     if (typeof accessKey === 'string' && accessKey !== '' && typeof secretKey === 'string' && secretKey !== '')
       return { accessKey, secretKey };
   } catch {
-    // The message below says what to do in any case, and must not show what stands in the file.
+    // The message below applies in every case, and must not reveal the file's content.
   }
   throw new Error(`${file} contains no credentials: delete it to generate new ones`);
 }

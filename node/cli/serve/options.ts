@@ -1,4 +1,4 @@
-/** The words of `openlake serve`: what is served, where, and what is wrong with them. */
+/** Parses and validates the arguments of `openlake serve`. */
 
 import { realpathSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';

@@ -1,4 +1,4 @@
-/** What `openlake serve` prints when it serves: lines to paste into a shell, and a command to try. */
+/** The startup message of `openlake serve`: shell exports to paste, and a command to try. */
 import { joinEndpoint } from '../../config/check.ts';
 import type { Keys } from './keys.ts';
 import type { ServeOptions } from './options.ts';
@@ -7,12 +7,12 @@ type Place = {
   readonly port: number;
   readonly region: string;
   readonly keys: Keys;
-  /** Of this process. Whoever has keys there knows them, and would not want them on a screen. */
+  /** Of this process. Credentials that came from it are not printed. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 };
 
 export function servingText({ folder, bucket, address, readOnly }: ServeOptions, { port, region, keys, environment }: Place): string {
-  // All addresses of the machine: this one is right on the machine itself.
+  // For a wildcard address, print the loopback address.
   const host = address === '0.0.0.0' ? '127.0.0.1' : address === '::' ? '::1' : address;
   const isLocal = address.startsWith('127.') || address === '::1';
   const areKnown = environment['AWS_SECRET_ACCESS_KEY'] === keys.secretKey;
@@ -24,7 +24,7 @@ export function servingText({ folder, bucket, address, readOnly }: ServeOptions,
       ? []
       : [`  export AWS_ACCESS_KEY_ID=${shellWord(keys.accessKey)}`, `  export AWS_SECRET_ACCESS_KEY=${shellWord(keys.secretKey)}`]),
     `  export AWS_REGION=${region} AWS_DEFAULT_REGION=${region} AWS_ALLOW_HTTP=true`,
-    // Clients would send it beside these keys, and it belongs to others.
+    // Clients would send it with these credentials, although it belongs to others.
     ...(environment['AWS_SESSION_TOKEN'] ? ['  unset AWS_SESSION_TOKEN'] : []),
     '',
     `  aws s3 ls s3://${bucket}/`,

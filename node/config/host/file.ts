@@ -1,8 +1,8 @@
 /**
- * Turns the short form of a node's file (host-schema.ts) into the long one, which is then checked like any other.
+ * Expands the short form of a node's file (schema.ts) into the full form, which is then validated like any other.
  *
- * Every host computes the same from the same `[[nodes]]`, in whatever order they stand, without asking anybody. What the short form
- * cannot say gets a value here that is safe: no blank disk is taken for a new cluster, or in place of a lost one, by this file alone.
+ * Every host derives the same result from the same `[[nodes]]`, in any order, without contacting the others. Settings that the short form
+ * lacks get safe values: this file alone never formats a blank disk, for a new cluster or as a replacement.
  */
 
 import { createHash } from 'node:crypto';
@@ -45,7 +45,7 @@ const LONG_NAMES: readonly (readonly [RegExp, string])[] = [
   [/\blisten\.peer\b/g, 'rpc_addr'],
 ];
 
-/** The data plane's budget where nobody says: this part of the machine's memory, but not more than the limit. */
+/** The default memory budget of the data plane: this fraction of the host's memory, up to the limit. */
 const MEMORY_SHARE = 1 / 32;
 const MEMORY_LIMIT_BYTES = 4 * 1024 ** 3;
 
@@ -82,7 +82,7 @@ function translate(text: string): string {
   return LONG_NAMES.reduce((done, [long, short]) => done.replaceAll(long, short), text);
 }
 
-/** Of a file in which something is wrong: whose it is, and who may enter, as far as that can be told. */
+/** The node identity and credentials of an invalid file, as far as they are valid. */
 export function soundHostParts(document: Table): Partial<Pick<NodeConfig, 'credentials'>> & { readonly node?: { readonly id: number } } {
   const { value, problems } = check(HostFileSchema, normalize(document).given);
   const { self_id: id, credentials } = value as Partial<HostFile>;
@@ -93,7 +93,7 @@ export function soundHostParts(document: Table): Partial<Pick<NodeConfig, 'crede
   };
 }
 
-/** Other spellings in their usual one, and keys without a meaning taken away. */
+/** Replaces aliases by their canonical keys, and removes ignored keys. */
 function normalize(document: Table): { readonly given: Table; readonly warnings: string[]; readonly problems: Problem[] } {
   const given: Record<string, unknown> = { ...document };
   const warnings: string[] = [];
@@ -158,8 +158,8 @@ function longForm(file: HostFile, cluster: string | undefined): Table {
 }
 
 /**
- * From what is the same in all files, and different for two clusters that somebody confuses: a disk of the one is refused by the other.
- * No secret: the id stands in logs and answers.
+ * Derived from what all files of a cluster share, so that one cluster rejects the disks of another. Not secret: the id appears in logs and
+ * responses.
  */
 function clusterId(file: HostFile): string {
   const nodes = file.nodes.toSorted((left, right) => left.id - right.id).map((node) => [node.id, node.rpc_addr, node.disk_count]);

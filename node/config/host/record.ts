@@ -1,9 +1,9 @@
 /**
- * What a host remembers of its cluster: a small file beside the configuration, written when the cluster is formed.
+ * A host's record of its cluster: a small state file that is written when the cluster is formed.
  *
- * A short file says how a cluster is to look, not whether there is one already. Without this memory, disks that all failed to mount
- * would look like a new cluster, and a changed file like another layout of the old one. It lies outside of the disks, since it has to be
- * there when they are not: in the folder that systemd names (StateDirectory=), else in that of the configuration.
+ * The short form describes the desired cluster, but not whether it already exists. Without the record, disks that all failed to mount would
+ * look like a new cluster, and an edited file like a new layout. It must be readable when the disks are not, so it is stored in systemd's
+ * StateDirectory=, or else next to the configuration.
  */
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -30,7 +30,7 @@ const HostRecordSchema = Type.Object({
 
 export type HostRecord = Type.Static<typeof HostRecordSchema>;
 
-/** Where the record of a configuration file lies. */
+/** The path of the record for a configuration file. */
 export function hostRecordPath(file: string): string {
   return stateFile(file, 'cluster');
 }

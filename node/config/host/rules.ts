@@ -1,8 +1,4 @@
-/**
- * Rules of the short form that no single key can tell (host-schema.ts), in the words of that form.
- *
- * Each rule is a named function from a file whose keys are all well formed to problems.
- */
+/** Cross-field validation of the short form (schema.ts). Each rule is a function from a schema-valid file to its problems. */
 import { type Problem, splitEndpoint, Unshown } from '../check.ts';
 import type { HostFile, HostFileNode } from './schema.ts';
 

@@ -1,11 +1,11 @@
 /**
- * The short form of a node's file: what somebody writes by hand for each host of a cluster that no operator runs.
+ * The short form of a node's file, which a user writes for each host of a cluster without an operator.
  *
  *     self_id  data_dirs  s3_addr  rpc_addr  set_drive_count  default_parity_count  region      [[credentials]]  [[nodes]]
  *
- * Layout, cluster id, secrets between nodes and ports that it does not name follow from these (host-file.ts). Tables of the long form
- * that say nothing of these may stand beside them. Files of the OpenLake project that first had this form are taken as they are: keys
- * that mean nothing here are known, too, so that a warning can name them.
+ * Layout, cluster id, peer secrets and the remaining ports are derived from these (file.ts). Tables of the full form that do not affect
+ * them may be added. Files of the original OpenLake project are accepted unchanged: the schema lists the keys that have no effect here, so
+ * that a warning can name them.
  */
 import { Type } from 'typebox';
 import { MAXIMUM_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
@@ -32,7 +32,7 @@ const HostNode = Type.Object(
   closed,
 );
 
-/** Neither lines nor bare letters: somebody may have pasted the key itself. */
+/** Rejects multi-line text and bare words, because the user may have pasted the key itself. */
 const KeyPlace = Type.String({
   pattern: '^(/[^\\n]*|[^\\n]*\\.[^\\n]*)$',
   maxLength: 4096,
@@ -62,7 +62,7 @@ export const HostFileSchema = Type.Object(
     nodes: Type.Array(HostNode, { minItems: 1, maxItems: 128 }),
     /** Of each disk; absent: all there is. */
     capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
-    /** A blank plain folder replaces a lost disk. A blank filesystem that is mounted there does so without being told. */
+    /** Lets a blank plain folder replace a lost disk. A blank mounted filesystem does so automatically. */
     adopt_blank: Type.Optional(Type.Boolean()),
     mode: Type.Optional(Type.Enum(['storage'], { expected: '"storage": there is no mode "kv" here, keys and values are objects' })),
     transport: Type.Optional(Type.Enum(['h2'], { expected: '"h2" or no such key: nodes choose between TCP and RDMA automatically' })),

@@ -1,11 +1,11 @@
 /**
- * What the nodes of a cluster without an operator prove to each other, made from the S3 credentials that all of their files hold.
+ * Derives the peer secrets and admin token of a cluster without an operator from the S3 credentials that all its files share.
  *
- * So a file needs no further secret, and whoever knows a secret key of it can speak as a node: read, change and destroy everything,
- * which the same key allows over S3 as well, but without S3's rules. Where that is too much, `[secrets]` in all files sets other ones.
+ * So a file needs no further secret, but anyone with one of its secret keys can impersonate a node, and read, change or destroy everything.
+ * The same key allows that over S3 too, but only within S3's rules. If that is unacceptable, set `[secrets]` in all files.
  *
- * scrypt: the first bytes of an HMAC by the peer secret go over the network in the clear, and people choose short secret keys. One
- * derivation takes some 50 ms; a running node makes one for each credential that it has not seen yet.
+ * scrypt is used because a prefix of an HMAC under the peer secret crosses the network in plaintext, and users choose short secret keys.
+ * One derivation takes about 50 ms; a running node does one for each new credential.
  */
 import { createHmac, scryptSync } from 'node:crypto';
 
@@ -33,7 +33,7 @@ export function deriveSecrets({ access_key, secret_key }: HostCredential): HostS
   return derived;
 }
 
-/** Tells whether two hosts have the same texts, without telling what they are. */
+/** Lets two hosts compare secrets without revealing them. */
 export function fingerprint(texts: readonly string[], by: HostCredential): string {
   const { peerSecret } = deriveSecrets(by);
   return createHmac('sha256', peerSecret).update(JSON.stringify(texts)).digest('hex').slice(0, 16);

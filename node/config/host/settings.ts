@@ -1,8 +1,7 @@
 /**
- * What the hosts of a cluster without an operator must agree on, in the words of their files (host-schema.ts).
+ * The settings on which the hosts of a cluster without an operator must agree, named as in their files (schema.ts).
  *
- * A flat list of texts serves three comparisons: with another host, with another file, and with what the cluster was formed with.
- * Secrets stand in it as fingerprints.
+ * One flat list serves three comparisons: with another host, another file, and the cluster record. Secrets appear as fingerprints.
  */
 import { joinEndpoint } from '../check.ts';
 import { masterKeysOf, writeMasterKey } from '../master-keys.ts';

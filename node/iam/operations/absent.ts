@@ -1,7 +1,4 @@
-/**
- * What users and roles of AWS can have and those here can't: lists of it are empty. Tools like Terraform look into them before they delete
- * somebody.
- */
+/** Empty lists for the features of AWS users and roles that are not implemented. Tools like Terraform read them before a deletion. */
 import { IamError } from '../errors.ts';
 import { findRole, userOrCaller } from '../find.ts';
 import { type Operation, operation } from '../operation.ts';

@@ -1,7 +1,7 @@
 /**
- * The operations on access keys of users. Without a user's name they are about the caller's own keys.
+ * The operations on access keys. Without a user name, they apply to the caller's own keys.
  *
- * AWS's keys never expire. Here they can, by the parameter and the element `Expiration`, which AWS's tools neither send nor show.
+ * AWS's access keys never expire. Here they can, through the parameter and element `Expiration`, which AWS's tools neither send nor show.
  */
 
 import { type AccessKey, type Identities, ownerOfKey, type User, withEntity } from '../../identity/identities.ts';
@@ -21,7 +21,7 @@ const key = { ...owner, AccessKeyId: demanded(accessKeyId) } as const;
 
 const NEVER = 'never';
 
-/** In milliseconds since 1970, of whole seconds; Infinity for never. */
+/** Milliseconds since 1970, truncated to seconds; Infinity for never. */
 const expiration: Parameter<number | undefined> = (form, name) => {
   const text = form.get(name);
   if (text === undefined) return undefined;
@@ -40,7 +40,7 @@ function withExpiration(accessKey: AccessKey, expiresMs: number | undefined, now
 
 const hasExpired = ({ expiresMs = Number.POSITIVE_INFINITY }: AccessKey, nowMs: number): boolean => expiresMs <= nowMs;
 
-/** One that has expired is shown as inactive: so tools that know nothing of that tell the truth too. */
+/** An expired key is reported as inactive, so that tools that ignore `Expiration` still show the correct state. */
 export function keyContent(user: User, accessKey: AccessKey, nowMs: number): Record<string, string> {
   const { id, isActive, createdMs, expiresMs } = accessKey;
   return {

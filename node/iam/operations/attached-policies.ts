@@ -1,4 +1,4 @@
-/** The operations that give a user, a group or a role policies which many can have: the same three for each of them. */
+/** Attaches, detaches and lists the managed policies of users, groups and roles. */
 import { arnOf } from '../../identity/arns.ts';
 import { type Holder, type HolderKind, withPolicies } from '../../identity/identities.ts';
 import { policyById } from '../../identity/signers.ts';

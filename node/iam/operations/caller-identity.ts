@@ -1,4 +1,4 @@
-/** GetCallerIdentity, the operation of STS that tells everybody who they are. */
+/** GetCallerIdentity, the STS operation that every authenticated caller may use. */
 import { callerArn, callerId } from '../authorization.ts';
 import { operation } from '../operation.ts';
 

@@ -1,4 +1,4 @@
-/** The operations on groups, and on who is in them. */
+/** The operations on groups and their members. */
 import { countMembers, findById, type Group, listEntities, listMembers, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { groupContent, userContent } from '../contents.ts';
 import { IamError, limitExceeded } from '../errors.ts';

@@ -1,4 +1,4 @@
-/** The operations on the policies that a user, a group or a role has for itself: the same four for each of them. */
+/** Puts, gets, deletes and lists the inline policies of users, groups and roles. */
 
 import { type Holder, type HolderKind, type User, withPolicies } from '../../identity/identities.ts';
 import { NAMESPACE_TAG, RESOURCE_POLICY_PREFIX } from '../../names/namespace-protocol.ts';
@@ -15,8 +15,8 @@ import { QUOTAS } from '../quotas.ts';
 const MOST_BYTES = { users: QUOTAS.UserPolicySizeQuota, groups: QUOTAS.GroupPolicySizeQuota, roles: QUOTAS.RolePolicySizeQuota } as const;
 
 /**
- * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), known by his tag and their names. A resource can say more
- * than fits into AWS's limit, so they are counted apart. Each may be as long as that of a bucket.
+ * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), recognized by the user's tag and their names. A
+ * resource can exceed AWS's size limit, so they are counted separately. Each may be as large as a bucket policy.
  */
 const OF_RESOURCE = { tag: NAMESPACE_TAG, prefix: RESOURCE_POLICY_PREFIX, mostBytes: 20_480, mostPolicies: 16 } as const;
 

@@ -1,4 +1,4 @@
-/** The operations on policies that many users, groups and roles can have. */
+/** The operations on managed policies. */
 import {
   countHolders,
   type HolderKind,

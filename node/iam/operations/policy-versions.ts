@@ -1,4 +1,4 @@
-/** The operations on versions of policies. One of them counts; the others are kept so that it can be taken back. */
+/** The operations on policy versions. The default version is in effect; the others allow a rollback. */
 import { type Policy, type PolicyVersion, withEntity } from '../../identity/identities.ts';
 import { encodeDocument, versionContent } from '../contents.ts';
 import { lengthOf, readPolicy } from '../documents.ts';

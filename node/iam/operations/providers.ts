@@ -1,4 +1,4 @@
-/** The operations on OpenID providers: whose tokens can be exchanged for the keys of a role. */
+/** The operations on OpenID Connect providers, whose tokens can be exchanged for the temporary credentials of a role. */
 import { arnOf } from '../../identity/arns.ts';
 import { findNamed, listEntities, type Provider, withEntity, withoutEntity } from '../../identity/identities.ts';
 import { tagsContent, time } from '../contents.ts';

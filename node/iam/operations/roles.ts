@@ -119,7 +119,7 @@ export const roles = [
   }),
 ];
 
-/** A principal that does not exist is refused: whoever got its name later would get the role, and a mistyped Deny would deny nothing. */
+/** An unknown principal is rejected: a later entity of that name could assume the role, and a mistyped Deny would deny nothing. */
 function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trustBindings'> {
   const { account } = context;
   const statements = readDocument(() => readTrustPolicy(trust));

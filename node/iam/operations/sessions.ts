@@ -1,4 +1,4 @@
-/** The operations of STS that give temporary keys: those of a role to whom it trusts, and one's own rights for some time. */
+/** The STS operations that issue temporary credentials: for a role that trusts the caller, or with the caller's own permissions. */
 import { sessionArn } from '../../identity/arns.ts';
 import { findNamed, type Role } from '../../identity/identities.ts';
 import type { Session } from '../../identity/session-token.ts';
@@ -83,7 +83,7 @@ export const sessions = [
       const { caller, accessKey, isSession } = context;
       if (isSession) throw new IamError('AccessDenied', 'Cannot call GetSessionToken with session credentials');
       const isOwner = caller.kind === 'root';
-      // AWS gives the owner of an account no more than an hour, whatever he asks for.
+      // AWS caps the sessions of the root user at one hour.
       const seconds = isOwner ? Math.min(DurationSeconds, HOUR) : DurationSeconds;
       return { result: { Credentials: credentials(context, { record: isOwner ? 'root' : `key.${accessKey}`, seconds }) } };
     },
@@ -100,7 +100,7 @@ function tooLong(limit: string): IamError {
   return new IamError('ValidationError', `The requested DurationSeconds exceeds ${limit}`);
 }
 
-/** What both ways to take a role answer. */
+/** The result of AssumeRole and AssumeRoleWithWebIdentity. */
 function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, PolicyArns }: Wish, context: Context) {
   if (DurationSeconds > role.sessionSeconds) throw tooLong('the MaxSessionDuration set for this role.');
   const limits = limitsOf(Policy, PolicyArns, context);
@@ -116,7 +116,7 @@ function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, P
   };
 }
 
-/** Statements of policies that only say what the session may do at most. */
+/** The statements of the session policies, which only limit the session's permissions. */
 function limitsOf(policy: string | undefined, arns: readonly string[], context: Context): string | undefined {
   if (policy === undefined && arns.length === 0) return undefined;
   if (policy !== undefined && policy.length > MOST_CHARACTERS) {

@@ -1,4 +1,4 @@
-/** The operations on tags of users, roles, policies and OpenID providers: the same three for each of them. Keys that differ by case alone are the same. */
+/** Tags, untags and lists the tags of users, roles, policies and OpenID providers. Tag keys are case-insensitive. */
 import { type Identities, type Tag, withEntity } from '../../identity/identities.ts';
 import { IamError } from '../errors.ts';
 import { findOwnPolicy, findProvider, findRole, findUser } from '../find.ts';

@@ -1,6 +1,6 @@
 /**
- * Replaces the root. When nodes race for it, the data plane sometimes cannot tell whether a write took effect. So the root names the last write of
- * each recent writer, and a writer looks up its own instead of failing the call or applying an edit twice.
+ * Replaces the root. When nodes race for it, the outcome of a write is sometimes unknown. So the root names the last write of each recent
+ * writer, and a writer looks up its own instead of failing the call or applying an edit twice.
  */
 import { randomBytes } from 'node:crypto';
 import { EngineError } from '../../engine/errors.ts';

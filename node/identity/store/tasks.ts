@@ -93,7 +93,7 @@ function sourcesOf({ kind, id, before, after }: Difference, identities: Identiti
   return [...before.attached, ...(kind === 'users' ? before.groups.flatMap(ofGroup) : [])];
 }
 
-/** Whether a task has yet to enforce a change of this entity. Undefined stands for any entity or key that was deleted or renamed. */
+/** Whether a task has yet to enforce a change of this entity. Undefined matches any entity or key that was deleted or renamed. */
 export function concerns(
   { subject, records, sources = [], isRename = false }: Task,
   id: string | undefined,

@@ -1,7 +1,7 @@
 /**
- * Access control lists (ACLs) as S3 has them: grants of permissions. Grantees here are the owner and S3's two groups of everybody.
+ * Access control lists (ACLs). The only grantees are the bucket owner and the groups AllUsers and AuthenticatedUsers.
  *
- * Only buckets have a list that grants something to others. An object is always the owner's.
+ * Only bucket ACLs can grant access to others. Objects are always private to the bucket owner.
  */
 
 import type { XmlValue } from '../../xml/writer.ts';
@@ -24,10 +24,10 @@ export type Group = (typeof GROUPS)[number];
 export type Grant = { readonly grantee: 'owner' | Group; readonly permission: Permission };
 export type AccessList = readonly Grant[];
 
-/** What stands in front of the name of a group where S3 names it. */
+/** The prefix of a group's URI. */
 export const GROUP_PREFIX = 'http://acs.amazonaws.com/groups/global/';
 
-/** The list of objects, and of buckets where nobody made another one. */
+/** The ACL of every object, and the default ACL of a bucket. */
 export const PRIVATE_LIST: AccessList = [{ grantee: 'owner', permission: 'FULL_CONTROL' }];
 
 const granting = (grantee: Group, ...permissions: readonly Permission[]): AccessList => [
@@ -51,7 +51,7 @@ export const CANNED_LISTS: ReadonlyMap<string, AccessList | undefined> = new Map
 /** Why a list for an object is refused: `The list ...` */
 export const NO_OBJECT_ACLS = 'would set an object ACL, which is not supported; use a bucket policy instead.';
 
-/** Whether others than the owner get something. Both groups are what S3 calls public. */
+/** Whether the ACL has a grantee other than the owner. S3 considers both groups public. */
 export function isPublic(list: AccessList): boolean {
   return list.some(({ grantee }) => grantee !== 'owner');
 }

@@ -1,4 +1,4 @@
-/** Authorizes each key of DeleteObjects as the DeleteObject request that it stands for (`native/http/src/access/needs.rs`). */
+/** Authorizes each key of DeleteObjects as the equivalent DeleteObject request (`native/http/src/access/needs.rs`). */
 import { evaluate } from '../../engine/access.ts';
 import type { Permission } from '../../engine/addon.ts';
 import type { Primitives } from '../../engine/primitives.ts';

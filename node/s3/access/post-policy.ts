@@ -1,5 +1,5 @@
 /**
- * The policy of an HTML form: what it may upload, and until when. Pure.
+ * Evaluates the POST policy of an HTML form upload: its conditions and its expiration. Pure.
  *
  * The texts of its errors are S3's. Source: AWS, "POST Policy" and "HTML forms (AWS signature version 2)".
  */
@@ -42,7 +42,7 @@ export function judgeForm(
   { bucket, fields, nowMs }: { readonly bucket: string; readonly fields: ReadonlyMap<string, string>; readonly nowMs: number },
 ): Range {
   if (expiresMs < nowMs) throw denied('Policy expired.');
-  // The bucket is where the form was sent, whatever a field says.
+  // The bucket in the URL overrides a form field of that name.
   const values = new Map([...fields, ['bucket', bucket]]);
   const named = new Set(conditions.map((condition) => (condition.kind === 'size' ? undefined : condition.field)));
   const extra = [...values.keys()].filter((name) => !named.has(name) && !FREE.test(name));

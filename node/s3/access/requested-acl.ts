@@ -1,8 +1,7 @@
 /**
- * Reads the access control list that a request asks for: a canned one by its name, grants in headers, or a document.
+ * Parses the ACL in a request: a canned ACL, grant headers, or an XML document.
  *
- * The order of checks and the words of errors are S3's. What it says to a grantee that it does not know, others than the owner and the two
- * groups hear here.
+ * Validation order and messages are S3's. Grantees other than the owner and the two groups get S3's error for an unknown grantee.
  */
 import type { ControlRequest } from '../../engine/requests.ts';
 import type { XmlElement } from '../../xml/reader.ts';
@@ -131,7 +130,7 @@ function nameOf(grantee: XmlElement): Name {
   }
 }
 
-/** Throws for everybody that a list can't name here. */
+/** Throws for an unsupported grantee. */
 function findGrantee({ kind, value, argument }: Name, ownerId: string): Grant['grantee'] {
   const group = GROUPS.find((name) => value === GROUP_PREFIX + name);
   if (kind === 'id' && value === ownerId) return 'owner';

@@ -1,4 +1,4 @@
-/** Keeps S3 operations away from the buckets that hold the cluster's own records, wherever a request names a bucket. */
+/** Denies S3 operations access to the internal buckets that hold the cluster's own records, wherever a request names a bucket. */
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 

@@ -1,4 +1,4 @@
-/** Gives an existing bucket to a namespace, or to none, and takes from the previous one all that it had granted. It can be repeated. */
+/** Assigns an existing bucket to a namespace, or to none, and revokes all grants of the previous namespace. Idempotent. */
 import { EngineError } from '../../engine/errors.ts';
 import { revokeBucket } from '../../identity/namespace-users.ts';
 import { escapedLines } from '../../text/lines.ts';

@@ -32,7 +32,7 @@ const VERSIONING = 'versioning';
 type Protection = { readonly title: string; readonly restricts: (text: string) => boolean };
 const always = (): boolean => true;
 
-/** A setting that restricts nothing is anybody's to replace. So an administrator releases one by removing it. */
+/** The namespace may replace a setting that restricts nothing. So an administrator releases a setting by deleting it. */
 const PROTECTED: ReadonlyMap<string, Protection> = new Map<string, Protection>([
   [PUBLIC_ACCESS_SETTING, { title: 'public access block', restricts: (text) => text !== '' }],
   ['quota', { title: 'quota', restricts: always }],

@@ -1,6 +1,4 @@
-/**
- * What both forms of a list of objects share: parameters, entries, encoding.
- */
+/** What ListObjects and ListObjectsV2 share: parameters, entries and encoding. */
 import type { ListPage, ListRow } from '../../engine/list-page.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import type { RowVersion } from '../../engine/version-page.ts';
@@ -49,7 +47,7 @@ export function readListParameters(request: ControlRequest, count: Omit<Count, '
 type Count = {
   readonly name: string;
   readonly limit: number;
-  /** What S3 says to a number below 0, where that is not what it says elsewhere. */
+  /** S3's message for a negative value, if it differs from the usual one. */
   readonly negative?: string;
 };
 
@@ -90,8 +88,8 @@ export async function readPage(
 }
 
 /**
- * The same for lists that go on behind the last name of a page. Among deleted keys a page may end before its first entry; there the
- * next one is read at once, as clients have no name to go on from.
+ * The same for lists that continue after the last name of a page. Among deleted keys, a page may end before its first entry; the next one
+ * is then read immediately, because the client would have no marker.
  */
 export async function readPageBehind(
   marker: string,
@@ -103,7 +101,7 @@ export async function readPageBehind(
   return { page, next: page.next === undefined ? undefined : lastName(page) };
 }
 
-/** Where a page behind a marker starts: a common prefix is not shown if the marker stands within it, since it is not greater. */
+/** Where the page after a marker starts. A common prefix that contains the marker is skipped, because it does not sort after it. */
 export function placeBehind(marker: string, { prefix, delimiter }: ListParameters): string {
   const end = delimiter === '' || !marker.startsWith(prefix) ? -1 : marker.indexOf(delimiter, prefix.length);
   return end < 0 ? marker : marker.slice(0, end + delimiter.length);
@@ -143,7 +141,7 @@ const SECONDS_A_DAY = 86_400;
 /** All numbers below 60 with two digits. */
 const SIXTY = Array.from({ length: 60 }, (_, number) => String(number).padStart(2, '0'));
 
-/** As `isoTime`; it remembers the last day and the last second, since what is listed together was often written together. */
+/** Like `isoTime`, but caches the last day and second, because objects that are listed together were often written together. */
 function isoTimes(): (timeMs: number) => string {
   let [day, upToDay] = [Number.NaN, ''];
   let [second, text] = [Number.NaN, ''];

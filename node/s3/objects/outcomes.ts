@@ -1,4 +1,4 @@
-/** What replies tell the logs about objects. No client sees these headers (`native/http`, forward.rs). */
+/** Internal response headers that pass per-object results to the access logs. The data plane strips them (`native/http`, forward.rs). */
 import { escapedLines } from '../../text/lines.ts';
 
 /** `version`: the one that was named, or the delete marker that was created. */

@@ -1,6 +1,5 @@
 /**
- * Tags as S3 has them: a set of keys with values, in the document `Tagging`, under the limits of the S3 User Guide. The data plane reads
- * those in headers by the same rules (native/http, tags).
+ * Parses and builds the `Tagging` document, with the limits of the S3 User Guide. The data plane applies the same rules to tags in headers.
  */
 import type { Tag } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
@@ -10,7 +9,7 @@ import { texts, xmlDocument } from '../request/xml-schema.ts';
 export const TAG_SCHEMA = texts('Key', 'Value');
 export const TAGGING = xmlDocument('Tagging', { TagSet: { Tag: [TAG_SCHEMA] } });
 
-/** How many tags there can be, and what S3 says to more. */
+/** The maximum number of tags, and S3's message for exceeding it. */
 const LIMITS = {
   bucket: { count: 50, message: 'Bucket tag count cannot be greater than 50' },
   object: { count: 10, message: 'Object tags cannot be greater than 10' },

@@ -1,10 +1,7 @@
 /** Object keys in URLs. */
 import type { ObjectRequest } from '../operation.ts';
 
-/**
- * In path style, under the host that the client used. Where something in front of this server ends the client's TLS, the header
- * `X-Forwarded-Proto` tells of it.
- */
+/** The path-style URL of an object, under the host that the client used. A proxy that terminates TLS sets `X-Forwarded-Proto`. */
 export function locationOf({ bucket, key, headers }: ObjectRequest): string {
   const scheme = headers.get('x-forwarded-proto')?.toLowerCase() === 'https' ? 'https' : 'http';
   return `${scheme}://${headers.get('host') ?? ''}/${bucket}/${urlEncode(key)}`;

@@ -1,4 +1,4 @@
-/** AbortMultipartUpload: gives an upload and its parts up; where the client names a time, only an upload that began then. */
+/** AbortMultipartUpload: discards an upload and its parts, optionally only if it was initiated at a given time. */
 import { wallMs } from '../../engine/clock.ts';
 import type { Primitives, UploadPlace } from '../../engine/primitives.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
@@ -38,7 +38,7 @@ async function checkBegin(place: UploadPlace, time: string, primitives: Primitiv
   throw new S3Error('PreconditionFailed', `The upload was initiated at ${isoTime(begunMs)}.`, { Condition: BEGUN });
 }
 
-/** When an upload began, as lists tell it; undefined: there is none of this id. */
+/** The initiation time as lists report it; undefined if the upload does not exist. */
 async function begin({ bucket, key, upload }: UploadPlace, primitives: Primitives): Promise<number | undefined> {
   const before = (BigInt(`0x${upload}`) - 1n).toString(16).padStart(upload.length, '0');
   const page = await primitives.listUploads({ bucket, prefix: key, delimiter: '', after: { key, upload: before }, limit: 1 });

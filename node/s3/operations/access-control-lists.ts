@@ -1,4 +1,4 @@
-/** Access control lists. Those of buckets can grant something to everybody where the bucket's ownership allows it; an object is its owner's. */
+/** The ACL operations. A bucket ACL can grant public access if Object Ownership allows it; objects are always private. */
 import { ACL_DOCUMENT, accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access/acl.ts';
 import { authorizeGrants, LIST_HEADERS, readAskedList } from '../access/requested-acl.ts';
 import { S3Error } from '../errors.ts';
@@ -18,7 +18,7 @@ export const accessControlLists = [
       action: 's3:GetBucketAcl',
       handler: async ({ bucket }, { primitives, owner }) => {
         const { list } = await readBucketAccess(bucket, primitives);
-        // S3 shows what is in force.
+        // S3 returns the effective ACL.
         const isIgnored = await isBlocked(bucket, 'ignore-acls', primitives);
         const inForce = list.filter(({ grantee }) => grantee === 'owner' || !isIgnored);
         return xmlReply('AccessControlPolicy', accessControlPolicy(owner, inForce));

@@ -1,4 +1,4 @@
-/** CompleteMultipartUpload: the named parts, in order, become the object. */
+/** CompleteMultipartUpload: assembles the listed parts, in order, into the object. */
 import { EngineError } from '../../engine/errors.ts';
 import { CHECKSUM_ALGORITHMS, type ChecksumKind, type ChecksumType } from '../../engine/list-page.ts';
 import { ALL_PARTS, type Checksum, type Condition, type ObjectHead, type PartList, type UploadPlace } from '../../engine/primitives.ts';
@@ -67,14 +67,14 @@ async function complete(place: UploadPlace, { service, ...terms }: Terms): Promi
     return await service.primitives.completeUpload(place, terms);
   } catch (error) {
     const failed = error instanceof EngineError && error.code === 'PreconditionFailed';
-    // S3 tells a key that is not there (404) from one that holds something else (412).
+    // S3 distinguishes a missing key (404) from a different ETag (412).
     if (failed && (condition.kind === 'matches' || condition.kind === 'exists'))
       await service.primitives.headObject(place.bucket, place.key);
     throw error;
   }
 }
 
-/** `checksum`: what the client says that the part has. */
+/** `checksum`: the value that the client claims. */
 type Part = { readonly number: number; readonly etag: string; readonly checksum: Checksum | undefined };
 
 function readPart(element: XmlElement): Part {
@@ -88,7 +88,7 @@ function readPart(element: XmlElement): Part {
   return { number, etag, checksum: readPartChecksum(element) };
 }
 
-/** `x-amz-mp-object-size`: how long the whole must be. */
+/** `x-amz-mp-object-size`: the expected size of the object. */
 function readObjectSize(headers: ReadonlyMap<string, string>): number | undefined {
   const text = headers.get('x-amz-mp-object-size');
   if (text === undefined) return undefined;
@@ -123,7 +123,7 @@ function unquoted(etag: string): string {
   return etag.trim().replace(/^"(.*)"$/, '$1');
 }
 
-/** What the client says of sizes and checksums must be so. Of an upload that is done, only its ETags can still be judged. */
+/** Verifies the sizes and checksums that the client claims. For a completed upload, only the ETags can still be verified. */
 async function checkParts(
   place: UploadPlace,
   options: {

@@ -1,4 +1,4 @@
-/** CreateBucket: name rules, region, first tags, ACL, Object Lock, and what a bucket that is already there answers. */
+/** CreateBucket: naming rules, region, initial tags, ACL, Object Lock, and the response for an existing bucket. */
 
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';

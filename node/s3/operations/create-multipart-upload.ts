@@ -1,4 +1,4 @@
-/** CreateMultipartUpload: remembers what the completed object will carry. */
+/** CreateMultipartUpload: records the metadata of the future object. */
 import { checksumKindHeaders } from '../../engine/list-page.ts';
 import { replaceUnprintable } from '../../xml/writer.ts';
 import type { Operation } from '../operation.ts';

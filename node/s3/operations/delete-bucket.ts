@@ -1,4 +1,4 @@
-/** DeleteBucket: only an empty one. */
+/** DeleteBucket: the bucket must be empty. */
 import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { emptyReply } from '../service.ts';

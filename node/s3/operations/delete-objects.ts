@@ -1,4 +1,4 @@
-/** DeleteObjects: up to 1,000 keys, or versions of them, each on its own, with one reply for all. */
+/** DeleteObjects: deletes up to 1,000 keys or versions independently, and reports all results in one response. */
 import type { Condition, Deletion } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
 import { replaceUnprintable, type XmlValue } from '../../xml/writer.ts';
@@ -124,7 +124,7 @@ async function deleteOne(name: ObjectName, scope: Scope): Promise<Result> {
     if (problem !== undefined) throw problem;
     const { isMarker, version } = await deleteNamed(name, scope);
     const marker = isMarker ? { DeleteMarker: true, DeleteMarkerVersionId: version ?? name.version } : {};
-    // Of a version that was named, the reply says whether it was a delete marker.
+    // For a named version, the response reports whether it was a delete marker.
     const kind = name.version === undefined ? marker : { DeleteMarker: false, ...marker };
     return { key: name.key, version: name.version ?? version, status: 204, kind: 'deleted', element: { ...named, ...kind } };
   } catch (error) {

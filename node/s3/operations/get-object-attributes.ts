@@ -1,4 +1,4 @@
-/** GetObjectAttributes: what is known of an object and its parts, without its bytes. */
+/** GetObjectAttributes: the metadata of an object and its parts. */
 import type { ObjectHead, ObjectParts } from '../../engine/primitives.ts';
 import type { XmlValue } from '../../xml/writer.ts';
 import { invalidArgument, S3Error } from '../errors.ts';

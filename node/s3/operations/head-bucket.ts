@@ -1,6 +1,6 @@
 /**
- * HeadBucket: whether a bucket exists, its region, and what it uses. S3 does not tell that, so the headers are those of Ceph's gateway, which tools
- * know. Some ask for them by `read-stats`.
+ * HeadBucket: existence, region and usage of a bucket. S3 does not report usage, so the headers are those of Ceph RGW, which tools know.
+ * Some tools request them with `read-stats`.
  */
 
 import type { BucketUsage } from '../../engine/addon.ts';

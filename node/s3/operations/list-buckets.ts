@@ -1,4 +1,4 @@
-/** ListBuckets: all buckets by name, in pages where the client asks for them. */
+/** ListBuckets: all buckets by name, paginated on request. */
 
 import { invalidArgument } from '../errors.ts';
 import { decodeToken, encodeToken } from '../objects/continuation-token.ts';

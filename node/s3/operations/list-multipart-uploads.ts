@@ -1,4 +1,4 @@
-/** ListMultipartUploads: the uploads of a bucket that are under way, by key and id, in pages. */
+/** ListMultipartUploads: the uploads in progress in a bucket, by key and upload ID, paginated. */
 import type { UploadPage } from '../../engine/primitives.ts';
 import { replaceUnprintable } from '../../xml/writer.ts';
 import { invalidArgument } from '../errors.ts';

@@ -57,7 +57,7 @@ export const listObjectVersions = {
 
 type Start = Pick<VersionQuery, 'after' | 'afterVersion'>;
 
-/** Where a page starts. It goes on among the versions of a key only if it shows them, and no common prefix in their place. */
+/** Where a page starts. It continues within the versions of a key only if that key is not rolled up into a common prefix. */
 function startBehind(keyMarker: string, version: string, parameters: ListParameters): Start {
   const { prefix, delimiter } = parameters;
   const isShown = keyMarker.startsWith(prefix) && (delimiter === '' || !keyMarker.includes(delimiter, prefix.length));

@@ -1,4 +1,4 @@
-/** ListObjectsV2: keys and common prefixes in byte order, in pages that a token continues. */
+/** ListObjectsV2: keys and common prefixes in byte order, paginated by a continuation token. */
 import { decodeToken, encodeToken } from '../objects/continuation-token.ts';
 import { LIST_PARAMETERS, listContents, listPrefixes, placeBehind, readListParameters, readPage } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';

@@ -1,4 +1,4 @@
-/** ListObjects, the first form: as the second, but continued by the last name itself. */
+/** ListObjects: like ListObjectsV2, but paginated by a marker, which is the last name. */
 import { LIST_PARAMETERS, listContents, listPrefixes, readListParameters, readPageBehind } from '../objects/listing.ts';
 import type { Operation } from '../operation.ts';
 import { xmlReply } from '../service.ts';

@@ -1,4 +1,4 @@
-/** What protects one version of an object: its retention, and its legal hold. The data plane judges which changes are allowed. */
+/** Retention and legal hold of an object version. The data plane decides which changes are allowed. */
 import type { ObjectHead, ObjectPlace, Retention } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import { S3Error } from '../errors.ts';

@@ -1,4 +1,4 @@
-/** The three operations on the tags of an object. They change nothing else of it, neither ETag nor Last-Modified. */
+/** The operations on object tags. They change neither ETag nor Last-Modified. */
 import { EngineError } from '../../engine/errors.ts';
 import type { ObjectHead, Tag } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';

@@ -1,9 +1,9 @@
 /**
- * PostObject: an upload from an HTML form. The data plane (native/http, operations/post_object.rs) has checked the signature and asks here,
- * before it reads the file, what the form's policy allows. No client can send this method.
+ * PostObject: an upload from an HTML form. The data plane (native/http, operations/post_object.rs) verifies the signature, and has the POST
+ * policy evaluated here before it reads the file. No client can send this method.
  *
- * The reply is for the client, and sent when the file is stored. `{etag}` stands for its ETag. Two headers are for the data plane:
- * `content-length-range` with the sizes that the file may have, and `x-amz-tagging`.
+ * The client gets the reply once the file is stored, with its ETag in place of `{etag}`. Two headers are for the data plane:
+ * `content-length-range` with the allowed sizes, and `x-amz-tagging`.
  */
 import { wallMs } from '../../engine/clock.ts';
 import type { ControlReply } from '../../engine/requests.ts';

@@ -1,7 +1,7 @@
 /**
- * Checks a request's body before its operation runs: its length, and that it arrived as it was sent.
+ * Validates the length and integrity of a request body before its operation runs.
  *
- * The data plane has verified checksums already (`x-amz-checksum-*`), whether they came as headers or behind the body.
+ * The data plane has already verified `x-amz-checksum-*`, whether in headers or trailers.
  */
 import { createHash } from 'node:crypto';
 import type { ControlRequest } from '../../engine/requests.ts';

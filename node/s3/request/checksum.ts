@@ -7,7 +7,7 @@ import type { Checksum } from '../../engine/primitives.ts';
 import type { XmlElement } from '../../xml/reader.ts';
 import { S3Error } from '../errors.ts';
 
-/** Length of a value, and the types that S3 allows an object in parts; the first is the default. */
+/** The length of a value, and the checksum types that S3 allows for multipart uploads; the first is the default. */
 const ALGORITHM_RULES: Readonly<Record<ChecksumAlgorithm, { readonly bytes: number; readonly types: readonly ChecksumType[] }>> = {
   CRC32: { bytes: 4, types: ['COMPOSITE', 'FULL_OBJECT'] },
   CRC32C: { bytes: 4, types: ['COMPOSITE', 'FULL_OBJECT'] },
@@ -117,7 +117,7 @@ export function checksumElement(checksum: Checksum | undefined): Readonly<Record
   return { [`Checksum${checksum.header.replace('x-amz-checksum-', '').toUpperCase()}`]: checksum.value };
 }
 
-/** The elements that say which checksum there is, without its value. */
+/** The elements for checksum algorithm and type, without the value. */
 export function checksumKindElements(kind: ChecksumKind | undefined): Readonly<Record<string, string>> {
   return kind === undefined ? {} : { ChecksumAlgorithm: kind.algorithm, ChecksumType: kind.type };
 }

@@ -1,6 +1,6 @@
 /**
- * Headers that ask for what is not there. Both planes refuse them by this one list: dropping such a header would break a promise. All other
- * headers are accepted, those that nobody knows too: they change nothing, or belong to an operation that reads them.
+ * Headers that request unimplemented features. Both planes reject them by this list, because ignoring one would break a guarantee that the
+ * client relies on. All other headers are accepted, including unknown ones.
  */
 import { accountIdOf } from '../../policy/account-id.ts';
 import { CANNED_LISTS, NO_OBJECT_ACLS } from '../access/acl.ts';
@@ -45,7 +45,7 @@ function grants(name: string, ...harmless: readonly string[]): HeaderRule {
   return { name, harmless, code: 'AccessControlListNotSupported', reason: NO_OBJECT_ACLS };
 }
 
-/** A guard: the request is only meant for a bucket of this owner, who is named by his account or his id. */
+/** The expected bucket owner, as an account ID or a canonical user ID. */
 function ownedBy(name: string, ownerId: string): HeaderRule {
   const account = accountIdOf(ownerId);
   return {

@@ -1,6 +1,6 @@
 /**
- * What the data plane found out about a request before it passed it on (`native/http/src/operations/forward_object.rs`). Notes travel as
- * headers that begin with `openlake-`; the data plane removes those that a client sent.
+ * Internal request headers, `openlake-*`, with what the data plane determined before it forwarded a request
+ * (`native/http/src/operations/forward_object.rs`). The data plane strips such headers if a client sent them.
  */
 import type { ObjectHead } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';

@@ -1,4 +1,4 @@
-/** The version of an object that a request names, and how replies name theirs. */
+/** Version IDs in requests and responses. */
 import type { ObjectHead } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
 import { invalidArgument } from '../errors.ts';

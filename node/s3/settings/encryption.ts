@@ -67,7 +67,7 @@ function toDocument(text: string): string {
   return DOCUMENT.build({ Rule: { [DEFAULT]: byDefault, BucketKeyEnabled: hasLine(text, BUCKET_KEY) } });
 }
 
-/** The headers of a finished object that tell how it is encrypted. */
+/** The encryption headers of a completed object. */
 export function encryptionHeaders(metadata: ReadonlyMap<string, string>): Readonly<Record<string, string>> {
   return Object.fromEntries([...metadata].filter(([name]) => name.startsWith('x-amz-server-side-encryption')));
 }

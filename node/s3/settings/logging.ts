@@ -100,7 +100,7 @@ function toContent(text: string): XmlContent {
 /** The id of the bucket that gets the log, if the client may have it written there. */
 async function findTarget(target: LogTarget, request: BucketRequest, service: S3Service): Promise<string> {
   try {
-    // Asked first: if another bucket gets the name meanwhile, and is judged, nothing is delivered.
+    // Read first: if the bucket is recreated before the check, the stored id is stale and nothing is delivered.
     const id = await service.primitives.headBucket(target.bucket);
     await checkTarget(target, request, service);
     return id;

@@ -1,6 +1,6 @@
 /**
- * Which Kubernetes namespace a bucket belongs to: the operator lets nobody else's resources near it. These operations are of our own, and only
- * for the owner's keys, whatever a policy allows.
+ * The Kubernetes namespace that owns a bucket; the operator lets only that namespace's resources manage it. These operations are an
+ * extension of S3, and only the root user may call them, whatever a policy allows.
  */
 import { invalidArgument, S3Error } from '../errors.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
@@ -28,7 +28,7 @@ export const namespace = bucketSetting('namespace', {
       requireRoot(principal);
       const { primitives } = service;
       const { name, isNew } = readNamespace(body);
-      // In one request, so that hardly anything can come between, and leave a bucket that is nobody's.
+      // One request does both, which makes it unlikely that a failure leaves a bucket without its namespace.
       if (isNew && !(await makeBucket(bucket, primitives, `namespace ${name}`))) {
         const owner = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
         if (owner?.text !== name)

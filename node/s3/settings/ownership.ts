@@ -17,7 +17,7 @@ export const OWNERSHIPS = ['BucketOwnerEnforced', 'BucketOwnerPreferred', 'Objec
 type Ownership = (typeof OWNERSHIPS)[number] | 'none';
 export type BucketAccess = { readonly ownership: Ownership; readonly list: AccessList };
 
-/** Of a bucket that has no such setting. With this ownership, S3 says, ACLs are disabled. */
+/** The default, which disables ACLs. */
 export const DEFAULT_ACCESS: BucketAccess = { ownership: 'BucketOwnerEnforced', list: PRIVATE_LIST };
 
 export const ACCESS_SETTING = 'acl';
@@ -72,12 +72,12 @@ export async function readBucketAccess(bucket: string, primitives: Primitives): 
 
 async function readStored(bucket: string, primitives: Primitives): Promise<BucketSettings | undefined> {
   const found = await primitives.readBucketSettings(bucket, ACCESS_SETTING);
-  // A served folder has no settings, and says so for any name.
+  // A served folder reports no settings even for a bucket that does not exist.
   if (found === undefined) await primitives.headBucket(bucket);
   return found;
 }
 
-/** Replaces ownership and list by what `change` makes of them, whoever else changes them at the same time. */
+/** Applies `change` to ownership and ACL atomically, and retries on concurrent changes. */
 export async function changeBucketAccess(
   bucket: string,
   primitives: Primitives,
@@ -115,7 +115,7 @@ const CONDITIONS: Readonly<Record<Group, Statement['conditions']>> = {
 export function accessText(bucket: string, { ownership, list }: BucketAccess): string | undefined {
   if (ownership === 'BucketOwnerEnforced') return undefined;
   const grants = list.map(({ grantee, permission }): Line => ['grant', grantee, permission]);
-  // The owner may do everything anyway.
+  // The bucket owner already has all permissions.
   const statements = GROUPS.flatMap((group) => statementsFor(bucket, group, list));
   return verbatimLines.encode(['ownership', ownership], ...grants) + encodeStatements(statements);
 }
@@ -137,7 +137,7 @@ function statementsFor(bucket: string, group: Group, list: AccessList): readonly
   });
 }
 
-/** What a setting says. */
+/** Decodes the stored text. */
 export function parseAccess(text: string | undefined): BucketAccess {
   if (text === undefined) return DEFAULT_ACCESS;
   const grantees = ['owner', ...GROUPS] as const;

@@ -87,7 +87,7 @@ async function readStatements(
   // Older nodes would ignore a Deny for a session.
   const knowsSessions = identities !== undefined && (await primitives.clusterVersion()) >= BINDING_VERSION;
   const people = new Map<string, Person>();
-  // Of the owner's keys only the one is known that signed this request.
+  // The only root access key that is known here is the one that signed this request.
   const isOwners = ({ kind, name }: Name): boolean => kind === 'id' && name === accessKey && principal === 'root';
   const find: People['find'] = (name, spelled) => {
     if (isOwners(name)) return 'root';

@@ -33,7 +33,7 @@ function readStatus(configuration: XmlElement): 'Enabled' | 'Suspended' {
   const mfaDelete = ['MfaDelete', 'MFADelete'].map((name) => configuration.text(name)?.trim() ?? '');
   const other = mfaDelete.find((value) => !['', 'Enabled', 'Disabled'].includes(value));
   if (other !== undefined) throw new S3Error('MalformedXML', `MfaDelete is ${JSON.stringify(other)}, expected Enabled or Disabled.`);
-  // Who asks for it relies on it: without a second factor, nobody could delete a version.
+  // Not ignored, because the client would rely on deletions requiring a second factor.
   if (mfaDelete.includes('Enabled')) {
     throw new S3Error('NotImplemented', 'MfaDelete is not implemented here. Object Lock protects versions from being deleted.');
   }
