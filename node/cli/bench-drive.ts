@@ -25,7 +25,7 @@ After a run, wipe a block device ('openlake drive wipe') before you use it in a 
 Exit codes: 0 success, 1 the disk failed, 2 usage error.`;
 
 /** Phases of the store and the phase of the bare disk that each is compared with. */
-const FLOORS: Readonly<Record<string, string>> = {
+const BASELINES: Readonly<Record<string, string>> = {
   put: 'raw durable 4 KiB writes',
   'get cold': 'raw 4 KiB reads',
   'append 1 MiB': 'raw 1 MiB writes',
@@ -90,10 +90,10 @@ function parse(words: readonly string[]): DriveRequest {
 function format(report: DriveBenchReport): string {
   const rates = new Map(report.phases.map((phase) => [phase.figures.name, phase.perSecond]));
   const header = ['phase', 'count', 'per second', 'bytes/s', 'CPU each', 'p50', 'p99', 'max', 'of the raw disk'];
-  const rows = report.phases.map(({ floor, perSecond, processorUs, figures }) => {
-    const floorRate = rates.get(FLOORS[figures.name] ?? '');
+  const rows = report.phases.map(({ floor: isBaseline, perSecond, processorUs, figures }) => {
+    const baselineRate = rates.get(BASELINES[figures.name] ?? '');
     return [
-      floor ? `(${figures.name})` : figures.name,
+      isBaseline ? `(${figures.name})` : figures.name,
       String(figures.count),
       perSecond.toFixed(0),
       figures.count === 0 ? '-' : `${formatBytes((perSecond * figures.bytes) / figures.count)}/s`,
@@ -101,7 +101,7 @@ function format(report: DriveBenchReport): string {
       formatLatency(figures.p50Us),
       formatLatency(figures.p99Us),
       formatLatency(figures.maxUs),
-      floorRate === undefined ? '' : `${(perSecond / floorRate).toFixed(2)} x`,
+      baselineRate === undefined ? '' : `${(perSecond / baselineRate).toFixed(2)} x`,
     ];
   });
   return [

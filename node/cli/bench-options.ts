@@ -29,7 +29,7 @@ export type BenchRequest = {
   /** `shm`, or the address of a network interface. */
   readonly rdma: string | undefined;
   /** The CA bundle for HTTPS endpoints; undefined: the public CAs. */
-  readonly authorityFile: string | undefined;
+  readonly caFile: string | undefined;
   readonly json: boolean;
 };
 
@@ -140,7 +140,7 @@ export function parseBenchArguments(
     retries: numberOption('--retries', values.retries ?? (values.verify ? '10' : '0')),
     cleanup: !values.keep,
     rdma: rdmaPlace(values.rdma),
-    authorityFile: values.ca ?? environment['AWS_CA_BUNDLE'],
+    caFile: values.ca ?? environment['AWS_CA_BUNDLE'],
     json: values.json,
   };
 }

@@ -20,9 +20,9 @@ async function resolveEndpoint(url: URL): Promise<BenchConfig['endpoints'][numbe
 }
 
 /** The CA certificates to trust, if an endpoint uses HTTPS. */
-function authoritiesFor({ endpoints, authorityFile }: BenchRequest): { readonly authorities?: string } {
+function caBundleFor({ endpoints, caFile }: BenchRequest): { readonly authorities?: string } {
   if (!endpoints.some(({ protocol }) => protocol === 'https:')) return {};
-  return { authorities: authorityFile === undefined ? rootCertificates.join('\n') : readTextLossily(authorityFile) };
+  return { authorities: caFile === undefined ? rootCertificates.join('\n') : readTextLossily(caFile) };
 }
 
 async function measure(request: BenchRequest, keys: { readonly access: string; readonly secret: string }): Promise<BenchReport> {
@@ -51,7 +51,7 @@ async function measure(request: BenchRequest, keys: { readonly access: string; r
       retries: request.retries,
       cleanup: request.cleanup,
       ...(request.rdma === undefined ? {} : { rdma: request.rdma }),
-      ...authoritiesFor(request),
+      ...caBundleFor(request),
     },
     (progress) => {
       if (!showProgress) return;

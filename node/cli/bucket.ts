@@ -5,7 +5,7 @@ import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readInteger } from '../text/number.ts';
 import { formatBytes } from './bench-report.ts';
-import { askAll, ENDPOINT_OPTIONS, oneName, runCommand } from './endpoint-command.ts';
+import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 import { textTable } from './text-table.ts';
@@ -21,7 +21,7 @@ Shows the usage and quota of one bucket or all buckets, or changes the quota or 
                      namespace loses its policy and ACL, and the users of that namespace lose their permissions on it`;
 
 /** `null`: not known, or no limit. */
-type BucketFacts = {
+type BucketSummary = {
   readonly name: string;
   readonly objects: number | null;
   readonly bytes: number | null;
@@ -39,19 +39,19 @@ async function send(access: S3Access, request: AwsRequest): Promise<HttpResponse
 
 const numberIn = (text: string | readonly string[] | undefined): number | null => readInteger(String(text ?? '')) ?? null;
 
-async function readQuota(access: S3Access, name: string): Promise<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>> {
+async function readQuota(access: S3Access, name: string): Promise<Pick<BucketSummary, 'maxBytes' | 'maxObjects'>> {
   const quota = parseResponse((await send(access, { method: 'GET', path: `/${name}`, query: 'quota' }))?.body ?? '');
   return { maxObjects: numberIn(quota.text('MaxObjects')), maxBytes: numberIn(quota.text('MaxBytes')) };
 }
 
-async function readBucket(access: S3Access, name: string): Promise<BucketFacts> {
+async function readBucket(access: S3Access, name: string): Promise<BucketSummary> {
   const head = await send(access, { method: 'HEAD', path: `/${name}` });
   if (head === undefined) throw new Error(`bucket ${name} does not exist`);
   const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
   return { name, ...usage, ...(await readQuota(access, name)) };
 }
 
-async function readAll(access: S3Access): Promise<readonly BucketFacts[]> {
+async function readAll(access: S3Access): Promise<readonly BucketSummary[]> {
   const names: string[] = [];
   let token: string | undefined;
   do {
@@ -60,13 +60,13 @@ async function readAll(access: S3Access): Promise<readonly BucketFacts[]> {
     names.push(...page.texts('Name'));
     token = page.text('ContinuationToken');
   } while (token !== undefined && token !== '');
-  return await askAll(names, (name) => readBucket(access, name));
+  return await mapConcurrently(names, (name) => readBucket(access, name));
 }
 
 const size = (bytes: number | null): string => (bytes === null ? '-' : formatBytes(bytes));
 const count = (objects: number | null): string => (objects === null ? '-' : String(objects));
 
-function describe(buckets: readonly BucketFacts[]): string {
+function describe(buckets: readonly BucketSummary[]): string {
   const rows = [
     ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES'],
     ...buckets.map((bucket) => [bucket.name, count(bucket.objects), size(bucket.bytes), count(bucket.maxObjects), size(bucket.maxBytes)]),
@@ -74,11 +74,11 @@ function describe(buckets: readonly BucketFacts[]): string {
   return textTable(rows);
 }
 
-type Order = {
+type Invocation = {
   readonly access: S3Access;
   readonly name: string | undefined;
   /** The limits to change. `null` removes one. */
-  readonly quota: Partial<Pick<BucketFacts, 'maxBytes' | 'maxObjects'>>;
+  readonly quota: Partial<Pick<BucketSummary, 'maxBytes' | 'maxObjects'>>;
   /** Empty: none any more. */
   readonly namespace: string | undefined;
   readonly json: boolean;
@@ -86,7 +86,7 @@ type Order = {
 
 const isNone = (text: string): boolean => /^(?:none|unlimited)$/i.test(text.trim());
 
-function parseOrder(words: readonly string[]): Order {
+function parseArguments(words: readonly string[]): Invocation {
   const { values, positionals } = parseArgs({
     args: [...words],
     allowPositionals: true,
@@ -127,7 +127,7 @@ async function write(access: S3Access, name: string, setting: { readonly query: 
 }
 
 /** PutBucketQuota replaces both limits, so the one that is not named is read first. */
-async function changeQuota(access: S3Access, name: string, change: Order['quota']): Promise<void> {
+async function changeQuota(access: S3Access, name: string, change: Invocation['quota']): Promise<void> {
   const { maxBytes = null, maxObjects = null } =
     Object.keys(change).length > 1 ? change : { ...(await readQuota(access, name)), ...change };
   const limits = Object.entries({ MaxBytes: maxBytes, MaxObjects: maxObjects })
@@ -136,7 +136,7 @@ async function changeQuota(access: S3Access, name: string, change: Order['quota'
   await write(access, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
 }
 
-async function carryOut({ access, name, quota, namespace, json }: Order): Promise<string> {
+async function run({ access, name, quota, namespace, json }: Invocation): Promise<string> {
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);
   if (name !== undefined && namespace !== undefined) {
     const body = namespace === '' ? '' : `<BucketNamespace><Name>${namespace}</Name></BucketNamespace>`;
@@ -146,4 +146,4 @@ async function carryOut({ access, name, quota, namespace, json }: Order): Promis
   return json ? JSON.stringify({ buckets }) : describe(buckets);
 }
 
-await runCommand({ name: 'bucket', help: HELP, parse: parseOrder, carryOut });
+await runCommand({ name: 'bucket', help: HELP, parse: parseArguments, run });

@@ -13,34 +13,34 @@ const ENDPOINT_HELP = `  --endpoint URL     the S3 endpoint (default: $AWS_ENDPO
 Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a private CA from AWS_CA_BUNDLE.
 For a local cluster, '. .openlake/env' sets them. Exit codes: 0 success, 1 a request failed, 2 usage error.`;
 
-type EndpointCommand<Order> = {
+type EndpointCommand<Invocation> = {
   readonly name: string;
   /** Ends with the command's own options. */
   readonly help: string;
   /** Options that name what to act on. If one were repeated, all but its last value would be skipped silently. */
   readonly once?: readonly string[];
   /** Throws an Error that describes the usage error. */
-  readonly parse: (words: readonly string[]) => Order;
+  readonly parse: (words: readonly string[]) => Invocation;
   /** Gives what is to be printed. */
-  readonly carryOut: (order: Order) => Promise<string>;
+  readonly run: (invocation: Invocation) => Promise<string>;
 };
 
 /** Runs the command with the words of this process, and sets its exit code. */
-export async function runCommand<Order>({ name, help, once = [], parse, carryOut }: EndpointCommand<Order>): Promise<void> {
+export async function runCommand<Invocation>({ name, help, once = [], parse, run }: EndpointCommand<Invocation>): Promise<void> {
   const words = process.argv.slice(2);
   if (words.includes('--help') || words.includes('-h')) return console.log(`${help}\n${ENDPOINT_HELP}`);
-  let order: Order;
+  let invocation: Invocation;
   try {
     const repeated = once.find((option) => words.filter((word) => word.split('=', 1)[0] === `--${option}`).length > 1);
     if (repeated !== undefined) throw new Error(`--${repeated} can be given only once`);
-    order = parse(words);
+    invocation = parse(words);
   } catch (error) {
     console.error(`openlake ${name}: ${messageOf(error)}\nTry 'openlake ${name} --help'.`);
     process.exitCode = 2;
     return;
   }
   try {
-    const text = await carryOut(order);
+    const text = await run(invocation);
     if (text !== '') console.log(text);
   } catch (error) {
     console.error(`openlake ${name}: ${messageOf(error)}`);
@@ -64,8 +64,8 @@ export function oneName(what: string, positionals: readonly string[]): string | 
 /** Requests that run at a time. */
 const AT_ONCE = 16;
 
-/** Asks about many things, a few at a time. */
-export async function askAll<One, Answer>(all: readonly One[], ask: (one: One) => Promise<Answer>): Promise<readonly Answer[]> {
-  const turns = new Semaphore(AT_ONCE);
-  return await Promise.all(all.map((one) => turns.run(() => ask(one))));
+/** Maps with limited concurrency. */
+export async function mapConcurrently<One, Answer>(all: readonly One[], ask: (one: One) => Promise<Answer>): Promise<readonly Answer[]> {
+  const semaphore = new Semaphore(AT_ONCE);
+  return await Promise.all(all.map((one) => semaphore.run(() => ask(one))));
 }

@@ -11,7 +11,7 @@ import { withDevices } from '../rdma/device-names.ts';
 import { prepareFabricEnvironment } from '../runtime/fabric-environment.ts';
 import { messageOf } from '../text/message-of.ts';
 import { type Machine, readMachine } from './fabric/devices.ts';
-import { CARDS, type Finding, judgeMachine, usableDevices, type Wishes } from './fabric/findings.ts';
+import { diagnoseHost, type Finding, NIC_PROVIDER, type Requirements, usableDevices } from './fabric/findings.ts';
 import { askOthers } from './fabric/others.ts';
 
 const HELP = `Usage: openlake fabric check [--config FILE] [--json]
@@ -29,7 +29,7 @@ const HEADINGS: Readonly<Record<Finding['kind'], string>> = { stops: 'No RDMA', 
 function formatFindings(
   machine: Machine,
   tools: FabricTools,
-  from: { readonly findings: readonly Finding[]; readonly wishes: Wishes },
+  from: { readonly findings: readonly Finding[]; readonly requirements: Requirements },
 ): string {
   const ports = machine.devices.flatMap(({ name, ports: all }) =>
     all.map(({ number, state, linkLayer, rate, interface: of, addresses }) => {
@@ -37,16 +37,16 @@ function formatFindings(
       return `${name} port ${number}: ${state}, ${linkLayer}${over}, ${rate}`;
     }),
   );
-  const cards = new Set(tools.interfaces.filter(({ provider }) => provider === CARDS).map(({ domain }) => domain));
-  const library = tools.release ? `libfabric ${tools.release} finds ${[...cards].join(', ') || 'no RDMA device'}` : 'no libfabric';
-  const troubles = from.findings.map(({ kind, what, mend }) => `\n${HEADINGS[kind]}: ${what}.\n  ${mend}`);
-  const names = usableDevices(machine, from.wishes).map(({ name }) => name);
-  const verdict = from.findings.some(({ kind }) => kind === 'stops') ? [] : [`\nRDMA is available over ${names.join(', ')}.`];
-  return [...ports, library, ...troubles, ...verdict].join('\n');
+  const nics = new Set(tools.interfaces.filter(({ provider }) => provider === NIC_PROVIDER).map(({ domain }) => domain));
+  const library = tools.release ? `libfabric ${tools.release} finds ${[...nics].join(', ') || 'no RDMA device'}` : 'no libfabric';
+  const problems = from.findings.map(({ kind, what, mend }) => `\n${HEADINGS[kind]}: ${what}.\n  ${mend}`);
+  const names = usableDevices(machine, from.requirements).map(({ name }) => name);
+  const summary = from.findings.some(({ kind }) => kind === 'stops') ? [] : [`\nRDMA is available over ${names.join(', ')}.`];
+  return [...ports, library, ...problems, ...summary].join('\n');
 }
 
 /** What the local node's configuration requires. Without a configuration there is nothing to compare with. */
-async function readWishes(file: string | undefined): Promise<Wishes> {
+async function readRequirements(file: string | undefined): Promise<Requirements> {
   const ofPod = `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`;
   if (file === undefined && !existsSync(ofPod)) return { devices: [], others: [] };
   const config = loadNodeConfig(file ?? ofPod);
@@ -67,9 +67,9 @@ async function main(words: readonly string[]): Promise<number> {
   const machine = readMachine();
   prepareFabricEnvironment();
   const tools = loadAddon().inspectFabric();
-  const wishes = await readWishes(values.config);
-  const findings = judgeMachine(machine, tools, wishes);
-  const text = (): string => formatFindings(machine, tools, { findings, wishes });
+  const requirements = await readRequirements(values.config);
+  const findings = diagnoseHost(machine, tools, requirements);
+  const text = (): string => formatFindings(machine, tools, { findings, requirements });
   console.log(values.json === true ? JSON.stringify({ machine, tools, findings }, null, 2) : text());
   return findings.some(({ kind }) => kind === 'stops') ? 1 : 0;
 }

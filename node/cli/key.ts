@@ -5,7 +5,7 @@ import type { IamParameters } from '../client/aws-client.ts';
 import { readDuration } from '../text/duration.ts';
 import { readDateTime } from '../text/time.ts';
 import type { XmlElement } from '../xml/reader.ts';
-import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { durationOption } from './option-values.ts';
 import { s3Access } from './s3-request.ts';
@@ -27,7 +27,7 @@ Lists access keys with their expiration and last use, or changes the access keys
 /** Later times have no year of four digits. */
 const LATEST_MS = Date.UTC(9999, 11, 31);
 
-type Order = {
+type Invocation = {
   readonly iam: IamClient;
   readonly user: string | undefined;
   readonly kind: 'show' | 'create' | 'rotate' | 'disable' | 'enable' | 'delete';
@@ -52,11 +52,11 @@ async function readKeys(iam: IamClient, user: string) {
 async function readAllKeys(iam: IamClient) {
   const details = await iam.userDetails();
   if (details !== undefined) return details.flatMap((detail) => detail.only('AccessKeyMetadata').all('member').map(keyOf));
-  return (await askAll(await iam.names('ListUsers', 'UserName'), (one) => readKeys(iam, one))).flat();
+  return (await mapConcurrently(await iam.names('ListUsers', 'UserName'), (one) => readKeys(iam, one))).flat();
 }
 
-async function show({ iam, user, json }: Order): Promise<string> {
-  const keys = await askAll(user === undefined ? await readAllKeys(iam) : await readKeys(iam, user), async (key) => {
+async function show({ iam, user, json }: Invocation): Promise<string> {
+  const keys = await mapConcurrently(user === undefined ? await readAllKeys(iam) : await readKeys(iam, user), async (key) => {
     const use = await iam.call('GetAccessKeyLastUsed', { AccessKeyId: key.id });
     return { ...key, lastUsed: use.only('AccessKeyLastUsed').text('LastUsedDate') ?? null };
   });
@@ -66,8 +66,8 @@ async function show({ iam, user, json }: Order): Promise<string> {
 }
 
 /** A user has room for two keys. One that has expired makes way; one that may still be needed does not. */
-async function rotate(order: Order, UserName: string): Promise<string> {
-  const { iam, expiration, graceMs } = order;
+async function rotate(invocation: Invocation, UserName: string): Promise<string> {
+  const { iam, expiration, graceMs } = invocation;
   const keys = await readKeys(iam, UserName);
   const [older, other] = keys.filter(({ status }) => status !== 'Expired');
   if (older !== undefined && other !== undefined) {
@@ -75,7 +75,7 @@ async function rotate(order: Order, UserName: string): Promise<string> {
   }
   for (const { id } of keys.filter((key) => key !== older)) await iam.call('DeleteAccessKey', { UserName, AccessKeyId: id });
   // Printed immediately: if the next step fails, the secret key cannot be retrieved again.
-  console.log(newKeyText(await iam.createKey({ UserName, ...expiration }), order));
+  console.log(newKeyText(await iam.createKey({ UserName, ...expiration }), invocation));
   if (older === undefined) return '';
   const of = { UserName, AccessKeyId: older.id };
   const end = fromNow(graceMs);
@@ -86,11 +86,11 @@ async function rotate(order: Order, UserName: string): Promise<string> {
   return '';
 }
 
-async function carryOut(order: Order): Promise<string> {
-  const { iam, kind, user: UserName, key: AccessKeyId, expiration } = order;
-  if (kind === 'show' || UserName === undefined) return await show(order);
-  if (kind === 'create') return newKeyText(await iam.createKey({ UserName, ...expiration }), order);
-  if (kind === 'rotate') return await rotate(order, UserName);
+async function run(invocation: Invocation): Promise<string> {
+  const { iam, kind, user: UserName, key: AccessKeyId, expiration } = invocation;
+  if (kind === 'show' || UserName === undefined) return await show(invocation);
+  if (kind === 'create') return newKeyText(await iam.createKey({ UserName, ...expiration }), invocation);
+  if (kind === 'rotate') return await rotate(invocation, UserName);
   if (kind === 'delete') await iam.call('DeleteAccessKey', { UserName, AccessKeyId });
   else await iam.call('UpdateAccessKey', { UserName, AccessKeyId, Status: kind === 'enable' ? 'Active' : 'Inactive', ...expiration });
   return '';
@@ -112,7 +112,7 @@ function readExpiration(text: string): string {
   throw new Error(`--expires is '${text}': expected something like 90d, 2027-01-31, 2027-01-31T12:00:00Z, or never`);
 }
 
-function parse(words: readonly string[]): Order {
+function parse(words: readonly string[]): Invocation {
   const text = { type: 'string' } as const;
   const { values, positionals } = parseArgs({
     args: [...words],
@@ -138,4 +138,4 @@ function parse(words: readonly string[]): Order {
   };
 }
 
-await runCommand({ name: 'key', help: HELP, once: ['disable', 'enable', 'delete'], parse, carryOut });
+await runCommand({ name: 'key', help: HELP, once: ['disable', 'enable', 'delete'], parse, run });

@@ -1,6 +1,6 @@
 /** `openlake policy`: lists, writes, deletes, attaches and detaches managed policies, through the IAM API. */
 import { parseArgs } from 'node:util';
-import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
@@ -16,11 +16,11 @@ Lists managed policies and their attachments, prints the policy NAME, or changes
   --delete           delete the policy, which must not be attached`;
 
 /** IAM keeps no more versions of a policy. */
-const MOST_VERSIONS = 5;
+const MAXIMUM_VERSIONS = 5;
 const WORDS = { user: 'User', group: 'Group', role: 'Role' } as const;
 
 type Holder = { readonly word: (typeof WORDS)[keyof typeof WORDS]; readonly name: string };
-type Order = {
+type Invocation = {
   readonly iam: IamClient;
   readonly name: string | undefined;
   readonly document: string | undefined;
@@ -37,8 +37,8 @@ async function holdersOf(iam: IamClient, PolicyArn: string): Promise<readonly st
   );
 }
 
-async function showAll({ iam, json }: Order): Promise<string> {
-  const policies = await askAll(await iam.list('ListPolicies'), async (policy) => {
+async function showAll({ iam, json }: Invocation): Promise<string> {
+  const policies = await mapConcurrently(await iam.list('ListPolicies'), async (policy) => {
     const [name = '', arn = '', version = ''] = ['PolicyName', 'Arn', 'DefaultVersionId'].map((field) => policy.text(field));
     return { name, arn, version, attachedTo: policy.text('AttachmentCount') === '0' ? [] : await holdersOf(iam, arn) };
   });
@@ -63,7 +63,7 @@ async function forgetVersions(iam: IamClient, PolicyArn: string, { keep }: { rea
 /** Gives the policy's ARN. */
 async function write(iam: IamClient, { name, arn }: { readonly name: string; readonly arn: string | undefined }, PolicyDocument: string) {
   if (arn === undefined) return (await iam.call('CreatePolicy', { PolicyName: name, PolicyDocument })).only('Policy').text('Arn');
-  await forgetVersions(iam, arn, { keep: MOST_VERSIONS - 2 });
+  await forgetVersions(iam, arn, { keep: MAXIMUM_VERSIONS - 2 });
   await iam.call('CreatePolicyVersion', { PolicyArn: arn, PolicyDocument, SetAsDefault: 'true' });
   return arn;
 }
@@ -76,9 +76,9 @@ async function removeOwn(iam: IamClient, PolicyName: string, { word, name }: Hol
   return true;
 }
 
-async function carryOut(order: Order): Promise<string> {
-  const { iam, name, document, attach, detach, deletes } = order;
-  if (name === undefined) return await showAll(order);
+async function run(invocation: Invocation): Promise<string> {
+  const { iam, name, document, attach, detach, deletes } = invocation;
+  if (name === undefined) return await showAll(invocation);
   const found = await iam.findPolicy(name);
   const written = document === undefined ? found.arn : await write(iam, { name, arn: found.arn }, document);
   const arn = (): string => {
@@ -110,7 +110,7 @@ function readHolder(option: string, text: string): Holder {
   return { word: WORDS[kind as keyof typeof WORDS], name };
 }
 
-function parse(words: readonly string[]): Order {
+function parse(words: readonly string[]): Invocation {
   const several = { type: 'string', multiple: true } as const;
   const { values, positionals } = parseArgs({
     args: [...words],
@@ -135,4 +135,4 @@ function parse(words: readonly string[]): Order {
   };
 }
 
-await runCommand({ name: 'policy', help: HELP, once: ['file'], parse, carryOut });
+await runCommand({ name: 'policy', help: HELP, once: ['file'], parse, run });

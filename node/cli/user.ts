@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import type { XmlElement } from '../xml/reader.ts';
-import { askAll, chosen, ENDPOINT_OPTIONS, FLAG, oneName, runCommand } from './endpoint-command.ts';
+import { chosen, ENDPOINT_OPTIONS, FLAG, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { IamClient, newKeyText } from './iam-client.ts';
 import { readPolicyFile } from './policy-file.ts';
 import { s3Access } from './s3-request.ts';
@@ -22,7 +22,7 @@ Lists IAM users with their access keys, groups and policies, or changes one user
   --delete           delete the user with their access keys and inline policies`;
 
 type Policy = { readonly name: string; readonly document: string | undefined };
-type Order = {
+type Invocation = {
   readonly iam: IamClient;
   readonly name: string | undefined;
   readonly kind: 'show' | 'create' | 'give' | 'leave-group' | 'new-key' | 'delete-key' | 'delete';
@@ -58,12 +58,12 @@ function userOfDetail(detail: XmlElement): Awaited<ReturnType<typeof readUser>> 
 
 async function readAllUsers(iam: IamClient) {
   const details = await iam.userDetails();
-  return details?.map(userOfDetail) ?? (await askAll(await iam.names('ListUsers', 'UserName'), (one) => readUser(iam, one)));
+  return details?.map(userOfDetail) ?? (await mapConcurrently(await iam.names('ListUsers', 'UserName'), (one) => readUser(iam, one)));
 }
 
 const cell = (texts: readonly string[]): string => texts.join(', ') || '-';
 
-async function show({ iam, name, json }: Order): Promise<string> {
+async function show({ iam, name, json }: Invocation): Promise<string> {
   const users = name === undefined ? await readAllUsers(iam) : [await readUser(iam, name)];
   const shown = users.map(({ own, attached, ...user }) => ({ ...user, policies: [...own, ...attached.map((arn) => path.basename(arn))] }));
   if (json) return JSON.stringify({ users: shown });
@@ -71,7 +71,7 @@ async function show({ iam, name, json }: Order): Promise<string> {
   return textTable([['USER', 'KEYS', 'GROUPS', 'POLICIES'], ...rows]);
 }
 
-async function give({ iam, policies, groups }: Order, UserName: string): Promise<void> {
+async function give({ iam, policies, groups }: Invocation, UserName: string): Promise<void> {
   for (const { name, document } of policies) {
     if (document !== undefined) {
       await iam.call('PutUserPolicy', { UserName, PolicyName: name, PolicyDocument: document });
@@ -100,12 +100,12 @@ async function remove(iam: IamClient, UserName: string): Promise<void> {
   await iam.call('DeleteUser', { UserName });
 }
 
-async function create(order: Order, UserName: string): Promise<string> {
-  const { iam } = order;
+async function create(invocation: Invocation, UserName: string): Promise<string> {
+  const { iam } = invocation;
   await iam.call('CreateUser', { UserName });
   try {
-    await give(order, UserName);
-    return newKeyText(await iam.createKey({ UserName }), order);
+    await give(invocation, UserName);
+    return newKeyText(await iam.createKey({ UserName }), invocation);
   } catch (error) {
     // So that the same command can be tried again.
     await remove(iam, UserName);
@@ -113,12 +113,12 @@ async function create(order: Order, UserName: string): Promise<string> {
   }
 }
 
-async function carryOut(order: Order): Promise<string> {
-  const { iam, kind, name: UserName, other } = order;
-  if (kind === 'show' || UserName === undefined) return await show(order);
-  if (kind === 'create') return await create(order, UserName);
-  if (kind === 'new-key') return newKeyText(await iam.createKey({ UserName }), order);
-  if (kind === 'give') await give(order, UserName);
+async function run(invocation: Invocation): Promise<string> {
+  const { iam, kind, name: UserName, other } = invocation;
+  if (kind === 'show' || UserName === undefined) return await show(invocation);
+  if (kind === 'create') return await create(invocation, UserName);
+  if (kind === 'new-key') return newKeyText(await iam.createKey({ UserName }), invocation);
+  if (kind === 'give') await give(invocation, UserName);
   else if (kind === 'leave-group') await iam.call('RemoveUserFromGroup', { UserName, GroupName: other });
   else if (kind === 'delete-key') await iam.call('DeleteAccessKey', { UserName, AccessKeyId: other });
   else await remove(iam, UserName);
@@ -145,7 +145,7 @@ function readPolicies(words: readonly string[]): readonly Policy[] {
   return policies;
 }
 
-function parse(words: readonly string[]): Order {
+function parse(words: readonly string[]): Invocation {
   const { values, positionals } = parseArgs({
     args: [...words],
     allowPositionals: true,
@@ -161,10 +161,10 @@ function parse(words: readonly string[]): Order {
     },
   });
   const name = oneName('user', positionals);
-  const gift = (['policy', 'group'] as const).find((option) => values[option].length > 0);
-  const kind = chosen(values, ['create', 'leave-group', 'new-key', 'delete-key', 'delete']) ?? (gift === undefined ? 'show' : 'give');
+  const grant = (['policy', 'group'] as const).find((option) => values[option].length > 0);
+  const kind = chosen(values, ['create', 'leave-group', 'new-key', 'delete-key', 'delete']) ?? (grant === undefined ? 'show' : 'give');
   if (name === undefined && kind !== 'show') throw new Error('no user: expected a name');
-  if (gift !== undefined && kind !== 'give' && kind !== 'create') throw new Error(`--${gift} cannot be combined with --${kind}`);
+  if (grant !== undefined && kind !== 'give' && kind !== 'create') throw new Error(`--${grant} cannot be combined with --${kind}`);
   return {
     iam: new IamClient(s3Access(process.env, values)),
     name,
@@ -176,4 +176,4 @@ function parse(words: readonly string[]): Order {
   };
 }
 
-await runCommand({ name: 'user', help: HELP, once: ['leave-group', 'delete-key'], parse, carryOut });
+await runCommand({ name: 'user', help: HELP, once: ['leave-group', 'delete-key'], parse, run });

@@ -31,12 +31,12 @@ export function readLastGood(configFile: string): NodeFiles | undefined {
  */
 export async function keepLastGood(configFile: string, files: NodeFiles): Promise<void> {
   const place = lastGoodPath(configFile);
-  const beside = `${place}.new`;
+  const temporary = `${place}.new`;
   try {
     // One that was left behind may be readable for others.
-    await rm(beside, { force: true });
-    await writeFile(beside, JSON.stringify(files), { mode: 0o600, flush: true });
-    await rename(beside, place);
+    await rm(temporary, { force: true });
+    await writeFile(temporary, JSON.stringify(files), { mode: 0o600, flush: true });
+    await rename(temporary, place);
   } catch (error) {
     await rm(place, { force: true });
     throw error;

@@ -20,7 +20,7 @@ export type ParseResult =
   | {
       readonly kind: 'ok';
       readonly config: NodeConfig;
-      /** There where the file has the short form (host-file.ts): keys of it that are ignored, as sentences. */
+      /** There where the file has the short form (host/file.ts): keys of it that are ignored, as sentences. */
       readonly hostWarnings?: readonly string[];
       /** Present if the operator wrote keys that were added after 0.1.0. */
       readonly later?: LaterKeys & { /** Of the configuration without them. */ readonly ownHash: string };

@@ -7,10 +7,10 @@
 import path from 'node:path';
 import {
   firstCertificate,
-  judgeCertificates,
   type PeerCertificates,
   type PeerName,
   rewriteCertificates,
+  validatePeerCertificates,
 } from '../tls/peer-certificates.ts';
 import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
@@ -32,7 +32,7 @@ export type PeerTlsResult =
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
 const fileKeys = ['certificate_file', 'key_file', 'ca_file'] as const;
-/** Of the table that the short form has for the same files (host-schema.ts). */
+/** Of the table that the short form has for the same files (host/schema.ts). */
 const shortFileKeys = ['cert_path', 'key_path', 'client_ca'] as const;
 const keyOf = { certificate: 'certificate_file', key: 'key_file', authority: 'ca_file' } as const;
 
@@ -48,8 +48,8 @@ export function readPeerTls(config: NodeConfig, files: NamedFiles = readNamedFil
     else problems.push(problem(peer, key, `a readable file (${found.problem})`));
   }
   if (problems.length > 0) return { kind: 'invalid', problems };
-  const mistakes = judgeCertificates(texts as PeerCertificates, { names: [nameOf(config)], titles: keyOf });
-  if (mistakes.length > 0) return { kind: 'invalid', problems: mistakes.map(({ part, expected }) => problem(peer, keyOf[part], expected)) };
+  const invalid = validatePeerCertificates(texts as PeerCertificates, { names: [nameOf(config)], titles: keyOf });
+  if (invalid.length > 0) return { kind: 'invalid', problems: invalid.map(({ part, expected }) => problem(peer, keyOf[part], expected)) };
   const parts = rewriteCertificates(texts as PeerCertificates);
   const tls = { required: peer.mode === 'require', ...parts };
   return {

@@ -5,7 +5,7 @@
  */
 import path from 'node:path';
 import { firstCertificate } from '../tls/peer-certificates.ts';
-import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../tls/server-certificate.ts';
+import { rewriteServerCertificate, type ServerCertificate, validateServerCertificate } from '../tls/server-certificate.ts';
 import type { Problem } from './check.ts';
 import { type NamedFiles, pathsIn, readNamedFiles } from './named-files.ts';
 import type { NodeConfig } from './schema.ts';
@@ -39,8 +39,8 @@ export function readS3Tls(config: NodeConfig, files: NamedFiles = readNamedFiles
     else problems.push(problem(part, `a readable file (${found.problem})`));
   }
   if (problems.length > 0) return { kind: 'invalid', problems };
-  const mistakes = judgeServerCertificate(texts, keyOf.certificate);
-  if (mistakes.length > 0) return { kind: 'invalid', problems: mistakes.map(({ part, expected }) => problem(part, expected)) };
+  const invalid = validateServerCertificate(texts, keyOf.certificate);
+  if (invalid.length > 0) return { kind: 'invalid', problems: invalid.map(({ part, expected }) => problem(part, expected)) };
   const parts = rewriteServerCertificate(texts);
   return {
     kind: 'ok',

@@ -38,13 +38,13 @@ const recent: { readonly text: string; readonly result: TomlResult }[] = [];
 export function parseToml(text: string): TomlResult {
   const known = recent.find((entry) => entry.text === text);
   if (known !== undefined) return known.result;
-  const result = parseAnew(text);
+  const result = parseUncached(text);
   recent.unshift({ text, result });
   recent.length = Math.min(recent.length, RECENT_TEXTS);
   return result;
 }
 
-function parseAnew(text: string): TomlResult {
+function parseUncached(text: string): TomlResult {
   if (text.length > MAXIMUM_CONFIG_BYTES) return invalid('', ` has ${text.length} characters`, `at most ${MAXIMUM_CONFIG_BYTES}`);
   const [own = '', later] = text.split(LATER_MARK, 2);
   const parsed = parsePart(own);

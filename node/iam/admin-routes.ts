@@ -8,7 +8,7 @@ import { messageOf } from '../text/message-of.ts';
 import { decodeText } from '../text/text-file.ts';
 import { errorField, type XmlContent } from '../xml/writer.ts';
 import { aboutLines } from './audit.ts';
-import { carryOut, type IamService, type Sender, toIamError } from './calls.ts';
+import { type IamService, run, type Sender, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';
 import { formOfJson, jsonOfResult } from './json-form.ts';
 import type { Operation } from './operation.ts';
@@ -45,7 +45,7 @@ async function answer(
   { service: find, observe }: IamAdmin,
 ): Promise<{ readonly status: number; readonly json: unknown }> {
   const startMs = monotonicMs();
-  const tell = (outcome: Pick<AdminRequest, 'about' | 'status' | 'error'>, fault?: unknown): void => {
+  const report = (outcome: Pick<AdminRequest, 'about' | 'status' | 'error'>, fault?: unknown): void => {
     const requestId = randomBytes(8).toString('hex').toUpperCase();
     observe({ ...outcome, requestId, client, operation: operation.name, milliseconds: monotonicMs() - startMs }, fault);
   };
@@ -55,14 +55,14 @@ async function answer(
     form = formOfJson(parametersIn(body));
     const service = find();
     if (service === undefined) throw new IamError('ServiceUnavailable', 'This node is not ready; /readyz reports the reason.');
-    result = await carryOut(operation, form, { sender: OWNER, service });
+    result = await run(operation, form, { sender: OWNER, service });
   } catch (error) {
     const known = toIamError(error);
     const { status, code, message, detail = '' } = known ?? internalError();
-    tell({ about: aboutLines(form), status, error: code }, known === undefined ? error : undefined);
+    report({ about: aboutLines(form), status, error: code }, known === undefined ? error : undefined);
     return { status, json: { error: errorField(`${message} ${detail}`.trim()), code } };
   }
-  tell({ about: aboutLines(form, result), status: 200, error: '' });
+  report({ about: aboutLines(form, result), status: 200, error: '' });
   return { status: 200, json: jsonOfResult(result ?? {}) };
 }
 

@@ -6,7 +6,7 @@ import type { ControlRequest } from '../engine/requests.ts';
 import { findNamed, type Identities, ownerOfKey } from '../identity/identities.ts';
 import type { IdentityStore } from '../identity/identity-store.ts';
 import type { KeyUses, LastUse } from '../identity/key-uses.ts';
-import { makeTemporaryKeys, type Session } from '../identity/session-token.ts';
+import { issueTemporaryCredentials, type Session } from '../identity/session-token.ts';
 import { IdentitiesFullError } from '../identity/store/capacity.ts';
 import { type TokenProblem, WebTokenError, type WebTokens } from '../identity/web-tokens.ts';
 import { makeAccessKeys, randomLetters } from '../names/access-keys.ts';
@@ -34,7 +34,7 @@ export type IamService = {
 export type Sender = Pick<ControlRequest, 'principal' | 'accessKey' | 'session' | 'terms'>;
 
 /** The result of an operation. Throws what `toIamError` knows; anything else is a fault of ours. */
-export async function carryOut(
+export async function run(
   operation: Operation,
   form: Form,
   { sender, service }: { readonly sender: Sender; readonly service: IamService },
@@ -58,7 +58,7 @@ export async function carryOut(
     terms: sender.terms,
     nowMs,
     fresh: { letters: randomLetters(17), ...makeAccessKeys() },
-    makeKeys: (session: Session) => makeTemporaryKeys(session, service.ownerSecretKey()),
+    makeKeys: (session: Session) => issueTemporaryCredentials(session, service.ownerSecretKey()),
   };
   const attempt = (identities: Identities): Outcome => {
     const context: Context = { ...common, identities };

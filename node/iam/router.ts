@@ -6,7 +6,7 @@ import { monotonicMs } from '../engine/clock.ts';
 import type { ControlReply, ControlRequest, RequestHandler } from '../engine/requests.ts';
 import { buildDocument, errorField, type XmlContent } from '../xml/writer.ts';
 import { aboutLines } from './audit.ts';
-import { carryOut, type IamService, toIamError } from './calls.ts';
+import { type IamService, run, toIamError } from './calls.ts';
 import { IamError, internalError } from './errors.ts';
 import { apis } from './operations.ts';
 import type { Form } from './parameters.ts';
@@ -41,7 +41,7 @@ export function iamRouter(service: IamService, observe: (observation: Observatio
     let reply: ControlReply;
     try {
       if (operation === undefined) throw unknownOperation(form);
-      result = await carryOut(operation, form, { sender: request, service });
+      result = await run(operation, form, { sender: request, service });
       reply = documentReply(200, resultDocument(operation.name, namespace, { result, request }), request);
     } catch (error) {
       const known = toIamError(error);

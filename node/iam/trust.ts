@@ -15,7 +15,7 @@ import { callerArn, callerId, resourceTagFacts } from './authorization.ts';
 import type { Context } from './operation.ts';
 
 type Fact = readonly [key: string, value: string];
-type Wish = {
+type AssumeRequest = {
   readonly role: Role;
   /** Like `sts:AssumeRole`. */
   readonly action: string;
@@ -23,7 +23,7 @@ type Wish = {
   readonly facts: readonly Fact[];
 };
 
-export function mayTake(context: Context, { role, action, facts }: Wish): boolean {
+export function mayAssume(context: Context, { role, action, facts }: AssumeRequest): boolean {
   const { account, caller } = context;
   const terms = caller.kind === 'bearer' && context.terms !== undefined ? withoutSigner(context.terms) : context.terms;
   const statements = statementsOf(role);

@@ -22,9 +22,9 @@ export const managedPolicies: readonly Policy[] = [
   }),
 ];
 
-type Rights = { readonly id: string; readonly what: string; readonly actions: string | readonly string[] };
+type Definition = { readonly id: string; readonly what: string; readonly actions: string | readonly string[] };
 
-function managed(name: string, { id, what, actions }: Rights): Policy {
+function managed(name: string, { id, what, actions }: Definition): Policy {
   const statement = { Effect: 'Allow', Action: actions, Resource: '*' };
   const text = policyText(JSON.stringify({ Version: '2012-10-17', Statement: [statement] }));
   const createdMs = Date.parse('2015-02-06T18:40:58Z');

@@ -25,7 +25,7 @@ export type Bindings = Readonly<Record<string, string>>;
 type Directory = { readonly identities: Identities; readonly account: string };
 
 /** Who has this name now. */
-export function findPerson(directory: Directory, wanted: Name): Person | undefined {
+export function findPrincipal(directory: Directory, wanted: Name): Person | undefined {
   if (wanted.kind === 'id') return personOf(directory, wanted.name);
   const entities: Entities<User | Role> = wanted.kind === 'user' ? directory.identities.users : directory.identities.roles;
   const found = findNamed(entities, wanted.name);
@@ -52,7 +52,7 @@ export function boundId(directory: Directory, principal: string, bindings: Bindi
   if (wanted.kind !== 'session') return findByLegacyName(identities, `${wanted.kind}s`, wanted.path + wanted.name)?.id;
   // Roles cannot be renamed.
   const role = findNamed(identities.roles, wanted.name);
-  return role === undefined || legacyNameOf(role) === '' ? undefined : findPerson(directory, wanted)?.id;
+  return role === undefined || legacyNameOf(role) === '' ? undefined : findPrincipal(directory, wanted)?.id;
 }
 
 /** A stored policy with the current ARN of each user and role, or with its unique id once it is deleted. */
@@ -63,7 +63,7 @@ export function withCurrentPrincipals(directory: Directory, document: string, bi
     const id = boundId(directory, principal, bindings);
     if (id !== undefined) return personOf(directory, id)?.arn ?? id;
     // The policy has no bindings, and its principal is gone. It must not appear to name the new holder of the ARN.
-    return findPerson(directory, wanted) === undefined ? principal : `${wanted.kind === 'user' ? 'AIDA' : 'AROA'}${'0'.repeat(17)}`;
+    return findPrincipal(directory, wanted) === undefined ? principal : `${wanted.kind === 'user' ? 'AIDA' : 'AROA'}${'0'.repeat(17)}`;
   });
 }
 

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 
 /** Node's error codes for a chain that ends at no trusted CA. */
-const UNKNOWN_AUTHORITY = [
+const UNKNOWN_CA_CODES = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT',
@@ -15,8 +15,8 @@ const UNKNOWN_AUTHORITY = [
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ];
 
-export function isUnknownAuthority(error: unknown): error is Error {
-  return error instanceof Error && 'code' in error && UNKNOWN_AUTHORITY.includes(String(error.code));
+export function isUnknownCa(error: unknown): error is Error {
+  return error instanceof Error && 'code' in error && UNKNOWN_CA_CODES.includes(String(error.code));
 }
 
 /** The certificate (PEM) in the server's chain that has one of these thumbprints, if any. No request is sent. */

@@ -3,7 +3,7 @@
 import { decodeJwt } from 'jose';
 import { type HttpRequest, httpRequest } from '../client/http-request.ts';
 import type { ApiServer } from '../runtime/service-account.ts';
-import { findPinned, isUnknownAuthority } from './pinned-certificate.ts';
+import { findPinned, isUnknownCa } from './pinned-certificate.ts';
 import type { FetchKeys } from './web-tokens.ts';
 
 /** Some hundred keys. */
@@ -43,7 +43,7 @@ async function fetchPinned(url: string, signal: AbortSignal, thumbprints: readon
   try {
     return await fetchText(url, { signal });
   } catch (error) {
-    if (!isUnknownAuthority(error)) throw error;
+    if (!isUnknownCa(error)) throw error;
     const pinned = await findPinned(url, thumbprints, signal);
     if (pinned !== undefined) return await fetchText(url, { signal, ca: pinned, allowPartialTrustChain: true });
     const expected = 'expected a public CA, or a certificate whose thumbprint is registered for the provider';

@@ -23,7 +23,7 @@ export type Session = {
 export type TemporaryKeys = { readonly accessKey: string; readonly secretKey: string; readonly token: string };
 
 /** New keys for a session. `ownerSecretKey`: the first secret key of the configuration. */
-export function makeTemporaryKeys(session: Session, ownerSecretKey: string): TemporaryKeys {
+export function issueTemporaryCredentials(session: Session, ownerSecretKey: string): TemporaryKeys {
   const letters = Array.from({ length: 16 }, () => LETTERS.charAt(randomInt(LETTERS.length)));
   return signSession(session, `ASIA${letters.join('')}`, ownerSecretKey);
 }

@@ -18,20 +18,20 @@ export type ServiceKey = {
 };
 
 /** How long a key stays in memory. */
-export const KEPT_MS: number = 5 * 60_000;
+export const CACHE_TTL_MS: number = 5 * 60_000;
 /** Each for one key of the last minutes; many nodes times many names. */
-const MAXIMUM_KEPT = 10_000;
+const MAXIMUM_CACHED = 10_000;
 /** As Vault's own routes have it. */
 const NAME = /^\w([\w.-]{0,126}\w)?$/;
 
-type Kept = { readonly key: Promise<ServiceKey>; readonly untilMs: number };
+type Cached = { readonly key: Promise<ServiceKey>; readonly untilMs: number };
 
 export class KeyService {
   readonly #vault: VaultClient;
   readonly #config: KmsConfig;
   readonly #nowMs: () => number;
   /** Those for new objects by their name, all others by their sealed form, which has a colon. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #cached = new Map<string, Cached>();
 
   constructor(config: KmsConfig, nowMs: () => number) {
     this.#config = config;
@@ -42,18 +42,18 @@ export class KeyService {
   /** A key for new objects. An empty name: the one in the configuration. Throws KmsError. */
   async newKey(name: string): Promise<ServiceKey> {
     const asked = nameOf(name === '' ? (this.#config.key ?? '') : name);
-    const key = await this.#keep(asked, async () => {
+    const key = await this.#cache(asked, async () => {
       const { plaintext, ciphertext } = await this.#vault.post(this.#path('datakey/plaintext', asked), { bits: 256 });
       return readKey(asked, { plaintext, sealed: ciphertext });
     });
     // This node can then read what it writes without another request to Vault.
-    if (!this.#kept.has(key.sealed)) this.#kept.set(key.sealed, { key: Promise.resolve(key), untilMs: this.#nowMs() + KEPT_MS });
+    if (!this.#cached.has(key.sealed)) this.#cached.set(key.sealed, { key: Promise.resolve(key), untilMs: this.#nowMs() + CACHE_TTL_MS });
     return key;
   }
 
   /** The key that `sealed` holds, whichever node had it made. Throws KmsError. */
   async openKey(name: string, sealed: string): Promise<ServiceKey> {
-    return await this.#keep(sealed, async () => {
+    return await this.#cache(sealed, async () => {
       const { plaintext } = await this.#vault.post(this.#path('decrypt', nameOf(name)), { ciphertext: sealed });
       return readKey(name, { plaintext, sealed });
     });
@@ -69,16 +69,17 @@ export class KeyService {
   }
 
   /** Concurrent callers share one request. Failures are not cached. */
-  #keep(id: string, ask: () => Promise<ServiceKey>): Promise<ServiceKey> {
+  #cache(id: string, ask: () => Promise<ServiceKey>): Promise<ServiceKey> {
     const nowMs = this.#nowMs();
-    const known = this.#kept.get(id);
+    const known = this.#cached.get(id);
     if (known !== undefined && known.untilMs > nowMs) return known.key;
-    for (const [other, { untilMs }] of this.#kept) if (untilMs <= nowMs || this.#kept.size >= MAXIMUM_KEPT) this.#kept.delete(other);
+    for (const [other, { untilMs }] of this.#cached)
+      if (untilMs <= nowMs || this.#cached.size >= MAXIMUM_CACHED) this.#cached.delete(other);
     const key = ask();
-    const entry = { key, untilMs: nowMs + KEPT_MS };
-    this.#kept.set(id, entry);
+    const entry = { key, untilMs: nowMs + CACHE_TTL_MS };
+    this.#cached.set(id, entry);
     key.catch(() => {
-      if (this.#kept.get(id) === entry) this.#kept.delete(id);
+      if (this.#cached.get(id) === entry) this.#cached.delete(id);
     });
     return key;
   }

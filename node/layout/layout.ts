@@ -84,7 +84,7 @@ export type SetDescription = {
 
 /** What a set tolerates as it is laid out: quorums, and losses in drives and nodes. */
 export function describeSet(set: Pick<ErasureSet, 'data' | 'parity' | 'slots'>): SetDescription {
-  const drivesPerNode = mostPerNode(set.slots);
+  const drivesPerNode = maximumPerNode(set.slots);
   return { quorums: quorums(set), tolerance: tolerance(set, drivesPerNode), drivesPerNode };
 }
 
@@ -94,7 +94,7 @@ export function describeWorst(sets: readonly Pick<ErasureSet, 'data' | 'parity' 
 }
 
 /** r: the most slots that one node has among these. */
-export function mostPerNode(slots: readonly SlotAssignment[]): number {
+export function maximumPerNode(slots: readonly SlotAssignment[]): number {
   const counts = new Map<number, number>();
   for (const slot of slots) counts.set(slot.node, (counts.get(slot.node) ?? 0) + 1);
   return Math.max(0, ...counts.values());

@@ -20,8 +20,8 @@ export function describeLosses(sets: readonly ErasureSet[]): Losses {
   const facts = [
     `${count(sets.length * size, 'disk')} of ${count(nodes, 'node')} in ${count(sets.length, 'set')} of ${data} data + ${parity} parity shards`,
     `${Math.round((100 * data) / size)} % of the raw capacity is usable, the rest holds parity`,
-    `writes tolerate the loss of: ${away(writesLose)}`,
-    `reads tolerate the loss of: ${away(readsLose)}`,
+    `writes tolerate the loss of: ${tolerated(writesLose)}`,
+    `reads tolerate the loss of: ${tolerated(readsLose)}`,
   ];
   if (writesLose.nodes > 0) return { facts, warnings: [] };
   const stops = readsLose.nodes > 0 ? 'writes stop' : 'reads and writes stop';
@@ -29,7 +29,7 @@ export function describeLosses(sets: readonly ErasureSet[]): Losses {
   return { facts, warnings: [`${stops} while a node is down: ${why}, with ${count(parity, 'parity shard')}`] };
 }
 
-function away({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {
+function tolerated({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {
   if (drives === 0) return 'nothing';
   return `${nodes === 0 ? '' : `${count(nodes, 'node')}, or `}${count(drives, 'disk')} of each set`;
 }

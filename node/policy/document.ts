@@ -74,8 +74,9 @@ function readField(statement: JsonObject, name: string, place: string): Field | 
 }
 
 function refuseOthers(object: JsonObject, known: readonly string[], place: string): void {
-  const odd = Object.keys(object).find((name) => !known.includes(name));
-  if (odd !== undefined) throw new PolicyError(`Unknown field ${odd}`, `${place} has a field "${odd}", expected ${known.join(', ')}.`);
+  const unexpected = Object.keys(object).find((name) => !known.includes(name));
+  if (unexpected !== undefined)
+    throw new PolicyError(`Unknown field ${unexpected}`, `${place} has a field "${unexpected}", expected ${known.join(', ')}.`);
 }
 
 export function isObject(value: Json | undefined): value is JsonObject {

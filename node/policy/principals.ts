@@ -27,9 +27,9 @@ export const LOG_DELIVERY = `role service/${LOG_SERVICE}` as const;
 
 export function readPrincipals({ isNot, value }: Field, people: People, place: string): Choice<Who> {
   const named = isObject(value) ? Object.entries(value) : [['AWS', value] as const];
-  const odd = named.find(([kind]) => !KINDS.includes(kind));
-  if (odd !== undefined) {
-    throw new PolicyError('Invalid policy syntax.', `${place}: Principal has a field "${odd[0]}", expected ${KINDS.join(', ')}.`);
+  const unexpected = named.find(([kind]) => !KINDS.includes(kind));
+  if (unexpected !== undefined) {
+    throw new PolicyError('Invalid policy syntax.', `${place}: Principal has a field "${unexpected[0]}", expected ${KINDS.join(', ')}.`);
   }
   const values = named.flatMap(([kind, one]) => {
     const names = textsOf(one) ?? [];

@@ -33,10 +33,10 @@ export type Outcome = {
 
 /** A handler for the engine's control requests. `observe` hears of every one. */
 export function s3Router(
-  whole: S3Service,
+  unrestricted: S3Service,
   observe: (outcome: Outcome, request: ControlRequest) => void,
 ): (request: ControlRequest) => Promise<ControlReply> {
-  const service = { ...whole, primitives: withoutReservedBuckets(whole.primitives) };
+  const service = { ...unrestricted, primitives: withoutReservedBuckets(unrestricted.primitives) };
   const rules = headerRules(service.owner.id);
   return async (request) => {
     const startMs = monotonicMs();

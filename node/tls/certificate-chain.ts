@@ -76,7 +76,7 @@ function climb(path: readonly Step[], options: ChainOptions & { readonly refusal
   for (const certificate of between) {
     const issuer = readStep(certificate, 'shown');
     // CAs may be cross-signed.
-    if (issuer === undefined || path.some((step) => isSameAuthority(step, issuer)) || !hasSigned(issuer, top)) continue;
+    if (issuer === undefined || path.some((step) => isSameCa(step, issuer)) || !hasSigned(issuer, top)) continue;
     const reason = whyNot(issuer, path) ?? whyNotBetween(issuer, path);
     if (reason !== undefined) refusals.push(reason);
     const further = reason === undefined ? climb([...path, issuer], options) : [];
@@ -94,7 +94,7 @@ function readStep(certificate: X509Certificate, role: 'authority' | 'shown'): St
   }
 }
 
-function isSameAuthority({ fields: one }: Step, { fields: other }: Step): boolean {
+function isSameCa({ fields: one }: Step, { fields: other }: Step): boolean {
   return one.subject.equals(other.subject) && one.key.equals(other.key);
 }
 
@@ -120,7 +120,7 @@ function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | 
 
 /** The additional requirements for intermediate CAs. */
 function whyNotBetween({ fields }: Step, path: readonly Step[]): string | undefined {
-  if (!fields.isAuthority) return 'was issued by a certificate that is not a CA';
+  if (!fields.isCa) return 'was issued by a certificate that is not a CA';
   if (path.length - 1 > fields.pathLength) return 'has a chain that exceeds a CA path length constraint';
   if (!allowsLinks(fields)) return 'was issued by a CA whose extended key usage lacks clientAuth or serverAuth';
   const periods = [fields, ...path.map((step) => step.fields)];

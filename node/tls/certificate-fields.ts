@@ -17,7 +17,7 @@ export type CertificateFields = {
   readonly key: Buffer;
   readonly validFromMs: number;
   readonly validUntilMs: number;
-  readonly isAuthority: boolean;
+  readonly isCa: boolean;
   /** The path length constraint: how many CAs may follow below this one. */
   readonly pathLength: number;
   /** Purposes, if they are restricted. */
@@ -66,7 +66,7 @@ export function certificateFields(certificate: X509Certificate, role: 'authority
     key,
     validFromMs,
     validUntilMs,
-    isAuthority: readTruth(constraints[0]),
+    isCa: readTruth(constraints[0]),
     pathLength: constraints.find(({ tag }) => tag === 0x02)?.content.readUInt8() ?? Number.POSITIVE_INFINITY,
     purposes: sequence('purposes')?.map(({ content }) => objectIdentifier(content)),
     names,

@@ -27,13 +27,13 @@ export function isForName({ names }: CertificateFields, wanted: string): boolean
 export function areNamesAllowed(constraints: Buffer | undefined, certificate: CertificateFields): boolean {
   if (constraints === undefined) return true;
   try {
-    return judgeNames(readDer(constraints), [...certificate.names, { tag: DIRECTORY, content: certificate.subject }]);
+    return validateNames(readDer(constraints), [...certificate.names, { tag: DIRECTORY, content: certificate.subject }]);
   } catch {
     return false;
   }
 }
 
-function judgeNames(subtrees: readonly DerElement[], names: readonly DerElement[]): boolean {
+function validateNames(subtrees: readonly DerElement[], names: readonly DerElement[]): boolean {
   const [permitted, excluded] = [0xa0, 0xa1].map((tag) => subtrees.filter((subtree) => subtree.tag === tag).flatMap(readSubtrees));
   return names.every((name) => {
     const sameKind = (bases: readonly DerElement[] | undefined): readonly DerElement[] =>

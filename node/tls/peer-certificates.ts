@@ -25,43 +25,46 @@ export type PeerCertificates = {
 /** What a certificate must be for. */
 export type PeerName = { readonly kind: 'name'; readonly name: string } | { readonly kind: 'address'; readonly address: string };
 
-export type Mistake = { readonly part: keyof PeerCertificates; readonly expected: string };
+export type CertificateProblem = { readonly part: keyof PeerCertificates; readonly expected: string };
 
-export type JudgeOptions = {
+export type ValidationOptions = {
   /** It must be for all of them. */
   readonly names: readonly PeerName[];
   /** What the reader calls the parts. */
   readonly titles: Readonly<Record<keyof PeerCertificates, string>>;
 };
 
-type Rule = (parts: PeerCertificates, options: JudgeOptions) => Mistake[];
+type Rule = (parts: PeerCertificates, options: ValidationOptions) => CertificateProblem[];
 
 const LABELS = ['CERTIFICATE', 'X509 CERTIFICATE'];
 /** Both are sent in a handshake, which has room for 64 KiB of each. */
-const MOST_BYTES = 48 * 1024;
+const MAXIMUM_BYTES = 48 * 1024;
 
 /** Certificates first, because the rules for key and issuer depend on them. */
 const rules: readonly (readonly Rule[])[] = [
-  [certificateIsReadable, authoritiesAreReadable, keyIsReadable],
-  [certificateIsUnderstood, authoritiesAreUnderstood],
-  [keyIsOfTheCertificate, authorityIssuedIt, certificateIsForTheNames, certificateMayBeUsed],
+  [certificateIsReadable, casAreReadable, keyIsReadable],
+  [certificateIsUnderstood, casAreSupported],
+  [keyIsOfTheCertificate, isIssuedByCa, certificateIsForTheNames, certificateMayBeUsed],
 ];
 
 /** Everything that is wrong with the parts. */
-export function judgeCertificates(parts: PeerCertificates, options: JudgeOptions): Mistake[] {
+export function validatePeerCertificates(parts: PeerCertificates, options: ValidationOptions): CertificateProblem[] {
   for (const group of rules) {
-    const mistakes = group.flatMap((rule) => apply(rule, { parts, options }));
-    if (mistakes.length > 0) return mistakes;
+    const problems = group.flatMap((rule) => apply(rule, { parts, options }));
+    if (problems.length > 0) return problems;
   }
   return [];
 }
 
 /** A rule may throw on unforeseen input. */
-function apply(rule: Rule, { parts, options }: { readonly parts: PeerCertificates; readonly options: JudgeOptions }): Mistake[] {
+function apply(
+  rule: Rule,
+  { parts, options }: { readonly parts: PeerCertificates; readonly options: ValidationOptions },
+): CertificateProblem[] {
   try {
     return rule(parts, options);
   } catch (error) {
-    return mistake(
+    return problem(
       rule === keyIsReadable ? 'key' : 'certificate',
       `well-formed certificates and keys; parsing failed: ${messageOf(error)}`,
     );
@@ -92,72 +95,72 @@ export function firstCertificate(text: string): X509Certificate {
   return first;
 }
 
-function certificateIsReadable(parts: PeerCertificates): Mistake[] {
+function certificateIsReadable(parts: PeerCertificates): CertificateProblem[] {
   return unreadableCertificates(parts, 'certificate', 'a certificate in PEM, followed by its intermediate CAs');
 }
 
-function authoritiesAreReadable(parts: PeerCertificates): Mistake[] {
-  const mistakes = unreadableCertificates(parts, 'authority', 'CA certificates in PEM');
-  if (mistakes.length > 0) return mistakes;
+function casAreReadable(parts: PeerCertificates): CertificateProblem[] {
+  const problems = unreadableCertificates(parts, 'authority', 'CA certificates in PEM');
+  if (problems.length > 0) return problems;
   const other = certificatesOf(parts.authority).find((certificate) => !certificate.ca);
   if (other === undefined) return [];
-  return mistake('authority', `only CA certificates; ${oneLine(other.subject)} is not a CA`);
+  return problem('authority', `only CA certificates; ${oneLine(other.subject)} is not a CA`);
 }
 
-function unreadableCertificates(parts: PeerCertificates, part: keyof PeerCertificates, expected: string): Mistake[] {
+function unreadableCertificates(parts: PeerCertificates, part: keyof PeerCertificates, expected: string): CertificateProblem[] {
   try {
-    return certificatesOf(parts[part]).length > 0 ? [] : mistake(part, expected);
+    return certificatesOf(parts[part]).length > 0 ? [] : problem(part, expected);
   } catch (error) {
-    return mistake(part, `${expected} (${messageOf(error)})`);
+    return problem(part, `${expected} (${messageOf(error)})`);
   }
 }
 
-function keyIsReadable(parts: PeerCertificates): Mistake[] {
+function keyIsReadable(parts: PeerCertificates): CertificateProblem[] {
   let key: KeyObject;
   try {
     key = readPeerKey(parts.key);
   } catch {
-    return mistake('key', 'a private key in PEM, without a passphrase');
+    return problem('key', 'a private key in PEM, without a passphrase');
   }
   const expected = expectedKey(key);
-  return expected === undefined ? [] : mistake('key', expected);
+  return expected === undefined ? [] : problem('key', expected);
 }
 
-function certificateIsUnderstood({ certificate }: PeerCertificates): Mistake[] {
+function certificateIsUnderstood({ certificate }: PeerCertificates): CertificateProblem[] {
   const certificates = certificatesOf(certificate);
   const own = certificates[0] as X509Certificate;
   let fields: CertificateFields;
   try {
     fields = certificateFields(own);
   } catch (error) {
-    return mistake('certificate', `a supported certificate; this one ${messageOf(error)}`);
+    return problem('certificate', `a supported certificate; this one ${messageOf(error)}`);
   }
-  if (fields.isAuthority) return mistake('certificate', 'the node certificate first; this one is a CA certificate (CA:TRUE)');
+  if (fields.isCa) return problem('certificate', 'the node certificate first; this one is a CA certificate (CA:TRUE)');
   if (!KEYS.includes(fields.keyAlgorithm))
-    return mistake(
+    return problem(
       'certificate',
       `a certificate with an Ed25519, P-256, P-384 or RSA key in standard encoding; this one has ${describeKey(own)}`,
     );
   const bytes = certificates.reduce((sum, { raw }) => sum + raw.length, 0);
-  return bytes > MOST_BYTES ? mistake('certificate', `at most ${MOST_BYTES} bytes of certificates; there are ${bytes}`) : [];
+  return bytes > MAXIMUM_BYTES ? problem('certificate', `at most ${MAXIMUM_BYTES} bytes of certificates; there are ${bytes}`) : [];
 }
 
-function authoritiesAreUnderstood({ authority }: PeerCertificates): Mistake[] {
+function casAreSupported({ authority }: PeerCertificates): CertificateProblem[] {
   let subjectBytes = 0;
   for (const certificate of certificatesOf(authority)) {
     try {
       subjectBytes += certificateFields(certificate, 'authority').subject.length;
     } catch (error) {
       const subject = oneLine(certificate.subject);
-      return mistake('authority', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
+      return problem('authority', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
     }
   }
-  return subjectBytes > MOST_BYTES ? mistake('authority', 'fewer CA certificates: only those of this cluster') : [];
+  return subjectBytes > MAXIMUM_BYTES ? problem('authority', 'fewer CA certificates: only those of this cluster') : [];
 }
 
-function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
+function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: ValidationOptions): CertificateProblem[] {
   if (firstCertificate(parts.certificate).checkPrivateKey(readPeerKey(parts.key))) return [];
-  return mistake('key', `the key of the first certificate in ${titles.certificate}; replace both together`);
+  return problem('key', `the key of the first certificate in ${titles.certificate}; replace both together`);
 }
 
 /** The trusted CAs at which the chain in `certificate` ends. */
@@ -175,16 +178,16 @@ function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate
   return { issuers: [], refusals: [] };
 }
 
-function authorityIssuedIt(parts: PeerCertificates, { titles }: JudgeOptions): Mistake[] {
+function isIssuedByCa(parts: PeerCertificates, { titles }: ValidationOptions): CertificateProblem[] {
   const { issuers, refusals } = chainOf(parts);
   if (issuers.length > 0) return [];
   const expected = `a certificate issued by a CA in ${titles.authority}`;
   if (refusals[0] !== undefined)
-    return mistake('certificate', `${expected} through a chain that other nodes accept; this one ${refusals[0]}`);
-  return mistake('certificate', `${expected}; this one was issued by ${oneLine(firstCertificate(parts.certificate).issuer)}`);
+    return problem('certificate', `${expected} through a chain that other nodes accept; this one ${refusals[0]}`);
+  return problem('certificate', `${expected}; this one was issued by ${oneLine(firstCertificate(parts.certificate).issuer)}`);
 }
 
-function certificateIsForTheNames(parts: PeerCertificates, { names }: JudgeOptions): Mistake[] {
+function certificateIsForTheNames(parts: PeerCertificates, { names }: ValidationOptions): CertificateProblem[] {
   const certificate = firstCertificate(parts.certificate);
   const fields = certificateFields(certificate);
   const isFor = (wanted: PeerName): boolean =>
@@ -192,20 +195,20 @@ function certificateIsForTheNames(parts: PeerCertificates, { names }: JudgeOptio
   const missing = names.find((wanted) => !isFor(wanted));
   if (missing === undefined) return [];
   if (missing.kind === 'name' && !isHostName(missing.name))
-    return mistake(
+    return problem(
       'certificate',
       `a certificate for the name ${missing.name}, which is not a valid DNS name: its last label must not be numeric`,
     );
   const wanted = missing.kind === 'address' ? `the address of this node, ${missing.address}` : `the name ${missing.name}`;
-  return mistake('certificate', `a certificate for ${wanted}; its subject alternative names: ${certificate.subjectAltName ?? 'none'}`);
+  return problem('certificate', `a certificate for ${wanted}; its subject alternative names: ${certificate.subjectAltName ?? 'none'}`);
 }
 
-function certificateMayBeUsed(parts: PeerCertificates): Mistake[] {
+function certificateMayBeUsed(parts: PeerCertificates): CertificateProblem[] {
   if (allowsLinks(certificateFields(firstCertificate(parts.certificate)))) return [];
-  return mistake('certificate', `a certificate whose extended key usage includes ${Object.keys(PURPOSES).join(' and ')}, or is absent`);
+  return problem('certificate', `a certificate whose extended key usage includes ${Object.keys(PURPOSES).join(' and ')}, or is absent`);
 }
 
-function mistake(part: keyof PeerCertificates, expected: string): Mistake[] {
+function problem(part: keyof PeerCertificates, expected: string): CertificateProblem[] {
   return [{ part, expected }];
 }
 

@@ -23,7 +23,7 @@ export function expectedKey(key: KeyObject): string | undefined {
   if (key.asymmetricKeyType !== 'rsa' || !RSA_BITS.includes(modulusLength))
     return 'an Ed25519 key, an ECDSA key on P-256 or P-384, or an RSA key of 2048, 3072 or 4096 bits';
   if (!isSoundExponent(publicExponent, 65_537n)) return `an RSA key with the exponent 65537; this one has ${publicExponent}`;
-  return areRsaPartsRight(key) ? undefined : 'an RSA key with consistent parameters; this one is corrupt or unsupported';
+  return areRsaPartsConsistent(key) ? undefined : 'an RSA key with consistent parameters; this one is corrupt or unsupported';
 }
 
 /** The key in PKCS#8. */
@@ -46,7 +46,7 @@ function isOnCurve(key: KeyObject): boolean {
     .equals(Buffer.concat([jwk.x, jwk.y].map((part) => Buffer.from(part ?? '', 'base64url'))));
 }
 
-function areRsaPartsRight(key: KeyObject): boolean {
+function areRsaPartsConsistent(key: KeyObject): boolean {
   const jwk = exportParts(key);
   if (jwk === undefined) return false;
   const [n, e, p, q] = [readNumber(jwk.n), readNumber(jwk.e), readNumber(jwk.p), readNumber(jwk.q)];

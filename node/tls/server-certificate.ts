@@ -17,25 +17,25 @@ export type ServerCertificate = {
   readonly key: string;
 };
 
-export type ServerMistake = { readonly part: keyof ServerCertificate; readonly expected: string };
+export type ServerCertificateProblem = { readonly part: keyof ServerCertificate; readonly expected: string };
 
 const ANY_PURPOSE = '2.5.29.37.0';
 
 /** Everything that is wrong with the parts. `title`: what the reader calls the certificate. */
-export function judgeServerCertificate({ certificate, key }: ServerCertificate, title: string): readonly ServerMistake[] {
-  const mistakes: ServerMistake[] = [];
+export function validateServerCertificate({ certificate, key }: ServerCertificate, title: string): readonly ServerCertificateProblem[] {
+  const problems: ServerCertificateProblem[] = [];
   const own = firstOf(certificate);
-  if (typeof own === 'string') mistakes.push({ part: 'certificate', expected: own });
+  if (typeof own === 'string') problems.push({ part: 'certificate', expected: own });
   const readKey = keyOf(key);
-  if (typeof readKey === 'string') mistakes.push({ part: 'key', expected: readKey });
-  if (typeof own === 'string' || typeof readKey === 'string') return mistakes;
+  if (typeof readKey === 'string') problems.push({ part: 'key', expected: readKey });
+  if (typeof own === 'string' || typeof readKey === 'string') return problems;
   if (!own.checkPrivateKey(readKey))
-    mistakes.push({ part: 'key', expected: `the key of the first certificate in ${title}; replace both together` });
+    problems.push({ part: 'key', expected: `the key of the first certificate in ${title}; replace both together` });
   // The TypeScript declaration wrongly claims that it is always present.
   const purposes = own.keyUsage as readonly string[] | undefined;
   if (purposes !== undefined && !purposes.includes(PURPOSES.serverAuth) && !purposes.includes(ANY_PURPOSE))
-    mistakes.push({ part: 'certificate', expected: 'a certificate whose extended key usage includes serverAuth, or is absent' });
-  return mistakes;
+    problems.push({ part: 'certificate', expected: 'a certificate whose extended key usage includes serverAuth, or is absent' });
+  return problems;
 }
 
 /** Re-encodes validated parts as canonical PEM. */

@@ -3,7 +3,7 @@
  *
  * Drain guards and restart gates both use this.
  */
-import { mostPerNode } from '../../node/layout/layout.ts';
+import { maximumPerNode } from '../../node/layout/layout.ts';
 import { type Coding, quorums } from '../../node/layout/quorum.ts';
 import type { LayoutStatus } from '../api/status.ts';
 import type { Keep } from '../api/update.ts';
@@ -26,7 +26,7 @@ export type SharingGroup = {
 export function sharingGroups(layout: LayoutStatus, keep: Keep): SharingGroup[] {
   let groups: { readonly members: ReadonlySet<number>; readonly spareNodes: number }[] = [];
   for (const set of decodeSets(layout)) {
-    const spare = Math.floor((set.slots.length - neededSlots(set, keep)) / mostPerNode(set.slots));
+    const spare = Math.floor((set.slots.length - neededSlots(set, keep)) / maximumPerNode(set.slots));
     const touched = groups.filter((group) => set.slots.some(({ node }) => group.members.has(node)));
     const joined = new Set([...set.slots.map(({ node }) => node), ...touched.flatMap((group) => [...group.members])]);
     const spareNodes = Math.min(spare, ...touched.map((group) => group.spareNodes));

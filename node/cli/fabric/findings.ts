@@ -11,25 +11,25 @@ export type Finding = {
 };
 
 /** What the node of this machine is configured to do, as far as that is known. */
-export type Wishes = {
+export type Requirements = {
   /** Devices that may be used; none: any. */
   readonly devices: readonly string[];
   readonly others: readonly OtherNode[];
 };
 
-const NO_WISHES: Wishes = { devices: [], others: [] };
+const NO_REQUIREMENTS: Requirements = { devices: [], others: [] };
 
 /** The libfabric provider for RDMA NICs. */
-export const CARDS = 'verbs;ofi_rxm';
+export const NIC_PROVIDER = 'verbs;ofi_rxm';
 
 /** RoCE carries up to 4096 bytes a packet, and 62 more of its own. */
 const FULL_FRAME_BYTES = 4200;
 
 /** What a provider needs for its queues and for buffers in flight. */
-const LEAST_LOCKED_BYTES = 64 * 1024 * 1024;
+const MINIMUM_LOCKED_BYTES = 64 * 1024 * 1024;
 
 /** All that is wrong, the first cause first. */
-export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishes = NO_WISHES): readonly Finding[] {
+export function diagnoseHost(machine: Machine, tools: FabricTools, requirements: Requirements = NO_REQUIREMENTS): readonly Finding[] {
   const findings: Finding[] = [];
   const stops = (what: string, mend: string): number => findings.push({ kind: 'stops', what, mend });
   if (tools.release === undefined || tools.release === null)
@@ -38,40 +38,41 @@ export function judgeMachine(machine: Machine, tools: FabricTools, wishes: Wishe
       'install libfabric1 (Debian, Ubuntu) or libfabric (RHEL); the node image includes it',
     );
   if (machine.devices.length === 0) return [...findings, ...withoutDevices(machine)];
-  const usable = usableDevices(machine, wishes);
+  const usable = usableDevices(machine, requirements);
   // Machines have ports without a cable, and a pod gets some of the devices. That is no fault while one of them works.
   const kind = usable.length > 0 ? 'excludes' : 'stops';
   for (const device of machine.devices) {
-    if (isAllowed(device, wishes)) findings.push(...judgeDevice(device, machine).map((finding) => ({ kind, ...finding }) as const));
+    if (isAllowed(device, requirements))
+      findings.push(...diagnoseDevice(device, machine).map((finding) => ({ kind, ...finding }) as const));
   }
-  if (!machine.devices.some((device) => isAllowed(device, wishes)))
+  if (!machine.devices.some((device) => isAllowed(device, requirements)))
     stops(
-      `network.rdma_devices allows only ${wishes.devices.join(', ')}, and there is no such device`,
+      `network.rdma_devices allows only ${requirements.devices.join(', ')}, and there is no such device`,
       `name one of ${machine.devices.map(({ name }) => name).join(', ')}`,
     );
   if (!machine.hasConnections)
     stops('/dev/infiniband/rdma_cm is missing, so no connection can be established', 'on the host: modprobe rdma_ucm');
-  if (!machine.mayLock && machine.lockedBytes !== undefined && machine.lockedBytes < LEAST_LOCKED_BYTES)
+  if (!machine.mayLock && machine.lockedBytes !== undefined && machine.lockedBytes < MINIMUM_LOCKED_BYTES)
     stops(
       `only ${Math.floor(machine.lockedBytes / 1024)} KiB of memory may be locked, and RDMA needs locked memory`,
       machine.inPod
         ? 'omit pod.runAsUser, so that the pod gets the capability IPC_LOCK, or raise LimitMEMLOCK of the container runtime'
         : 'ulimit -l unlimited, or LimitMEMLOCK=infinity in the systemd unit',
     );
-  if (tools.release && usable.length > 0 && !tools.interfaces.some(({ provider }) => provider === CARDS))
+  if (tools.release && usable.length > 0 && !tools.interfaces.some(({ provider }) => provider === NIC_PROVIDER))
     stops(
       'libfabric finds none of these devices',
       'install the userspace driver of the NIC: ibverbs-providers (Debian, Ubuntu), libibverbs (RHEL)',
     );
-  return [...findings, ...judgeFrames(usable, wishes.others)];
+  return [...findings, ...diagnoseMtus(usable, requirements.others)];
 }
 
 /** Devices that a node here can use. */
-export function usableDevices({ devices }: Machine, wishes: Wishes = NO_WISHES): readonly Device[] {
-  return devices.filter((device) => isAllowed(device, wishes) && device.isOpen && device.ports.some(isUsable));
+export function usableDevices({ devices }: Machine, requirements: Requirements = NO_REQUIREMENTS): readonly Device[] {
+  return devices.filter((device) => isAllowed(device, requirements) && device.isOpen && device.ports.some(isUsable));
 }
 
-function isAllowed({ name }: Device, { devices }: Wishes): boolean {
+function isAllowed({ name }: Device, { devices }: Requirements): boolean {
   return devices.length === 0 || devices.includes(name);
 }
 
@@ -95,7 +96,7 @@ function isUsable(port: Port): boolean {
   return port.state === 'ACTIVE' && (port.linkLayer === 'InfiniBand' || (port.linkLayer === 'Ethernet' && port.addresses.length > 0));
 }
 
-function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): readonly Omit<Finding, 'kind'>[] {
+function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): readonly Omit<Finding, 'kind'>[] {
   if (!isOpen)
     return [
       {
@@ -105,7 +106,7 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
     ];
   return ports.flatMap((port) => {
     const where = ports.length === 1 ? name : `${name}, port ${port.number},`;
-    if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, mend: mendOfState(port) }];
+    if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, mend: fixForState(port) }];
     if (isUsable(port)) return [];
     if (port.linkLayer !== 'Ethernet')
       return [{ what: `${where} is neither InfiniBand nor RoCE`, mend: 'use an InfiniBand or RoCE NIC; EFA is not supported' }];
@@ -118,14 +119,14 @@ function judgeDevice({ name, ports, isOpen }: Device, { inPod }: Machine): reado
   });
 }
 
-function mendOfState({ state, linkLayer, interface: of }: Port): string {
+function fixForState({ state, linkLayer, interface: of }: Port): string {
   if (linkLayer === 'InfiniBand' && state === 'INIT')
     return 'no subnet manager responds: start opensm on a host, or enable the one in the switch';
   return linkLayer === 'Ethernet' ? `ip link set ${of?.name ?? 'INTERFACE'} up; then check cable and switch` : 'check cable and switch';
 }
 
 /** Frames that are small, or of different sizes here and on other nodes. */
-function judgeFrames(usable: readonly Device[], others: readonly OtherNode[]): readonly Finding[] {
+function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): readonly Finding[] {
   const own = usable.flatMap(({ ports }) => ports.filter(isUsable).flatMap(({ interface: of }) => (of === undefined ? [] : [of])));
   const small = own.filter(({ mtuBytes }) => mtuBytes < FULL_FRAME_BYTES);
   const findings = small.map(({ name, mtuBytes }): Finding => {

@@ -13,8 +13,8 @@ export async function askOthers({ nodes, node, secrets, s3_tls }: NodeConfig): P
   const others = nodes.filter(({ id }) => id !== node.id);
   const answers = await Promise.all(
     others.map(async ({ address, admin_port: port }): Promise<OtherNode | undefined> => {
-      const question = { address, port, route: '/v1/info', token: secrets.admin_token, timeoutMs: TIMEOUT_MS };
-      const { text } = await askNode(question, { prefersTls: s3_tls !== undefined });
+      const request = { address, port, route: '/v1/info', token: secrets.admin_token, timeoutMs: TIMEOUT_MS };
+      const { text } = await askNode(request, { prefersTls: s3_tls !== undefined });
       try {
         const { rdma } = JSON.parse(text) as { readonly rdma?: { readonly frames?: readonly Frames[] } };
         return rdma?.frames === undefined ? undefined : { address, frames: rdma.frames };

@@ -59,10 +59,10 @@ export function changedSettings(config: NodeConfig, record: HostRecord): Problem
 /** Replaces the record; it is durable when this returns. */
 export function writeHostRecord(file: string, record: HostRecord): void {
   const place = hostRecordPath(file);
-  const beside = `${place}.new`;
+  const temporary = `${place}.new`;
   try {
-    writeFileSync(beside, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
-    renameSync(beside, place);
+    writeFileSync(temporary, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
+    renameSync(temporary, place);
     const folder = openSync(path.dirname(place), 'r');
     fsyncSync(folder);
     closeSync(folder);

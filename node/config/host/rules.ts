@@ -12,7 +12,7 @@ const rules: readonly Rule[] = [
   selfIsWhereItIsListed,
   adminPortIsFree,
   foldersAreThere,
-  tlsIsWhole,
+  tlsIsComplete,
 ];
 
 /** Every rule that this file breaks; it must have passed its schema. */
@@ -96,7 +96,7 @@ function foldersAreThere({ self_id: id, nodes, data_dirs: folders }: HostFile): 
   return [{ path: 'data_dirs', value: new Unshown(` has ${folders.length} folders`), expected }];
 }
 
-function tlsIsWhole({ rpc_tls: tls, peer_tls: given, nodes }: HostFile): Problem[] {
+function tlsIsComplete({ rpc_tls: tls, peer_tls: given, nodes }: HostFile): Problem[] {
   if (tls === undefined || nodes.length === 1) return [];
   if (given !== undefined)
     return [{ path: 'rpc_tls', value: new Unshown(''), expected: 'either rpc_tls or peer_tls, which mean the same' }];

@@ -12,13 +12,17 @@ import { anyName, document, holderName, required } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
 /** All policies of one together. */
-const MOST_BYTES = { users: QUOTAS.UserPolicySizeQuota, groups: QUOTAS.GroupPolicySizeQuota, roles: QUOTAS.RolePolicySizeQuota } as const;
+const MAXIMUM_BYTES = {
+  users: QUOTAS.UserPolicySizeQuota,
+  groups: QUOTAS.GroupPolicySizeQuota,
+  roles: QUOTAS.RolePolicySizeQuota,
+} as const;
 
 /**
  * The policies that the operator writes for an OpenLakeUser (operator/tenants/user), recognized by the user's tag and their names. A
  * resource can exceed AWS's size limit, so they are counted separately. Each may be as large as a bucket policy.
  */
-const OF_RESOURCE = { tag: NAMESPACE_TAG, prefix: RESOURCE_POLICY_PREFIX, mostBytes: 20_480, mostPolicies: 16 } as const;
+const OF_RESOURCE = { tag: NAMESPACE_TAG, prefix: RESOURCE_POLICY_PREFIX, maximumBytes: 20_480, maximumPolicies: 16 } as const;
 
 export const inlinePolicies = [...operationsOn('users'), ...operationsOn('groups'), ...operationsOn('roles')];
 
@@ -84,10 +88,13 @@ function requireRoom(kind: HolderKind, holder: Holder & Partial<Pick<User, 'tags
   const hasResource = kind === 'users' && holder.tags?.some(({ key }) => key === OF_RESOURCE.tag) === true;
   const ofResource = holder.inline.filter(({ name }) => hasResource && name.startsWith(OF_RESOURCE.prefix));
   const isOfResource = ofResource.includes(policy);
-  if (isOfResource && ofResource.length > OF_RESOURCE.mostPolicies)
-    throw limitExceeded('ResourcePoliciesPerUser', OF_RESOURCE.mostPolicies);
+  if (isOfResource && ofResource.length > OF_RESOURCE.maximumPolicies)
+    throw limitExceeded('ResourcePoliciesPerUser', OF_RESOURCE.maximumPolicies);
   const counted = isOfResource ? [policy] : holder.inline.filter((one) => !ofResource.includes(one));
-  const mostBytes = isOfResource ? OF_RESOURCE.mostBytes : MOST_BYTES[kind];
-  if (lengthOf(counted.map((one) => one.document)) <= mostBytes) return;
-  throw new IamError('LimitExceeded', `Maximum policy size of ${mostBytes} bytes exceeded for ${holderWords[kind].subject} ${holder.name}`);
+  const maximumBytes = isOfResource ? OF_RESOURCE.maximumBytes : MAXIMUM_BYTES[kind];
+  if (lengthOf(counted.map((one) => one.document)) <= maximumBytes) return;
+  throw new IamError(
+    'LimitExceeded',
+    `Maximum policy size of ${maximumBytes} bytes exceeded for ${holderWords[kind].subject} ${holder.name}`,
+  );
 }

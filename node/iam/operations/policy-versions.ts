@@ -9,14 +9,14 @@ import { pageOf, pageParameters } from '../pages.ts';
 import { arn, document, flag, required, versionId } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-const MOST_VERSIONS = QUOTAS.VersionsPerPolicyQuota;
-const MOST_BYTES = QUOTAS.PolicySizeQuota;
+const MAXIMUM_VERSIONS = QUOTAS.VersionsPerPolicyQuota;
+const MAXIMUM_BYTES = QUOTAS.PolicySizeQuota;
 
 const policy = { PolicyArn: required(arn) } as const;
 const version = { ...policy, VersionId: required(versionId) } as const;
 
 export function requireShort(text: string): void {
-  if (lengthOf([text]) > MOST_BYTES) throw limitExceeded('PolicySize', MOST_BYTES);
+  if (lengthOf([text]) > MAXIMUM_BYTES) throw limitExceeded('PolicySize', MAXIMUM_BYTES);
 }
 
 function findVersion({ versions }: Policy, id: string): PolicyVersion {
@@ -35,9 +35,9 @@ export const policyVersions = [
     parameters: { ...policy, PolicyDocument: required(document), SetAsDefault: flag },
     run: ({ PolicyArn, PolicyDocument, SetAsDefault }, context) => {
       const found = findOwnPolicy(context, PolicyArn);
-      if (found.versions.length >= MOST_VERSIONS) {
+      if (found.versions.length >= MAXIMUM_VERSIONS) {
         const rest = 'Before you create a new version, you must delete an existing version.';
-        throw new IamError('LimitExceeded', `A managed policy can have up to ${MOST_VERSIONS} versions. ${rest}`);
+        throw new IamError('LimitExceeded', `A managed policy can have up to ${MAXIMUM_VERSIONS} versions. ${rest}`);
       }
       const number = found.newest + 1;
       const made: PolicyVersion = { ...readPolicy(PolicyDocument), number, createdMs: context.nowMs };

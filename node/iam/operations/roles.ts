@@ -1,7 +1,7 @@
 /** The operations on roles themselves. */
 import { rootArn } from '../../identity/arns.ts';
 import { listEntities, type Role, withEntity, withoutEntity } from '../../identity/identities.ts';
-import { findPerson, legacyFields } from '../../identity/people.ts';
+import { findPrincipal, legacyFields } from '../../identity/people.ts';
 import { parseName } from '../../policy/principals.ts';
 import { readTrustPolicy } from '../../policy/trust-policy.ts';
 import { roleContent, tagsContent, time } from '../contents.ts';
@@ -26,7 +26,7 @@ import {
 import { QUOTAS } from '../quotas.ts';
 
 /** Of a trust policy. */
-const MOST_BYTES = QUOTAS.AssumeRolePolicySizeQuota;
+const MAXIMUM_BYTES = QUOTAS.AssumeRolePolicySizeQuota;
 const HOUR = 3600;
 
 export const roles = [
@@ -123,7 +123,7 @@ export const roles = [
 function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trustBindings'> {
   const { account } = context;
   const statements = readDocument(() => readTrustPolicy(trust));
-  if (lengthOf([trust]) > MOST_BYTES) throw limitExceeded('ACLSizePerRole', MOST_BYTES);
+  if (lengthOf([trust]) > MAXIMUM_BYTES) throw limitExceeded('ACLSizePerRole', MAXIMUM_BYTES);
   const tagKey = statements.flatMap(({ conditions }) => conditions).find(({ key }) => /^(aws|iam):ResourceTag\//i.test(key))?.key;
   if (tagKey !== undefined && context.clusterVersion < 3) {
     throw new IamError('MalformedPolicyDocument', `The condition key ${tagKey} is not available until all nodes are upgraded.`);
@@ -133,7 +133,7 @@ function readTrust(trust: string, context: Context): Pick<Role, 'trust' | 'trust
     .filter((principal) => !['*', account, rootArn(account)].includes(principal))
     .map((principal) => {
       const name = parseName(principal, account);
-      const person = name === undefined ? undefined : findPerson(context, name);
+      const person = name === undefined ? undefined : findPrincipal(context, name);
       if (person !== undefined) return [principal, person.id] as const;
       const detail = `Expected "*", "${rootArn(account)}", or the ARN (with its path) of an existing user, role or role session.`;
       throw new IamError('MalformedPolicyDocument', `Invalid principal in policy: "AWS":"${principal}"`, detail);

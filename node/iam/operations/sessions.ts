@@ -9,14 +9,14 @@ import { IamError } from '../errors.ts';
 import { findPolicy } from '../find.ts';
 import { type Context, operation } from '../operation.ts';
 import { arn, document, externalId, listOf, numberFrom, optional, required, sessionName, webToken } from '../parameters.ts';
-import { mayTake } from '../trust.ts';
+import { mayAssume } from '../trust.ts';
 
 const HOUR = 3600;
 const QUARTER = 900;
 /** Of a policy for one session. */
-const MOST_CHARACTERS = 2048;
+const MAXIMUM_CHARACTERS = 2048;
 /** Clients send the token with each request, whose head has 16 KiB. */
-const MOST_TOKEN_BYTES = 8192;
+const MAXIMUM_TOKEN_BYTES = 8192;
 
 const common = {
   RoleArn: required(arn),
@@ -26,7 +26,7 @@ const common = {
   PolicyArns: listOf(arn, { most: 10, end: '.arn' }),
 } as const;
 
-type Wish = {
+type SessionRequest = {
   readonly RoleSessionName: string;
   readonly DurationSeconds: number;
   readonly Policy: string | undefined;
@@ -47,7 +47,7 @@ export const sessions = [
         ['sts:RoleSessionName', input.RoleSessionName],
         ...(input.ExternalId === undefined ? [] : [['sts:ExternalId', input.ExternalId] as const]),
       ] as const;
-      if (role === undefined || !mayTake(context, { role, action, facts })) {
+      if (role === undefined || !mayAssume(context, { role, action, facts })) {
         const message = `User: ${callerArn(context)} is not authorized to perform: ${action} on resource: ${input.RoleArn}`;
         throw new IamError('AccessDenied', message);
       }
@@ -67,7 +67,7 @@ export const sessions = [
       const action = 'sts:AssumeRoleWithWebIdentity';
       if (caller.kind !== 'bearer' || role === undefined) throw new IamError('AccessDenied', `Not authorized to perform ${action}`);
       const { provider, subject, audience } = caller.token;
-      if (!mayTake(context, { role, action, facts: [['sts:RoleSessionName', input.RoleSessionName]] })) {
+      if (!mayAssume(context, { role, action, facts: [['sts:RoleSessionName', input.RoleSessionName]] })) {
         const detail = `The trust policy of ${role.name} does not allow the subject ${subject} of ${provider.name} with the audience ${audience}.`;
         throw new IamError('AccessDenied', `Not authorized to perform ${action}`, detail);
       }
@@ -101,11 +101,11 @@ function tooLong(limit: string): IamError {
 }
 
 /** The result of AssumeRole and AssumeRoleWithWebIdentity. */
-function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, PolicyArns }: Wish, context: Context) {
+function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, PolicyArns }: SessionRequest, context: Context) {
   if (DurationSeconds > role.sessionSeconds) throw tooLong('the MaxSessionDuration set for this role.');
   const limits = limitsOf(Policy, PolicyArns, context);
   const keys = credentials(context, { record: `role.${role.name}`, id: role.id, seconds: DurationSeconds, name, limits });
-  const size = Math.ceil((100 * keys.SessionToken.length) / MOST_TOKEN_BYTES);
+  const size = Math.ceil((100 * keys.SessionToken.length) / MAXIMUM_TOKEN_BYTES);
   if (size > 100) {
     throw new IamError('PackedPolicyTooLarge', `Packed policy consumes ${size}% of allotted space, please use smaller policy.`);
   }
@@ -119,8 +119,8 @@ function session(role: Role, { RoleSessionName: name, DurationSeconds, Policy, P
 /** The statements of the session policies, which only limit the session's permissions. */
 function limitsOf(policy: string | undefined, arns: readonly string[], context: Context): string | undefined {
   if (policy === undefined && arns.length === 0) return undefined;
-  if (policy !== undefined && policy.length > MOST_CHARACTERS) {
-    throw new IamError('ValidationError', `The session policy has ${policy.length} characters, expected at most ${MOST_CHARACTERS}.`);
+  if (policy !== undefined && policy.length > MAXIMUM_CHARACTERS) {
+    throw new IamError('ValidationError', `The session policy has ${policy.length} characters, expected at most ${MAXIMUM_CHARACTERS}.`);
   }
   const named = arns.map((one) => {
     const { versions, current } = findPolicy(context, one);
@@ -129,8 +129,8 @@ function limitsOf(policy: string | undefined, arns: readonly string[], context: 
   return [policy === undefined ? '' : readPolicy(policy).statements, ...named].join('');
 }
 
-function credentials({ nowMs, makeKeys }: Context, { seconds, ...wish }: Omit<Session, 'untilSeconds'> & { readonly seconds: number }) {
+function credentials({ nowMs, makeKeys }: Context, { seconds, ...claims }: Omit<Session, 'untilSeconds'> & { readonly seconds: number }) {
   const untilSeconds = Math.floor(nowMs / 1000) + seconds;
-  const { accessKey, secretKey, token } = makeKeys({ ...wish, untilSeconds });
+  const { accessKey, secretKey, token } = makeKeys({ ...claims, untilSeconds });
   return { AccessKeyId: accessKey, SecretAccessKey: secretKey, SessionToken: token, Expiration: time(untilSeconds * 1000) };
 }

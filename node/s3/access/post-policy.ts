@@ -37,7 +37,7 @@ export function readPolicy(encoded: string): Policy {
 }
 
 /** The sizes that the file may have. Throws AccessDenied if the form does not keep to its policy. Names of fields are in lower case. */
-export function judgeForm(
+export function evaluatePostPolicy(
   { expiresMs, conditions }: Policy,
   { bucket, fields, nowMs }: { readonly bucket: string; readonly fields: ReadonlyMap<string, string>; readonly nowMs: number },
 ): Range {

@@ -26,7 +26,7 @@ type Headers = ControlRequest['headers'];
 type Name = { readonly kind: 'id' | 'uri' | 'emailAddress'; readonly value: string; readonly argument: string };
 
 /** The list of a request that replaces one, in headers or as its body. */
-export function readAskedList({ headers, body }: ControlRequest, ownerId: string): AccessList {
+export function readRequestedAcl({ headers, body }: ControlRequest, ownerId: string): AccessList {
   if (body.length > 0) {
     const header = LIST_HEADERS.find((name) => headers.has(name));
     if (header === undefined) return readDocument(body, ownerId);

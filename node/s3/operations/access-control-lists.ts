@@ -1,6 +1,6 @@
 /** The ACL operations. A bucket ACL can grant public access if Object Ownership allows it; objects are always private. */
 import { ACL_DOCUMENT, accessControlPolicy, GROUP_PREFIX, PRIVATE_LIST } from '../access/acl.ts';
-import { authorizeGrants, LIST_HEADERS, readAskedList } from '../access/requested-acl.ts';
+import { authorizeGrants, LIST_HEADERS, readRequestedAcl } from '../access/requested-acl.ts';
 import { S3Error } from '../errors.ts';
 import type { BucketRequest, Operation } from '../operation.ts';
 import { VERSION_PARAMETER, versionHeader, versionOf } from '../request/version-id.ts';
@@ -20,8 +20,8 @@ export const accessControlLists = [
         const { list } = await readBucketAccess(bucket, primitives);
         // S3 returns the effective ACL.
         const isIgnored = await isBlocked(bucket, 'ignore-acls', primitives);
-        const inForce = list.filter(({ grantee }) => grantee === 'owner' || !isIgnored);
-        return xmlReply('AccessControlPolicy', accessControlPolicy(owner, inForce));
+        const effective = list.filter(({ grantee }) => grantee === 'owner' || !isIgnored);
+        return xmlReply('AccessControlPolicy', accessControlPolicy(owner, effective));
       },
     },
     PUT: {
@@ -30,7 +30,7 @@ export const accessControlLists = [
       ownHeaders: LIST_HEADERS,
       handler: async (request, { primitives, owner }) => {
         const { bucket } = request;
-        const list = readAskedList(request, owner.id);
+        const list = readRequestedAcl(request, owner.id);
         authorizeGrants(request, list);
         await changeBucketAccess(bucket, primitives, async (current) => {
           if (current.ownership === 'BucketOwnerEnforced') throw aclsDisabled();

@@ -8,7 +8,7 @@
 import { wallMs } from '../../engine/clock.ts';
 import type { ControlReply } from '../../engine/requests.ts';
 import { buildPostResponse } from '../../xml/writer.ts';
-import { judgeForm, readPolicy } from '../access/post-policy.ts';
+import { evaluatePostPolicy, readPolicy } from '../access/post-policy.ts';
 import { readTagSet, TAGGING } from '../objects/tag-set.ts';
 import { locationOf } from '../objects/url.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
@@ -35,7 +35,7 @@ export const postObject = {
 /** Checks the form against its policy, which only an anonymous form may omit. */
 function allowedSizes({ bucket, accessKey }: ObjectRequest, fields: ReadonlyMap<string, string>): Readonly<Record<string, string>> {
   if (accessKey === '' && !fields.has('policy')) return {};
-  const { least, most } = judgeForm(readPolicy(fields.get('policy') ?? ''), { bucket, fields, nowMs: wallMs() });
+  const { least, most } = evaluatePostPolicy(readPolicy(fields.get('policy') ?? ''), { bucket, fields, nowMs: wallMs() });
   return { 'content-length-range': `${least}-${most}` };
 }
 

@@ -1,6 +1,6 @@
 /** The bucket policy. The stored text has the user's document, and the compiled statements that the data plane evaluates. */
 import { nobody } from '../../identity/identities.ts';
-import { BINDING_VERSION, type Bindings, findPerson, type Person, withCurrentPrincipals } from '../../identity/people.ts';
+import { BINDING_VERSION, type Bindings, findPrincipal, type Person, withCurrentPrincipals } from '../../identity/people.ts';
 import { accountIdOf } from '../../policy/account-id.ts';
 import { readBucketPolicy } from '../../policy/bucket-policy.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
@@ -91,7 +91,7 @@ async function readStatements(
   const isOwners = ({ kind, name }: Name): boolean => kind === 'id' && name === accessKey && principal === 'root';
   const find: People['find'] = (name, spelled) => {
     if (isOwners(name)) return 'root';
-    const person = name.kind === 'session' && !knowsSessions ? undefined : findPerson(directory, name);
+    const person = name.kind === 'session' && !knowsSessions ? undefined : findPrincipal(directory, name);
     if (person !== undefined) people.set(spelled, person);
     return person?.who;
   };

@@ -6,7 +6,12 @@
  */
 
 import { peerName } from '../../../node/config/peer-tls.ts';
-import { judgeCertificates, type PeerCertificates, type PeerName, rewriteCertificates } from '../../../node/tls/peer-certificates.ts';
+import {
+  type PeerCertificates,
+  type PeerName,
+  rewriteCertificates,
+  validatePeerCertificates,
+} from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
 import { defaultPeerName } from '../../desired/peer-tls.ts';
@@ -55,7 +60,7 @@ export function planCertificates(
     key: KEY,
     authority: caSecretRef === undefined ? CA_KEY : `${caSecretRef.name}/${caSecretRef.key}`,
   };
-  const mistakes = judgeCertificates(parts, { names, titles });
+  const mistakes = validatePeerCertificates(parts, { names, titles });
   if (mistakes.length > 0) {
     const messages = mistakes.map(
       ({ part, expected }) => `Secret ${namespace}/${places[part].name}: key ${places[part].key}: expected ${expected}`,

@@ -5,7 +5,7 @@
  * key.
  */
 import { certificatesOf, rewriteChain } from '../../../node/tls/peer-certificates.ts';
-import { judgeServerCertificate, rewriteServerCertificate, type ServerCertificate } from '../../../node/tls/server-certificate.ts';
+import { rewriteServerCertificate, type ServerCertificate, validateServerCertificate } from '../../../node/tls/server-certificate.ts';
 import type { DesiredS3Tls } from '../../desired/s3-tls-mode.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
@@ -37,7 +37,9 @@ export function findS3Certificate(
   if (data === undefined) return { kind: 'wrong', finding: no('CertificateMissing', `${title} does not exist`) };
   const parts = { certificate: data[KEYS.certificate] ?? '', key: data[KEYS.key] ?? '' };
   const missing = (['certificate', 'key'] as const).filter((part) => parts[part] === '').map((part) => `key ${KEYS[part]} is missing`);
-  const mistakes = judgeServerCertificate(parts, KEYS.certificate).map(({ part, expected }) => `key ${KEYS[part]}: expected ${expected}`);
+  const mistakes = validateServerCertificate(parts, KEYS.certificate).map(
+    ({ part, expected }) => `key ${KEYS[part]}: expected ${expected}`,
+  );
   const problems = missing.length > 0 ? missing : mistakes;
   if (problems.length > 0) return { kind: 'wrong', finding: no('CertificateInvalid', `${title}: ${problems.join('; ')}`) };
   const known = rewriteServerCertificate(parts);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Machine, readMachine } from '../../../node/cli/fabric/devices.ts';
-import { judgeMachine } from '../../../node/cli/fabric/findings.ts';
+import { diagnoseHost } from '../../../node/cli/fabric/findings.ts';
 import { askOthers } from '../../../node/cli/fabric/others.ts';
 import { readFrames } from '../../../node/rdma/frames.ts';
 import { sampleConfig } from '../config/sample-config.ts';
@@ -58,7 +58,7 @@ test('a machine with a card for RoCE is read as it is', (t) => {
     'proc/self/status': 'CapEff:\t0000000000000000\n',
   });
   assert.deepEqual(readMachine(root), sound);
-  assert.deepEqual(judgeMachine(readMachine(root), tools), []);
+  assert.deepEqual(diagnoseHost(readMachine(root), tools), []);
 });
 
 test('a card whose module is missing is found by its network driver', (t) => {
@@ -74,7 +74,7 @@ test('a card whose module is missing is found by its network driver', (t) => {
   const machine = readMachine(root);
   assert.deepEqual([machine.idle, machine.lockedBytes, machine.mayLock], [[{ interface: 'eth1', driver: 'mlx5_core' }], 8_388_608, true]);
   assert.match(
-    judgeMachine(machine, tools)
+    diagnoseHost(machine, tools)
       .map(({ mend }) => mend)
       .join('\n'),
     /modprobe mlx5_ib/,
@@ -104,7 +104,7 @@ const mistakes: readonly (readonly [string, Partial<Machine>, RegExp])[] = [
 
 for (const [name, fault, expected] of mistakes) {
   test(`${name}: the finding names what helps`, () => {
-    const findings = judgeMachine({ ...sound, ...fault }, tools);
+    const findings = diagnoseHost({ ...sound, ...fault }, tools);
     assert.equal(findings.length, 1);
     assert.match(findings.map(({ what, mend }) => `${what}: ${mend}`).join('\n'), expected);
   });
@@ -115,7 +115,7 @@ test('a port without a cable, and devices that a pod did not get, stop nothing w
     { ...device, name: 'mlx5_1', ports: [{ ...port, state: 'DOWN' }] },
     { ...device, name: 'mlx5_2', isOpen: false },
   ];
-  const findings = judgeMachine({ ...sound, devices: [device, ...others] }, tools);
+  const findings = diagnoseHost({ ...sound, devices: [device, ...others] }, tools);
   assert.deepEqual(
     findings.map(({ kind, what }) => `${kind}: ${what}`),
     ['excludes: mlx5_1 is DOWN', 'excludes: mlx5_2 exists on this host, but this process has no device file for it in /dev/infiniband'],
@@ -125,7 +125,7 @@ test('a port without a cable, and devices that a pod did not get, stop nothing w
 test('names that the configuration allows are compared with what is there', () => {
   const broken = { ...device, name: 'mlx5_1', ports: [{ ...port, state: 'DOWN' }] };
   const judge = (...devices: readonly string[]): readonly string[] =>
-    judgeMachine({ ...sound, devices: [device, broken] }, tools, { devices, others: [] }).map(
+    diagnoseHost({ ...sound, devices: [device, broken] }, tools, { devices, others: [] }).map(
       ({ kind, what, mend }) => `${kind}: ${what}: ${mend}`,
     );
   assert.deepEqual(judge('mlx5_0'), [], 'the broken one is not meant');
@@ -145,7 +145,7 @@ test('other nodes are asked for the size of their frames, and the one that diffe
   const [own, other] = config.nodes;
   assert.ok(own !== undefined && other !== undefined);
   const others = await askOthers({ ...config, nodes: [own, { ...other, address: '127.0.0.1', admin_port: adminPort }] });
-  const [finding] = judgeMachine(sound, tools, { devices: [], others });
+  const [finding] = diagnoseHost(sound, tools, { devices: [], others });
   assert.equal(finding?.what, 'MTUs differ: 1500 bytes (eth5 of 127.0.0.1) and 9000 bytes (eth1 here)');
 });
 
@@ -165,8 +165,8 @@ test('frames are read of cards and of RoCE without one', (t) => {
 });
 
 test('a missing library, and one that finds no driver of the card', () => {
-  const [missing] = judgeMachine(sound, { reason: 'libfabric.so.1 is not installed', interfaces: [] });
+  const [missing] = diagnoseHost(sound, { reason: 'libfabric.so.1 is not installed', interfaces: [] });
   assert.match(missing?.mend ?? '', /install libfabric1/);
-  const [driver] = judgeMachine(sound, { release: '1.17', interfaces: [{ provider: 'tcp;ofi_rxm', domain: 'eth1' }] });
+  const [driver] = diagnoseHost(sound, { release: '1.17', interfaces: [{ provider: 'tcp;ofi_rxm', domain: 'eth1' }] });
   assert.match(driver?.mend ?? '', /ibverbs-providers/);
 });

@@ -7,7 +7,12 @@ import assert from 'node:assert/strict';
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { test } from 'node:test';
 import { whyNoLinks } from '../../../node/engine/certificate-trial.ts';
-import { judgeCertificates, type Mistake, type PeerCertificates, rewriteCertificates } from '../../../node/tls/peer-certificates.ts';
+import {
+  type CertificateProblem,
+  type PeerCertificates,
+  rewriteCertificates,
+  validatePeerCertificates,
+} from '../../../node/tls/peer-certificates.ts';
 import {
   address,
   basicConstraints,
@@ -138,9 +143,9 @@ function build(choice: Choice): PeerCertificates {
   return { certificate: pemOf(leaf, ...chain), key: key.export({ type: 'pkcs8', format: 'pem' }) as string, authority: pemOf(top) };
 }
 
-function judge(parts: PeerCertificates): readonly Mistake[] {
+function judge(parts: PeerCertificates): readonly CertificateProblem[] {
   const titles = { certificate: 'certificate', key: 'key', authority: 'authority' };
-  return judgeCertificates(parts, { names: [{ kind: 'address', address: HERE }], titles });
+  return validatePeerCertificates(parts, { names: [{ kind: 'address', address: HERE }], titles });
 }
 
 function ask(parts: PeerCertificates): string | undefined {

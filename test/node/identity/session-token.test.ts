@@ -1,7 +1,7 @@
 /** Tokens of temporary keys are the ones that the data plane reads: native/http/src/auth/session_token.rs has the same example. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { makeTemporaryKeys, signSession } from '../../../node/identity/session-token.ts';
+import { issueTemporaryCredentials, signSession } from '../../../node/identity/session-token.ts';
 
 const limits = 'allow\naction s3:getobject\nresource *\n';
 
@@ -14,7 +14,7 @@ test('a token says whose rights it has, until when and how much', () => {
 
 test('each session has keys of its own', () => {
   const session = { record: 'role.ci', untilSeconds: 2000 };
-  const [one, two] = [makeTemporaryKeys(session, 'secret'), makeTemporaryKeys(session, 'secret')];
+  const [one, two] = [issueTemporaryCredentials(session, 'secret'), issueTemporaryCredentials(session, 'secret')];
   assert.match(one.accessKey, /^ASIA[A-Z2-7]{16}$/);
   assert.notEqual(one.accessKey, two.accessKey);
   assert.notEqual(one.secretKey, two.secretKey);

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { keyAnswers } from '../../../node/kms/answer-keys.ts';
-import { KEPT_MS, KeyService } from '../../../node/kms/key-service.ts';
+import { CACHE_TTL_MS, KeyService } from '../../../node/kms/key-service.ts';
 import { KmsError } from '../../../node/kms/kms-error.ts';
 import { VaultClient } from '../../../node/kms/vault-client.ts';
 import { VAULT_TOKEN_FILE } from '../../../node/runtime/service-account.ts';
@@ -54,14 +54,14 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
   await context.test('a key serves for some minutes, and then there is a new one', async () => {
     const names = ['models', 'alias/models', 'arn:aws:kms:us-east-1:123456789012:key/models'];
     for (const same of await Promise.all(names.map((name) => service.newKey(name)))) assert.equal(same.sealed, key.sealed);
-    nowMs += KEPT_MS;
+    nowMs += CACHE_TTL_MS;
     assert.notEqual((await service.newKey('models')).sealed, key.sealed);
     assert.deepEqual((await service.openKey('models', key.sealed)).secret, key.secret);
   });
 
   await context.test('a key outlives its rotation in Vault', async () => {
     await vault.call('POST', 'transit/keys/models/rotate');
-    nowMs += KEPT_MS;
+    nowMs += CACHE_TTL_MS;
     assert.match((await service.newKey('models')).sealed, /^vault:v2:/);
     assert.deepEqual((await service.openKey('models', key.sealed)).secret, key.secret);
   });
@@ -93,7 +93,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
 
   await context.test('what Vault will never decrypt is denied, so that clients do not retry', async () => {
     await vault.call('POST', 'transit/keys/models/config', { min_decryption_version: 2, deletion_allowed: true });
-    nowMs += KEPT_MS;
+    nowMs += CACHE_TTL_MS;
     await assert.rejects(service.openKey('models', key.sealed), fails('AccessDenied', /min_decryption_version/));
     await vault.call('DELETE', 'transit/keys/models');
     await vault.call('POST', 'transit/keys/models', {});
@@ -179,7 +179,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
     assert.deepEqual((await service.openKey('models', last.sealed)).secret, last.secret);
     const other = new KeyService(settings, () => nowMs);
     await assert.rejects(other.openKey('models', last.sealed), fails('ServiceUnavailable', /is sealed/));
-    nowMs += KEPT_MS;
+    nowMs += CACHE_TTL_MS;
     await assert.rejects(service.newKey('models'), fails('ServiceUnavailable', /is sealed/));
   });
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { layoutHash } from '../../../node/layout/hash.ts';
-import { describeSet, type LayoutNode, layoutPool, mostPerNode } from '../../../node/layout/layout.ts';
+import { describeSet, type LayoutNode, layoutPool, maximumPerNode } from '../../../node/layout/layout.ts';
 import { defaultCoding, quorums, tolerance } from '../../../node/layout/quorum.ts';
 
 const pool = fc
@@ -47,7 +47,7 @@ test('layout uses every drive exactly once and spreads each set over as many nod
       for (const [index, set] of sets.entries()) {
         assert.equal(set.id, 7 + index);
         assert.equal(set.slots.length, size);
-        assert.equal(mostPerNode(set.slots), Math.ceil(size / input.nodes.length));
+        assert.equal(maximumPerNode(set.slots), Math.ceil(size / input.nodes.length));
       }
     }),
   );

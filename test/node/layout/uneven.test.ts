@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { layoutHash } from '../../../node/layout/hash.ts';
-import { mostPerNode } from '../../../node/layout/layout.ts';
+import { maximumPerNode } from '../../../node/layout/layout.ts';
 import { describeLosses } from '../../../node/layout/losses.ts';
 import type { Coding } from '../../../node/layout/quorum.ts';
 import { layoutNodes, type UnevenLayoutInput } from '../../../node/layout/uneven.ts';
@@ -67,7 +67,7 @@ test('what was laid out once is laid out the same for ever', () => {
 test('a set lies on one node only where that cannot be avoided', () => {
   const spread = layoutNodes({ pool: 'p', nodes: [4, 3, 1].map((drives, id) => ({ id, drives })), data: 2, parity: 2, weight: 1 });
   assert.deepEqual(
-    spread.map((set) => mostPerNode(set.slots)),
+    spread.map((set) => maximumPerNode(set.slots)),
     [2, 2],
   );
 });

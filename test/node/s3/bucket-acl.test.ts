@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ControlReply } from '../../../node/engine/requests.ts';
 import { type AccessList, accessControlPolicy, GROUPS, type Grant, PERMISSIONS } from '../../../node/s3/access/acl.ts';
-import { readAskedList } from '../../../node/s3/access/requested-acl.ts';
+import { readRequestedAcl } from '../../../node/s3/access/requested-acl.ts';
 import { accessText, type BucketAccess, changeBucketAccess, OWNERSHIPS, parseAccess } from '../../../node/s3/settings/ownership.ts';
 import { buildXml } from '../../../node/xml/writer.ts';
 import { emptyBucket, type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
@@ -88,7 +88,7 @@ test('FULL_CONTROL allows what the other four permissions do', () => {
 
 function shownAndPut(list: AccessList): AccessList {
   const body = buildXml('AccessControlPolicy', accessControlPolicy(OWNER, list));
-  return readAskedList(controlRequest('PUT', '/bucket?acl', { body }), OWNER.id);
+  return readRequestedAcl(controlRequest('PUT', '/bucket?acl', { body }), OWNER.id);
 }
 
 test('any list is the same after it was stored, shown and put again', () => {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
-import { judgeCertificates } from '../../../../node/tls/peer-certificates.ts';
+import { validatePeerCertificates } from '../../../../node/tls/peer-certificates.ts';
 import type { ClusterStatus } from '../../../../operator/api/status.ts';
 import type { PeerTlsSpec } from '../../../../operator/api/tls.ts';
 import { hashOf } from '../../../../operator/desired/hash.ts';
@@ -170,7 +170,7 @@ const verdicts = new Map<string, boolean>();
 function believes(self: PeerTlsSettings, their: PeerTlsSettings): boolean {
   const pair = `${describe(self)} believes ${describe(their)}`;
   const options = { names: [{ kind: 'name', name: self.name }], titles: { certificate: '', key: '', authority: '' } } as const;
-  const verdict = verdicts.get(pair) ?? judgeCertificates({ ...their, authority: self.authority }, options).length === 0;
+  const verdict = verdicts.get(pair) ?? validatePeerCertificates({ ...their, authority: self.authority }, options).length === 0;
   verdicts.set(pair, verdict);
   return verdict;
 }
