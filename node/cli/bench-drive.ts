@@ -24,7 +24,7 @@ Benchmarks one drive, without cluster or network, in a new subdirectory of DIR o
 After a run, wipe a block device ('openlake drive wipe') before you use it in a cluster.
 Exit codes: 0 success, 1 the disk failed, 2 usage error.`;
 
-/** Phases of the store and the phase of the bare disk that each is compared with. */
+/** For each phase, the raw disk phase that is its baseline. */
 const BASELINES: Readonly<Record<string, string>> = {
   put: 'raw durable 4 KiB writes',
   'get cold': 'raw 4 KiB reads',
@@ -112,7 +112,7 @@ function format(report: DriveBenchReport): string {
   ].join('\n');
 }
 
-/** Runs the command with the words behind `bench drive`; returns the exit code. */
+/** Runs the command with the arguments after `bench drive`; returns the exit code. */
 export async function benchDrive(words: readonly string[]): Promise<number> {
   if (words.includes('--help') || words.includes('-h')) {
     console.log(HELP);

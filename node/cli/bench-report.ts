@@ -18,15 +18,15 @@ export function formatLatency(microseconds: number): string {
 export type FinishedRun = { readonly asked: string; readonly report: BenchReport };
 
 /**
- * Operations a second. The measured time is that of the operations asked for, so preparation, check and clean-up have no rate; but where
- * objects were only to be prepared, it is that of the preparation.
+ * Operations per second. Only the requested operations are timed, so preparation, verification and cleanup have no rate, unless preparation
+ * is what was requested.
  */
 export function measuredRate({ asked, report }: FinishedRun, figures: BenchFigures): number | undefined {
   const isMeasured = asked === 'prepare' ? figures.name === 'prepare' : figures.name !== 'prepare' && OPERATIONS.includes(figures.name);
   return isMeasured && report.elapsedMs > 0 ? figures.count / (report.elapsedMs / 1000) : undefined;
 }
 
-/** The report as a table and, below it, what went wrong. */
+/** The report as a table, followed by the errors. */
 export function formatBenchReport(run: FinishedRun): string {
   const { report } = run;
   const header = ['operation', 'count', 'errors', 'retries', 'per second', 'bytes/s', 'mean', 'p50', 'p90', 'p99', 'p99.9', 'max'];

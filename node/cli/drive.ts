@@ -43,7 +43,7 @@ type Request = {
   readonly json: boolean;
 };
 
-/** The request in `words`, or why they are none. */
+/** The parsed request, or the usage error. */
 function parseWords(words: readonly string[]): Request | string {
   try {
     const options = { 'at-start': { type: 'boolean' }, confirm: { type: 'string' }, json: { type: 'boolean' } } as const;

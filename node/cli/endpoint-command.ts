@@ -21,11 +21,11 @@ type EndpointCommand<Invocation> = {
   readonly once?: readonly string[];
   /** Throws an Error that describes the usage error. */
   readonly parse: (words: readonly string[]) => Invocation;
-  /** Gives what is to be printed. */
+  /** Returns the output. */
   readonly run: (invocation: Invocation) => Promise<string>;
 };
 
-/** Runs the command with the words of this process, and sets its exit code. */
+/** Runs the command with the arguments of this process, and sets its exit code. */
 export async function runCommand<Invocation>({ name, help, once = [], parse, run }: EndpointCommand<Invocation>): Promise<void> {
   const words = process.argv.slice(2);
   if (words.includes('--help') || words.includes('-h')) return console.log(`${help}\n${ENDPOINT_HELP}`);
@@ -61,7 +61,7 @@ export function oneName(what: string, positionals: readonly string[]): string | 
   return positionals[0];
 }
 
-/** Requests that run at a time. */
+/** The maximum number of requests in flight. */
 const AT_ONCE = 16;
 
 /** Maps with limited concurrency. */

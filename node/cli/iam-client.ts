@@ -45,16 +45,16 @@ export class IamClient {
     return { id: key.text('AccessKeyId') ?? '', secret: key.text('SecretAccessKey') ?? '', expires: key.text('Expiration') ?? null };
   }
 
-  /** The ARN of the policy of a name, and all that there are. Names that differ by case alone are the same. */
+  /** The ARN of the policy with this name (case-insensitive), and the names of all policies. */
   async findPolicy(name: string): Promise<{ readonly arn: string | undefined; readonly known: readonly string[] }> {
     const arns = await this.names('ListPolicies', 'Arn');
     const fitting = arns.filter((arn) => arn === name || path.basename(arn).toLowerCase() === name.toLowerCase());
-    // One of the cluster may be called like one of AWS.
+    // A customer managed policy takes precedence over an AWS managed policy of the same name.
     return { arn: fitting.find((arn) => !arn.includes('::aws:')) ?? fitting[0], known: arns.map((arn) => path.basename(arn)) };
   }
 }
 
-/** As a shell takes it, or as JSON. */
+/** As shell exports, or as JSON. */
 export function newKeyText(key: NewKey, { json }: { readonly json: boolean }): string {
   if (json) return JSON.stringify(key);
   const end = key.expires === null ? '' : `\n# expires at ${key.expires}`;

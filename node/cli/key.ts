@@ -65,7 +65,7 @@ async function show({ iam, user, json }: Invocation): Promise<string> {
   return textTable([['USER', 'KEY', 'STATUS', 'CREATED', 'EXPIRES', 'LAST USED'], ...rows]);
 }
 
-/** A user has room for two keys. One that has expired makes way; one that may still be needed does not. */
+/** A user can have two access keys. An expired one is deleted to make room; one that may still be in use is not. */
 async function rotate(invocation: Invocation, UserName: string): Promise<string> {
   const { iam, expiration, graceMs } = invocation;
   const keys = await readKeys(iam, UserName);
@@ -103,7 +103,7 @@ function fromNow(spanMs: number): string {
 
 function readExpiration(text: string): string {
   if (text.trim().toLowerCase() === 'never') return 'never';
-  // To some, 0 means at once, and to others never.
+  // 0 is ambiguous: it could mean immediately or never.
   const spanMs = text.trim() === '0' ? undefined : readDuration(text);
   if (spanMs !== undefined) return fromNow(spanMs);
   const date = readDateTime(text);

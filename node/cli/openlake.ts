@@ -15,7 +15,7 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
   ['policy', () => import('./policy.ts')],
   ['user', () => import('./user.ts')],
 ]);
-// The program finds its own words where it looks for them.
+// Removes the command name, so that the program sees only its own arguments.
 const [name] = process.argv.splice(2, 1);
 const run = programs.get(name);
 if (name === '--version') {

@@ -53,14 +53,14 @@ async function print(iam: IamClient, PolicyArn: string): Promise<string> {
   return JSON.stringify(JSON.parse(decodeURIComponent(version.text('Document') ?? '')), undefined, 2);
 }
 
-/** Removes the versions that do not count, but for the newest of them. */
+/** Deletes the oldest non-default versions. */
 async function forgetVersions(iam: IamClient, PolicyArn: string, { keep }: { readonly keep: number }): Promise<void> {
   const others = (await iam.list('ListPolicyVersions', { PolicyArn })).filter((version) => version.text('IsDefaultVersion') !== 'true');
   for (const version of others.slice(keep))
     await iam.call('DeletePolicyVersion', { PolicyArn, VersionId: version.text('VersionId') ?? '' });
 }
 
-/** Gives the policy's ARN. */
+/** Returns the policy's ARN. */
 async function write(iam: IamClient, { name, arn }: { readonly name: string; readonly arn: string | undefined }, PolicyDocument: string) {
   if (arn === undefined) return (await iam.call('CreatePolicy', { PolicyName: name, PolicyDocument })).only('Policy').text('Arn');
   await forgetVersions(iam, arn, { keep: MAXIMUM_VERSIONS - 2 });

@@ -20,9 +20,9 @@ import { findKeys, type Keys } from './serve/keys.ts';
 import { readServeOptions, SERVE_HELP, type ServeOptions } from './serve/options.ts';
 import { servingText } from './serve/text.ts';
 
-/** Time for requests under way after Ctrl-C. */
+/** How long requests in flight may continue after Ctrl-C. */
 const DRAIN_TIMEOUT_MS = 5_000;
-/** The id of the owner in lists. S3's ids have 64 digits. */
+/** The owner's ID in lists. S3's canonical user IDs have 64 digits. */
 const OWNER = '0'.repeat(64);
 
 async function serve(options: ServeOptions, keys: Keys): Promise<Engine> {
@@ -91,7 +91,7 @@ async function main(words: readonly string[]): Promise<number> {
   return 0;
 }
 
-// Whoever reads our output may end first, as in `| head`. That must not stop the server.
+// The reader of stdout may exit first, as in `| head`. That must not stop the server.
 process.stdout.on('error', () => undefined);
 try {
   process.exit(await main(process.argv.slice(2)));

@@ -82,7 +82,7 @@ async function give({ iam, policies, groups }: Invocation, UserName: string): Pr
     await iam.call('AttachUserPolicy', { UserName, PolicyArn: arn });
   }
   if (groups.length === 0) return;
-  // No group is made for a user who is not there.
+  // Fails for an unknown user before any group is created.
   await iam.call('GetUser', { UserName });
   const present = new Set((await iam.names('ListGroups', 'GroupName')).map((name) => name.toLowerCase()));
   for (const GroupName of new Set(groups)) {
@@ -107,7 +107,7 @@ async function create(invocation: Invocation, UserName: string): Promise<string>
     await give(invocation, UserName);
     return newKeyText(await iam.createKey({ UserName }), invocation);
   } catch (error) {
-    // So that the same command can be tried again.
+    // Rolls back, so that the same command can be retried.
     await remove(iam, UserName);
     throw error;
   }

@@ -201,12 +201,12 @@ function hide(schema: Schema, value: unknown): unknown {
   if (value === undefined) return value;
   if (Array.isArray(value)) return new Unshown(' = (a list)');
   if (isTable(value)) return new Unshown(' = (a table)');
-  // No value of ours has several lines, but a key that was pasted in place of its file's name does.
+  // No valid value has several lines, but a private key that was pasted in place of its file name does.
   if (!isSensitive(schema) && !(typeof value === 'string' && value.includes('\n'))) return value;
   return new Unshown(typeof value === 'string' ? ` = (hidden, ${value.length} characters)` : ' = (hidden)');
 }
 
-/** Whether a secret has its place in it, at any depth. */
+/** Whether the schema has a sensitive field at any depth. */
 function isSensitive(schema: Schema): boolean {
   if (schema.sensitive === true) return true;
   const parts = [...Object.values(schema.properties ?? {}), ...(schema.anyOf ?? [])];

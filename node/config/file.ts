@@ -27,7 +27,7 @@ const INCLUDED_NAME = /^[A-Za-z0-9_][-._A-Za-z0-9]*$/;
 /** The text of a configuration file with what it includes. Throws what reading throws. */
 export function readConfigText(file: string): string {
   const own = readPart(file);
-  // A running node looks every second: most files need no parsing for this.
+  // A running node polls every second, so avoid parsing where possible.
   const name = own.includes('include') ? includedFile(own) : undefined;
   if (name === undefined) return own;
   const lines = own.split('\n');
@@ -40,7 +40,7 @@ export function readConfigText(file: string): string {
   return name === SHARED_FILE && existsSync(later) ? appendLaterKeys(text, readPart(later)) : text;
 }
 
-/** Both parts as they are rendered, as one text: what hashes are made of. */
+/** Both rendered parts as one text, which is the input of the configuration hash. */
 export function joinParts(own: string, shared: string): string {
   return `${own.replace(INCLUDE_SHARED, '')}\n${shared}`;
 }

@@ -25,15 +25,12 @@ export function readLastGood(configFile: string): NodeFiles | undefined {
   return found;
 }
 
-/**
- * Rejects when that is impossible; there is none any more then: an older one might know credentials that were taken back since. One call at a
- * time.
- */
+/** On failure it rejects and leaves no copy, because an older one might contain revoked credentials. Calls must not overlap. */
 export async function keepLastGood(configFile: string, files: NodeFiles): Promise<void> {
   const place = lastGoodPath(configFile);
   const temporary = `${place}.new`;
   try {
-    // One that was left behind may be readable for others.
+    // A leftover file may be readable by others.
     await rm(temporary, { force: true });
     await writeFile(temporary, JSON.stringify(files), { mode: 0o600, flush: true });
     await rename(temporary, place);

@@ -15,19 +15,19 @@ export const LATER_FILE = '_cluster.later.toml';
 export type LaterKeys = {
   /** SHA-256 of the file's content. */
   readonly hash: string;
-  /** Keys that this release does not know, or not with this value. */
+  /** Keys that this release does not know, or whose value it does not support. */
   readonly ignored: readonly string[];
 };
 
 type Table = Readonly<Record<string, unknown>>;
 type Schema = { readonly properties?: Readonly<Record<string, object>> };
 
-/** What the file's text is known by; empty where there is none. */
+/** Empty if there is no such file. */
 export function hashOfLaterKeys(text: string | undefined): string {
   return text === undefined ? '' : createHash('sha256').update(text).digest('hex');
 }
 
-/** The document with the later keys that are known put over its own, and the names of the others. */
+/** Merges the known later keys over the document, and returns the names of the others. */
 export function addLaterKeys(document: Table, later: Table): { readonly document: Table; readonly ignored: readonly string[] } {
   const merged: Record<string, unknown> = { ...document };
   const ignored: string[] = [];

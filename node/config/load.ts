@@ -60,7 +60,7 @@ export function parseNodeConfig(text: string, record?: HostRecord): ParseResult 
   return changed.length > 0 ? { kind: 'invalid', problems: changed } : { ...result, hostWarnings: expanded.warnings };
 }
 
-/** Whatever is wrong with later keys, the rest of the configuration counts. */
+/** Invalid later keys never invalidate the rest of the configuration. */
 function checkWithLaterKeys(
   document: Readonly<Record<string, unknown>>,
   later: { readonly document: Readonly<Record<string, unknown>>; readonly text: string },

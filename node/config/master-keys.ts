@@ -16,7 +16,7 @@ const HEX = /^[0-9A-Fa-f]+$/;
 /** The last of 43 characters encodes 4 bits, so its other two bits are zero. Otherwise the key is truncated. */
 const BASE64 = /^[A-Za-z0-9+/_-]{42}[AEIMQUYcgkosw048]=?$/;
 
-/** The key, or what is wrong with the text, without any of its secret. */
+/** The key, or a description of the problem that reveals nothing of the secret. */
 export function readMasterKey(text: string): MasterKey | { readonly problem: string } {
   const colon = text.indexOf(':');
   if (colon < 0) return { problem: 'has no ":" between id and key' };
@@ -28,7 +28,7 @@ export function readMasterKey(text: string): MasterKey | { readonly problem: str
   return { problem: `has the id ${id} and a key that is not 32 bytes in base64, but ${letters.length} characters` };
 }
 
-/** The usual form. */
+/** The canonical form. */
 export function writeMasterKey({ id, secret }: MasterKey): string {
   return `${id}:${secret.toString('base64')}`;
 }
@@ -37,7 +37,7 @@ export function makeMasterKey(id: string): string {
   return writeMasterKey({ id, secret: randomBytes(KEY_BYTES) });
 }
 
-/** Of texts that were checked; the first one encrypts. */
+/** Parses validated entries. The first key encrypts new data. */
 export function masterKeysOf(texts: readonly string[] | undefined): readonly MasterKey[] {
   return (texts ?? []).flatMap((text) => {
     const key = readMasterKey(text);

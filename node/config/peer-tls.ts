@@ -59,7 +59,7 @@ export function readPeerTls(config: NodeConfig, files: NamedFiles = readNamedFil
   };
 }
 
-/** Paths of the files of a configuration that may be anything still. */
+/** The file paths in a configuration that is not validated yet. */
 export function peerTlsPaths({ peer_tls: table, rpc_tls: short }: Readonly<Record<string, unknown>>): readonly string[] {
   return [...pathsIn(table, fileKeys), ...pathsIn(short, shortFileKeys).map((file) => path.resolve(file))];
 }

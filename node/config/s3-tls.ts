@@ -12,7 +12,7 @@ import type { NodeConfig } from './schema.ts';
 
 /** The input of the data plane, re-encoded as canonical PEM. */
 export type S3Tls = ServerCertificate & {
-  /** Requests without TLS are refused, but for probes. */
+  /** Plaintext requests are rejected, except for probes. */
   readonly required: boolean;
 };
 
@@ -49,7 +49,7 @@ export function readS3Tls(config: NodeConfig, files: NamedFiles = readNamedFiles
   };
 }
 
-/** Paths of the files of a configuration that may be anything still; the short form has names of its own for them. */
+/** The file paths in a configuration that is not validated yet; the short form has different keys for them. */
 export function s3TlsPaths({ s3_tls: table }: { readonly s3_tls?: unknown }): readonly string[] {
   return [...pathsIn(table, Object.values(keyOf)), ...pathsIn(table, ['cert_path', 'key_path']).map((file) => path.resolve(file))];
 }

@@ -30,7 +30,7 @@ export type TomlResult =
   | { readonly kind: 'ok'; readonly document: Document; readonly later?: { readonly document: Document; readonly text: string } }
   | { readonly kind: 'invalid'; readonly problem: Problem };
 
-/** A running node looks at its files every second, and hardly ever finds new ones: those of a large cluster take 0.1 s. */
+/** A running node polls its files every second, and they rarely change. Parsing those of a large cluster takes 0.1 s. */
 const RECENT_TEXTS = 4;
 const recent: { readonly text: string; readonly result: TomlResult }[] = [];
 

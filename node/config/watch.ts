@@ -15,10 +15,10 @@ const PERIOD_MS = 1000;
 const LOOKS_IN_VAIN = 3;
 
 export type WatchOptions = {
-  /** What the caller has; absent, the first look is news. */
+  /** The caller's current files. If absent, the first poll reports a change. */
   readonly known: NodeFiles | undefined;
   readonly onChange: (files: NodeFiles) => void;
-  /** Called once with the reason when the configuration cannot be read any more; when it can be, that is a change. */
+  /** Called once when the configuration becomes unreadable. Becoming readable again counts as a change. */
   readonly onUnreadable?: (reason: string) => void;
 };
 
@@ -38,7 +38,7 @@ export function watchConfigFile(file: string, options: WatchOptions): Disposable
       return;
     }
     inVain = 0;
-    // Replaced between the two looks at it; the next one comes within a second.
+    // The file was replaced while it was read; the next poll follows within a second.
     if (files === undefined) return;
     const next = JSON.stringify(files);
     if (next === known) return;
@@ -50,7 +50,7 @@ export function watchConfigFile(file: string, options: WatchOptions): Disposable
   let watcher: FSWatcher | undefined;
   try {
     watcher = watch(path.dirname(file), { persistent: false }, () => {
-      // The timer counts looks in vain: events may come in any number.
+      // Only the timer counts failed reads, because events may arrive in any number.
       if (inVain === 0) look();
     });
     watcher.on('error', () => watcher?.close());

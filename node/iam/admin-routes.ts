@@ -18,7 +18,7 @@ import type { Form } from './parameters.ts';
 export type IamAdmin = {
   /** Undefined while the node does not serve. */
   readonly service: () => IamService | undefined;
-  /** Hears of every request. `fault` is an error of ours. */
+  /** Called for every request. `fault` is an internal error. */
   readonly observe: (request: AdminRequest, fault: unknown) => void;
 };
 

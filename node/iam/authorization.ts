@@ -14,7 +14,7 @@ type Names = Pick<Context, 'identities' | 'account' | 'caller'>;
 export function authorize({ name, subject }: Operation, form: Form, names: Context): void {
   const { terms } = names;
   if (subject === 'anything' || subject === 'bearer') return;
-  // As on AWS. Otherwise keys for an hour could make some for ever.
+  // As on AWS. Otherwise temporary credentials could create permanent ones.
   if (names.isSession && names.caller.kind !== 'role') {
     throw new IamError(
       'InvalidClientTokenId',
@@ -102,7 +102,7 @@ function resourceTags(subject: Subject, form: Form, { identities, account, calle
   return find[subject]?.()?.tags ?? [];
 }
 
-/** One that is renamed or moved has two ARNs, and who does that must be allowed both. */
+/** A renamed or moved entity has two ARNs, and the caller needs permission on both. */
 function resourcesOf(
   subject: Exclude<Subject, 'anything' | 'bearer'>,
   form: Form,

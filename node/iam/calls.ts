@@ -21,7 +21,7 @@ import type { Form } from './parameters.ts';
 export type IamService = {
   readonly identities: IdentityStore;
   readonly uses: Pick<KeyUses, 'read'>;
-  /** The cluster's number in ARNs. */
+  /** The account ID in ARNs. */
   readonly account: string;
   /** Reads tokens of OpenID providers. */
   readonly webTokens: Pick<WebTokens, 'read'>;
@@ -30,10 +30,10 @@ export type IamService = {
   readonly clusterVersion: () => Promise<number>;
 };
 
-/** Who asks, as the data plane has found out. */
+/** The caller, as authenticated by the data plane. */
 export type Sender = Pick<ControlRequest, 'principal' | 'accessKey' | 'session' | 'terms'>;
 
-/** The result of an operation. Throws what `toIamError` knows; anything else is a fault of ours. */
+/** The result of an operation. Throws what `toIamError` converts; anything else is an internal fault. */
 export async function run(
   operation: Operation,
   form: Form,
@@ -141,7 +141,7 @@ function callerOf({ principal, session }: Sender): Caller {
   return kind === 'user' ? { kind, name } : { kind: 'role', name, session: session || undefined };
 }
 
-/** Undefined for a fault of ours. */
+/** Undefined for an internal fault. */
 export function toIamError(error: unknown): IamError | undefined {
   if (error instanceof IamError) return error;
   if (error instanceof IdentitiesFullError) return new IamError('LimitExceeded', error.message);

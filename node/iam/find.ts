@@ -55,12 +55,12 @@ export function findProvider({ identities, account }: Pick<Context, 'identities'
   throw new IamError('NoSuchEntity', `OpenIDConnect Provider not found for arn ${providerArn}`);
 }
 
-/** One of the cluster may be called like one of AWS. */
+/** A customer managed policy may have the same name as an AWS managed policy. */
 export function uniqueName({ name, id }: Policy): string {
   return `${name} ${id}`;
 }
 
-/** A policy of the cluster's own, to change it. */
+/** A customer managed policy, which may be modified. */
 export function findOwnPolicy(context: Pick<Context, 'identities' | 'account'>, arn: string): Policy {
   const policy = findPolicy(context, arn);
   if (!managedPolicies.includes(policy)) return policy;

@@ -11,13 +11,13 @@ import { IamError, internalError } from './errors.ts';
 import { apis } from './operations.ts';
 import type { Form } from './parameters.ts';
 
-/** What became of a request, for metrics and log. `fault` is an error of ours. */
+/** The result of a request, for metrics and the log. `fault` is an internal error. */
 export type Observation = { readonly operation: string; readonly status: number; readonly milliseconds: number; readonly fault?: unknown };
 
 /** Of errors about operations that no API has. */
 const UNKNOWN_NAMESPACE = 'http://webservices.amazon.com/AWSFault/2005-15-09';
 
-/** Whether a request is one of these. S3 has none like it. */
+/** Whether a request is for IAM or STS. No S3 request has this form. */
 export function isQuery({ method, bucket, query, headers }: ControlRequest): boolean {
   if (bucket !== undefined) return false;
   if (method === 'GET') return query.has('Action') && query.has('Version');

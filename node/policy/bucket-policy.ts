@@ -42,7 +42,7 @@ function readStatement(raw: RawStatement, hasVariables: boolean, { bucket, peopl
   return { effect, who, actions: patterns, resources, conditions };
 }
 
-/** The actions that each pattern is about. NotAction is one pattern, about all others. */
+/** The actions that each pattern matches. NotAction is a single pattern that matches all others. */
 type About = readonly (readonly [pattern: string, actions: readonly Action[]])[];
 
 function readActions(field: Field | undefined, place: string): { readonly patterns: Choice; readonly about: About } {
@@ -104,7 +104,7 @@ function checkAddresses(conditions: readonly Condition[], place: string): void {
   }
 }
 
-/** Each action must be about something among the resources. */
+/** Each action must apply to at least one of the resources. */
 function checkTargets(about: About, resources: Choice, place: string): void {
   if (resources.isNot) return;
   const targets = new Set(resources.values.map((resource) => (resource.includes('/') ? 'object' : 'bucket')));

@@ -21,7 +21,7 @@ export type People = {
 };
 
 const KINDS = ['AWS', 'CanonicalUser', 'Federated', 'Service'];
-/** What delivers logs of buckets into others. In statements it is a role; none of the cluster's own can have a slash in its name. */
+/** The service principal for log delivery. Statements store it as a role, which cannot collide, because real role names have no slash. */
 const LOG_SERVICE = 'logging.s3.amazonaws.com';
 export const LOG_DELIVERY = `role service/${LOG_SERVICE}` as const;
 

@@ -7,7 +7,7 @@ import { escapedLines, type Line, verbatimLines } from '../text/lines.ts';
 /** A principal of a statement: everyone, the root user, or a user or role by name. */
 export type Who = '*' | 'root' | `user ${string}` | `role ${string}`;
 
-/** What one of these has to fit; with `isNot` what none of them may fit. */
+/** One of the values must match; with `isNot`, none may. */
 export type Choice<Value = string> = { readonly isNot: boolean; readonly values: readonly Value[] };
 
 /** `operator` is as AWS writes it: `ForAnyValue:StringLikeIfExists`. */

@@ -82,7 +82,7 @@ function readTexts(field: Field | undefined, place: string): readonly string[] {
   return values;
 }
 
-/** IAM has one sentence for whatever is wrong with the form of a document. */
+/** IAM uses one message for all structural errors in a document. */
 function inWordsOfIam<Result>(read: () => Result): Result {
   try {
     return read();

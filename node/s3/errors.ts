@@ -121,7 +121,7 @@ const entries = {
   OperationAborted: { status: 409, message: 'A conflicting operation is in progress against this resource. Try again.', varies: true },
   OwnershipControlsNotFoundError: { status: 404, message: 'The bucket ownership controls were not found.' },
   PreconditionFailed: { status: 412, message: 'At least one of the pre-conditions you specified did not hold.' },
-  // Not of S3. Ceph's gateway and others answer so, and no SDK repeats it.
+  // An extension, as in Ceph RGW and others. No SDK retries it.
   QuotaExceeded: { status: 403, message: 'The request would exceed the bucket quota.', varies: true },
   ReplicationConfigurationNotFoundError: { status: 404, message: 'The replication configuration was not found.' },
   RDMANotSupported: { status: 501, message: 'This request cannot use RDMA. Nothing was stored; send it again without x-amz-rdma-token.' },
@@ -183,7 +183,7 @@ export function errorText({ code, message, elements }: S3Error): { readonly mess
   return { message: entry.message, elements: { ...elements, Detail: message } };
 }
 
-/** The S3 error for anything that an operation threw; undefined for a fault of ours. */
+/** Converts anything that an operation threw; undefined for an internal fault. */
 export function toS3Error(error: unknown): S3Error | undefined {
   if (error instanceof S3Error) return error;
   if (error instanceof XmlError) return new S3Error(error.code, error.message);

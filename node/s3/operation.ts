@@ -18,11 +18,11 @@ type Route = {
   readonly selector?: { readonly name: string; readonly value?: string };
   /** Every other query parameter that it knows. With any other one a request is not this operation. */
   readonly parameters: readonly string[];
-  /** Headers that it reads itself. The rules for those of all operations (header-rules.ts) are not for them. */
+  /** Headers that the handler validates itself, and that are exempt from request/header-rules.ts. */
   readonly ownHeaders?: readonly string[];
-  /** S3 refuses it without a Content-MD5 or checksum of its body. One that is there is verified for every operation. */
+  /** S3 requires a Content-MD5 or checksum of the body. If one is sent, every operation verifies it. */
   readonly needsDigest?: boolean;
-  /** Absent: as long as the node takes for any operation (8 MiB). */
+  /** Default: the node's limit for all operations (8 MiB). */
   readonly bodyLimitBytes?: number;
   /** The condition keys whose values are in its body, as its handler parses them. Called only if a policy has a condition on one. */
   readonly bodyFacts?: (request: ControlRequest) => Facts;

@@ -23,7 +23,7 @@ import type { S3Service } from './service.ts';
 
 const byName: ReadonlyMap<OperationName, Operation> = new Map(operations.map((operation) => [operation.name, operation]));
 
-/** What became of a request, for metrics and log. `fault` is an error of ours. */
+/** The result of a request, for metrics and the log. `fault` is an internal error. */
 export type Outcome = {
   readonly operation: OperationName | 'NotImplemented';
   readonly status: number;
@@ -31,7 +31,7 @@ export type Outcome = {
   readonly fault?: unknown;
 };
 
-/** A handler for the engine's control requests. `observe` hears of every one. */
+/** A handler for the engine's control requests. `observe` is called for each. */
 export function s3Router(
   unrestricted: S3Service,
   observe: (outcome: Outcome, request: ControlRequest) => void,
@@ -67,7 +67,7 @@ async function run(
     if (operation === undefined) throw new S3Error('NotImplemented', `${describeMissing(request)} is not implemented here.`);
     checkHeaders(request.headers, rules, operation.ownHeaders);
     checkBody(request, operation);
-    // The route saw to it that bucket and key are there where the operation needs them.
+    // Routing guarantees that bucket and key are present if the operation needs them.
     const routed = request as ObjectRequest;
     const authorized = await completeAuthorization(operation, routed, service);
     return await operation.handler(routed, { ...authorized, primitives: protectSettings(request, authorized.primitives) });

@@ -13,7 +13,7 @@ const PIECE_BYTES = 64 * 1024;
 
 export type TextLimits = {
   readonly maximumBytes: number;
-  /** For who may not wait: a pipe or a device, which may never end, is refused instead of read. */
+  /** For callers that must not block: rejects a pipe or a device, which may never end. */
   readonly onlyFiles?: boolean;
 };
 

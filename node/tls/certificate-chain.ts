@@ -85,7 +85,7 @@ function climb(path: readonly Step[], options: ChainOptions & { readonly refusal
   return [];
 }
 
-/** One that cannot be read is of no use, and no harm where it is not needed. */
+/** An unparsable certificate is skipped, which is harmless unless the chain needs it. */
 function readStep(certificate: X509Certificate, role: 'authority' | 'shown'): Step | undefined {
   try {
     return { certificate, fields: certificateFields(certificate, role) };
@@ -102,7 +102,7 @@ function hasSigned(issuer: Step, issued: Step): boolean {
   return issuer.fields.subject.equals(issued.fields.issuer) && issued.certificate.verify(issuer.certificate.publicKey);
 }
 
-/** What other nodes do not believe of the step from the end of `path` to its issuer. */
+/** Why peers would reject the step from the end of `path` to its issuer. */
 function whyNot({ certificate, fields }: Step, path: readonly Step[]): string | undefined {
   const { signatureAlgorithm } = (path.at(-1) as Step).fields;
   const keys = SIGNATURES[signatureAlgorithm];

@@ -9,13 +9,13 @@ const DIRECTORY = 0xa4;
 const LABEL = /^(?!-)[a-z0-9_-]{1,63}(?<!-)$/;
 const LONGEST_NAME = 253;
 
-/** Whether a certificate can be for this name at all: that its last part is a number makes it an address. */
+/** Whether this is a valid DNS name for a certificate. A numeric last label would make it an IP address. */
 export function isHostName(name: string): boolean {
   const labels = name.toLowerCase().split('.');
   return name.length <= LONGEST_NAME && labels.every((label) => LABEL.test(label)) && !/^\d+$/.test(labels.at(-1) ?? '');
 }
 
-/** Whether one of the certificate's names is `wanted`, or covers it by an asterisk in the place of its first label. */
+/** Whether one of the certificate's names matches `wanted`, exactly or by a wildcard in the first label. */
 export function isForName({ names }: CertificateFields, wanted: string): boolean {
   if (!isHostName(wanted)) return false;
   const [, ...parents] = wanted.toLowerCase().split('.');

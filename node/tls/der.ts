@@ -34,7 +34,7 @@ export function readTruth(element: DerElement | undefined): boolean {
   return value === 'ff';
 }
 
-/** An object identifier as people write it: 2.5.29.17. */
+/** An object identifier in dotted notation: 2.5.29.17. */
 export function objectIdentifier(content: Buffer): string {
   const numbers: number[] = [];
   let current = 0;
@@ -59,7 +59,7 @@ function readLength(bytes: Buffer, at: number): { readonly length: number; reado
   const count = first - 0x80;
   if (count < 1 || count > 4 || at + count >= bytes.length) throw notDer();
   const length = bytes.readUIntBE(at + 1, count);
-  // One length has one form.
+  // DER requires the shortest encoding of a length.
   if (length < (count === 1 ? 0x80 : 256 ** (count - 1))) throw notDer();
   return { length, start: at + 1 + count };
 }

@@ -30,7 +30,7 @@ export type CertificateProblem = { readonly part: keyof PeerCertificates; readon
 export type ValidationOptions = {
   /** It must be for all of them. */
   readonly names: readonly PeerName[];
-  /** What the reader calls the parts. */
+  /** The names of the parts in messages. */
   readonly titles: Readonly<Record<keyof PeerCertificates, string>>;
 };
 
@@ -47,7 +47,7 @@ const rules: readonly (readonly Rule[])[] = [
   [keyIsOfTheCertificate, isIssuedByCa, certificateIsForTheNames, certificateMayBeUsed],
 ];
 
-/** Everything that is wrong with the parts. */
+/** All problems of the parts. */
 export function validatePeerCertificates(parts: PeerCertificates, options: ValidationOptions): CertificateProblem[] {
   for (const group of rules) {
     const problems = group.flatMap((rule) => apply(rule, { parts, options }));

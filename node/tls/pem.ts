@@ -13,7 +13,7 @@ const LINE = /.{1,64}/g;
 
 export type PemBlock = { readonly label: string; readonly der: Buffer };
 
-/** The blocks with one of these labels, in their order. Throws for one that is cut off or damaged: nothing is passed over in silence. */
+/** The blocks with one of these labels, in order. Throws for a truncated or corrupt block instead of skipping it. */
 export function pemBlocks(text: string, labels: readonly string[]): PemBlock[] {
   const begins = [...text.matchAll(BEGIN)];
   return begins.flatMap((begin, index) => {

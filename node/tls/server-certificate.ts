@@ -21,7 +21,7 @@ export type ServerCertificateProblem = { readonly part: keyof ServerCertificate;
 
 const ANY_PURPOSE = '2.5.29.37.0';
 
-/** Everything that is wrong with the parts. `title`: what the reader calls the certificate. */
+/** All problems of the parts. `title`: the name of the certificate in messages. */
 export function validateServerCertificate({ certificate, key }: ServerCertificate, title: string): readonly ServerCertificateProblem[] {
   const problems: ServerCertificateProblem[] = [];
   const own = firstOf(certificate);

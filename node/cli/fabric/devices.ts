@@ -8,7 +8,7 @@ export type Port = {
   readonly state: string;
   readonly linkLayer: string;
   readonly rate: string;
-  /** The network interface behind a port of Ethernet, with its largest frame. */
+  /** The network interface of an Ethernet port, with its MTU. */
   readonly interface: { readonly name: string; readonly mtuBytes: number } | undefined;
   /** IPv4 addresses that it can be reached at by RoCE v2. */
   readonly addresses: readonly string[];
@@ -17,7 +17,7 @@ export type Port = {
 export type Device = {
   readonly name: string;
   readonly ports: readonly Port[];
-  /** Whether this process has the file by which programs use it. */
+  /** Whether this process can access the device file. */
   readonly isOpen: boolean;
 };
 
@@ -92,7 +92,7 @@ export function readMachine(root = '/'): Machine {
   };
 }
 
-/** The IPv4 address that a GID was made of. */
+/** The IPv4 address in a GID. */
 function addressOf(gid: string): readonly string[] {
   const digits = /^(?:0000:){5}ffff:(..)(..):(..)(..)$/.exec(gid)?.slice(1);
   return digits === undefined ? [] : [digits.map((byte) => Number.parseInt(byte, 16)).join('.')];

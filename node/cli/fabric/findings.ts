@@ -4,7 +4,7 @@ import { type Device, type Machine, type Port, RDMA_MODULES } from './devices.ts
 import type { OtherNode } from './others.ts';
 
 export type Finding = {
-  /** `stops`: no RDMA with this. `slows`: it works, but not as it should. `excludes`: one device is not used, while others are. */
+  /** `stops`: RDMA is unavailable. `slows`: RDMA works, but degraded. `excludes`: one device is unusable, while others work. */
   readonly kind: 'stops' | 'slows' | 'excludes';
   readonly what: string;
   readonly mend: string;
@@ -28,7 +28,7 @@ const FULL_FRAME_BYTES = 4200;
 /** What a provider needs for its queues and for buffers in flight. */
 const MINIMUM_LOCKED_BYTES = 64 * 1024 * 1024;
 
-/** All that is wrong, the first cause first. */
+/** All findings, root cause first. */
 export function diagnoseHost(machine: Machine, tools: FabricTools, requirements: Requirements = NO_REQUIREMENTS): readonly Finding[] {
   const findings: Finding[] = [];
   const stops = (what: string, mend: string): number => findings.push({ kind: 'stops', what, mend });
@@ -39,7 +39,7 @@ export function diagnoseHost(machine: Machine, tools: FabricTools, requirements:
     );
   if (machine.devices.length === 0) return [...findings, ...withoutDevices(machine)];
   const usable = usableDevices(machine, requirements);
-  // Machines have ports without a cable, and a pod gets some of the devices. That is no fault while one of them works.
+  // Hosts have uncabled ports, and a pod gets only some devices. Neither is a fault while one device works.
   const kind = usable.length > 0 ? 'excludes' : 'stops';
   for (const device of machine.devices) {
     if (isAllowed(device, requirements))
@@ -125,7 +125,7 @@ function fixForState({ state, linkLayer, interface: of }: Port): string {
   return linkLayer === 'Ethernet' ? `ip link set ${of?.name ?? 'INTERFACE'} up; then check cable and switch` : 'check cable and switch';
 }
 
-/** Frames that are small, or of different sizes here and on other nodes. */
+/** Reports MTUs that are small, or differ between this node and others. */
 function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): readonly Finding[] {
   const own = usable.flatMap(({ ports }) => ports.filter(isUsable).flatMap(({ interface: of }) => (of === undefined ? [] : [of])));
   const small = own.filter(({ mtuBytes }) => mtuBytes < FULL_FRAME_BYTES);

@@ -29,7 +29,7 @@ export function findKeys(environment: Environment): Keys {
   const fresh = makeAccessKeys();
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    // Fails if another process was faster, or the file is there since the first start.
+    // Fails if the file exists, from an earlier start or a concurrent one.
     writeFileSync(file, `${JSON.stringify(fresh)}\n`, { mode: 0o600, flag: 'wx' });
     return fresh;
   } catch (error) {

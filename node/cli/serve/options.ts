@@ -69,7 +69,7 @@ function findFolder(folder: string): string {
   throw new Error(`${folder} can't be served: it is a file, expected a folder`);
 }
 
-/** The folder's name as a bucket can have it. */
+/** A valid bucket name derived from the folder's name. */
 export function bucketOf(folder: string): string {
   const name = basename(folder)
     .toLowerCase()

@@ -24,13 +24,13 @@ export type ExpandedFile =
   | { readonly kind: 'ok'; readonly document: Table; readonly warnings: readonly string[] }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
-/** One of these at the top makes a file a short one; the long form has only tables there. */
+/** Any of these top-level keys identifies the short form; the full form has only tables there. */
 const MARKS = ['self_id', 'data_dirs', 'data_dir', 's3_addr', 'rpc_addr', 'set_drive_count', 'replication', 'default_parity_count'];
 
 /** Other names of keys. */
 const ALIASES = { data_dir: 'data_dirs', replication: 'set_drive_count' } as const;
 
-/** Known from other programs' files; nothing changes without them. */
+/** Keys of the original project's files that have no effect here. */
 const MEANINGLESS: Readonly<Record<string, string>> = {
   s3_port: 'the port of s3_addr is used',
   kv_slab: 'there is no mode "kv"',
@@ -54,7 +54,7 @@ export function isHostFile(document: Table): boolean {
   return MARKS.some((key) => document[key] !== undefined);
 }
 
-/** The long form; `cluster` is the id that the cluster has since it was formed. */
+/** The full form. `cluster`: the id that the cluster got when it was formed. */
 export function expandHostFile(document: Table, cluster?: string): ExpandedFile {
   const { given, warnings, problems } = normalize(document);
   const checked = check(HostFileSchema, given);
@@ -73,7 +73,7 @@ export function expandHostFile(document: Table, cluster?: string): ExpandedFile 
   return { kind: 'ok', document: longForm(file, cluster), warnings };
 }
 
-/** A problem of the long form in the words of the short one, as far as it has others. */
+/** Translates a problem of the full form to the key names of the short form. */
 export function inShortForm({ path: place, value, expected }: Problem): Problem {
   return { path: translate(place), value, expected: translate(expected) };
 }
@@ -167,7 +167,7 @@ function clusterId(file: HostFile): string {
   return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 32);
 }
 
-/** Of the two first credentials: so they can be exchanged one for the other without a stop. */
+/** Derived from the first two credentials, so that they can be rotated without downtime. */
 function secretsOf({ credentials, secrets }: HostFile): Table {
   const derived = credentials.slice(0, 2).map(deriveSecrets);
   return { peer_secrets: derived.map(({ peerSecret }) => peerSecret), admin_token: derived[0]?.adminToken, ...secrets };

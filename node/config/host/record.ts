@@ -18,11 +18,11 @@ import { compareSettings, fixedSettings, hostSettings } from './settings.ts';
 const MAXIMUM_BYTES = 1024 * 1024;
 
 const HostRecordSchema = Type.Object({
-  /** 32 hex digits; stays when addresses and credentials change, from which it was made. */
+  /** 32 hex digits. Derived from the initial addresses and credentials, and unchanged when those change. */
   cluster: Type.String({ pattern: '^[0-9a-f]{32}$' }),
-  /** Every disk of every host took part at least once: a blank one is a lost one, on whatever host. */
+  /** Every disk of every host has served at least once, so a blank disk on any host is a lost one. */
   whole: Type.Boolean(),
-  /** Every disk of this host did. */
+  /** The same, for the disks of this host. */
   served: Type.Boolean({ default: false }),
   /** What can never change (fixedSettings). */
   settings: Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } }),
@@ -44,7 +44,7 @@ export function readHostRecord(file: string): HostRecord | undefined {
   return value as HostRecord;
 }
 
-/** Where a configuration describes another cluster than the one that was formed. */
+/** The differences between a configuration and the cluster that was formed. */
 export function changedSettings(config: NodeConfig, record: HostRecord): Problem[] {
   const problems = compareSettings(fixedSettings(hostSettings(config)), record.settings).map(({ key, here, there }): Problem => {
     if (there === undefined) return { path: key, value: here, expected: 'no such node: hosts cannot be added to an existing cluster' };

@@ -14,7 +14,7 @@ export type Difference = { readonly key: string; readonly here: string | undefin
 
 /** Compared, but never shown. */
 const SECRET_KEYS = ['credentials', 'secrets.peer_secrets', 'encryption.keys'];
-/** Follow from the others; worth a word only where those are equal. */
+/** Derived from the other settings, so reported only if those are equal. */
 const CONSEQUENCES = ['layout', 'secrets.peer_secrets'];
 
 /** The settings of a configuration that was made from a short file. */

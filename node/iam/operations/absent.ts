@@ -15,7 +15,7 @@ const LISTS = {
   ListServiceSpecificCredentials: 'ServiceSpecificCredentials',
 } as const;
 
-/** Passwords for a console, which there is none of. */
+/** Console passwords; there is no console. */
 const LOGIN_PROFILES = ['GetLoginProfile', 'DeleteLoginProfile'] as const;
 
 export const absent: readonly Operation[] = [

@@ -31,7 +31,7 @@ const expiration: Parameter<number | undefined> = (form, name) => {
   throw new IamError('ValidationError', `${name} is "${text}", expected a time like 2027-01-31T12:00:00Z, or ${NEVER}.`);
 };
 
-/** A time in the past is taken for a mistake: a key that is to end now is made inactive. */
+/** A time in the past is rejected as a mistake; to end a key now, deactivate it. */
 function withExpiration(accessKey: AccessKey, expiresMs: number | undefined, nowMs: number): AccessKey {
   if (expiresMs === undefined) return accessKey;
   if (expiresMs > nowMs) return { ...accessKey, expiresMs: Number.isFinite(expiresMs) ? expiresMs : undefined };

@@ -11,7 +11,7 @@ import { pageOf, pageParameters } from '../pages.ts';
 import { anyName, document, holderName, required } from '../parameters.ts';
 import { QUOTAS } from '../quotas.ts';
 
-/** All policies of one together. */
+/** The total size of an entity's inline policies. */
 const MAXIMUM_BYTES = {
   users: QUOTAS.UserPolicySizeQuota,
   groups: QUOTAS.GroupPolicySizeQuota,

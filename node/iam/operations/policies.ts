@@ -32,7 +32,7 @@ import {
 import { requireShort } from './policy-versions.ts';
 
 const policy = { PolicyArn: required(arn) } as const;
-/** There are no boundaries, so lists of them are empty. */
+/** Permissions boundaries are not implemented, so lists of them are empty. */
 const usage = { PolicyUsageFilter: withDefault(oneOf('PermissionsPolicy', 'PermissionsBoundary'), 'PermissionsPolicy') } as const;
 
 const KINDS = ['groups', 'roles', 'users'] as const satisfies readonly HolderKind[];

@@ -18,7 +18,7 @@ type Owner = S3Service['owner'];
 
 export const PERMISSIONS = ['FULL_CONTROL', 'READ', 'WRITE', 'READ_ACP', 'WRITE_ACP'] as const;
 export type Permission = (typeof PERMISSIONS)[number];
-/** All clients, and all that sign. */
+/** All clients, and all authenticated clients. */
 export const GROUPS = ['AllUsers', 'AuthenticatedUsers'] as const;
 export type Group = (typeof GROUPS)[number];
 export type Grant = { readonly grantee: 'owner' | Group; readonly permission: Permission };
@@ -35,7 +35,7 @@ const granting = (grantee: Group, ...permissions: readonly Permission[]): Access
   ...permissions.map((permission) => ({ grantee, permission })),
 ];
 
-/** S3's canned lists by name, as a bucket has them; undefined: they are for services that only AWS has. */
+/** The canned ACLs as they apply to a bucket; undefined for those of AWS services. */
 export const CANNED_LISTS: ReadonlyMap<string, AccessList | undefined> = new Map([
   ['private', PRIVATE_LIST],
   ['public-read', granting('AllUsers', 'READ')],
@@ -48,7 +48,7 @@ export const CANNED_LISTS: ReadonlyMap<string, AccessList | undefined> = new Map
   ['log-delivery-write', undefined],
 ]);
 
-/** Why a list for an object is refused: `The list ...` */
+/** Completes the message for a rejected object ACL. */
 export const NO_OBJECT_ACLS = 'would set an object ACL, which is not supported; use a bucket policy instead.';
 
 /** Whether the ACL has a grantee other than the owner. S3 considers both groups public. */

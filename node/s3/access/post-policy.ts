@@ -13,7 +13,7 @@ type Condition =
   | ({ readonly kind: 'size' } & Range);
 type Policy = { readonly expiresMs: number; readonly conditions: readonly Condition[] };
 
-/** Fields that no condition has to name. */
+/** Fields that need no condition. */
 const FREE = /^(awsaccesskeyid|signature|x-amz-signature|policy|file|x-ignore-.*)$/s;
 
 /** Reads a policy as the form has it, in base64. */
@@ -36,7 +36,7 @@ export function readPolicy(encoded: string): Policy {
   return { expiresMs, conditions: conditions.map((condition) => readCondition(condition, text)) };
 }
 
-/** The sizes that the file may have. Throws AccessDenied if the form does not keep to its policy. Names of fields are in lower case. */
+/** Returns the allowed file sizes. Throws AccessDenied if the form violates its policy. Field names are in lower case. */
 export function evaluatePostPolicy(
   { expiresMs, conditions }: Policy,
   { bucket, fields, nowMs }: { readonly bucket: string; readonly fields: ReadonlyMap<string, string>; readonly nowMs: number },

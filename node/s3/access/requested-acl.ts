@@ -18,14 +18,14 @@ const GRANT_HEADERS: ReadonlyMap<string, Permission> = new Map([
   ['x-amz-grant-read-acp', 'READ_ACP'],
   ['x-amz-grant-write-acp', 'WRITE_ACP'],
 ]);
-/** Headers that ask for a list. */
+/** The headers that specify an ACL. */
 export const LIST_HEADERS: readonly string[] = [CANNED_HEADER, ...GRANT_HEADERS.keys()];
 
 type Headers = ControlRequest['headers'];
 /** How a grantee is named, in a header and in a document, and what S3 calls the argument if it is wrong. */
 type Name = { readonly kind: 'id' | 'uri' | 'emailAddress'; readonly value: string; readonly argument: string };
 
-/** The list of a request that replaces one, in headers or as its body. */
+/** The ACL of a PutBucketAcl request, from its headers or its body. */
 export function readRequestedAcl({ headers, body }: ControlRequest, ownerId: string): AccessList {
   if (body.length > 0) {
     const header = LIST_HEADERS.find((name) => headers.has(name));
@@ -40,7 +40,7 @@ export function readRequestedAcl({ headers, body }: ControlRequest, ownerId: str
   });
 }
 
-/** The list that headers ask for; undefined if they ask for none. */
+/** The ACL in the headers, if any. */
 export function readListHeaders(headers: Headers, ownerId: string): AccessList | undefined {
   const name = headers.get(CANNED_HEADER);
   const named = [...GRANT_HEADERS].filter(([header]) => headers.has(header));
@@ -117,7 +117,7 @@ function readGrant(grant: XmlElement, ownerId: string): Grant {
 function nameOf(grantee: XmlElement): Name {
   const type = grantee.attribute('type');
   switch (type) {
-    // S3 wants a type, but lists without one have always been taken here.
+    // S3 requires a type, but released versions accept grantees without one.
     case undefined:
     case 'CanonicalUser':
       return { kind: 'id', value: grantee.only('ID').ownText(), argument: 'CanonicalUser/ID' };

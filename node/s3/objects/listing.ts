@@ -10,7 +10,7 @@ import { urlEncode } from './url.ts';
 
 /** AWS's page, and ours. */
 const PAGE_LIMIT = 1000;
-/** Of objects that have no other one. */
+/** For objects without a storage class. */
 export const DEFAULT_STORAGE_CLASS = 'STANDARD';
 /** No key is longer. */
 export const KEY_BYTES = 1024;
@@ -51,12 +51,12 @@ type Count = {
   readonly negative?: string;
 };
 
-/** A number from 0 to `limit`; more counts as `limit`, and so does none. Throws InvalidArgument. */
+/** A number from 0 to `limit`, which is also the default and the cap. Throws InvalidArgument. */
 export function readCount(request: ControlRequest, count: Count): number {
   return readCountText(request.query.get(count.name), count);
 }
 
-/** The same of a text at hand. */
+/** The same for a given text. */
 export function readCountText(text: string | undefined, { name, limit, negative }: Count): number {
   if (text === undefined || text === '') return limit;
   if (!/^-?\d{1,10}$/.test(text) || Math.abs(Number(text)) > 2147483647) {
@@ -108,8 +108,8 @@ export function placeBehind(marker: string, { prefix, delimiter }: ListParameter
 }
 
 /**
- * The rows of a page as elements; `owner` undefined leaves it out. Text at once instead of values for the renderer: a thousand rows are most of
- * what a list costs in JavaScript.
+ * The entries of a page as XML; an undefined `owner` is omitted. It bypasses the XML writer, because a thousand entries are most of what a
+ * list costs in JavaScript.
  */
 export function listContents(
   page: { readonly rows: readonly (ListRow & { readonly version?: RowVersion })[] },

@@ -16,9 +16,12 @@ const LIMITS = {
 } as const;
 const KEY_CHARACTERS = 128;
 const VALUE_CHARACTERS = 256;
-/** Of ASCII, S3 takes letters, digits, spaces and `+ - = . _ : / @`. Beyond it all text is taken: words of many languages have more than letters. */
+/**
+ * Of ASCII, S3 accepts letters, digits, spaces and `+ - = . _ : / @`. All non-ASCII text is accepted, because many scripts need more than
+ * letters.
+ */
 const WRONG_CHARACTER = /[\p{Cc}!-*,;<>?[-^`{-~]/u;
-/** Keys that AWS itself gives. */
+/** Reserved for AWS's system tags. */
 const SYSTEM_PREFIX = 'aws:';
 
 /** The tags of a document, in its order. Throws MalformedXML, InvalidTag for the first wrong one, and BadRequest for too many. */

@@ -31,7 +31,7 @@ async function checkBegin(place: UploadPlace, time: string, primitives: Primitiv
   if (Number.isNaN(askedMs)) {
     throw invalidArgument(BEGUN, time, `${BEGUN} is "${time}", expected a date like Sun, 06 Nov 1994 08:49:37 GMT`);
   }
-  // S3 ignores dates of conditions that are still to come.
+  // S3 ignores a condition with a date in the future.
   if (askedMs > wallMs()) return;
   const begunMs = await begin(place, primitives);
   if (begunMs === undefined || isoTime(begunMs) === isoTime(askedMs)) return;

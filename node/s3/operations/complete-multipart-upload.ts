@@ -177,7 +177,7 @@ function requireChecksums(parts: readonly Part[], kind: ChecksumKind | undefined
   );
 }
 
-/** Undefined where it is done. */
+/** Undefined if the upload is no longer in progress. */
 async function findUpload(place: UploadPlace, { primitives }: S3Service): Promise<PartList | undefined> {
   try {
     return await primitives.listParts(place, ALL_PARTS);

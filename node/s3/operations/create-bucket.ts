@@ -42,7 +42,7 @@ export const createBucket = {
     const access = readAccess(request.headers, owner.id);
     authorizeGrants(request, access.list);
     const isNew = await create(name, primitives, request.principal);
-    // A bucket that is there already may be the work of a first attempt, which came no further. But to a user it may as well be another team's.
+    // An existing bucket may come from an interrupted first attempt. But for an IAM user, it may also be another team's.
     const mayChange = isNew || request.principal === 'root';
     const asksForMore = tags !== undefined || isLocked || access.ownership !== undefined;
     if (!isNew && (region !== LENIENT_REGION || (asksForMore && !mayChange))) throw new S3Error('BucketAlreadyOwnedByYou');
@@ -62,7 +62,7 @@ function checkName(name: string): void {
   if (problem !== undefined) throw new S3Error('InvalidBucketName', `The bucket name "${name}" is not valid: ${problem}.`);
 }
 
-/** Makes a bucket and records its creator. False: it is there already. */
+/** Creates a bucket and records its creator. Returns false if it already exists. */
 export async function makeBucket(name: string, primitives: Primitives, creator: string): Promise<boolean> {
   checkName(name);
   return await create(name, primitives, creator);
@@ -79,7 +79,7 @@ async function create(name: string, primitives: Primitives, creator: string): Pr
   return true;
 }
 
-/** Whatever fails now, the bucket is there, and the client has to know that something was changed. */
+/** The bucket exists now, so any failure must be reported as an unknown outcome. */
 export async function afterCreation(work: () => Promise<void>): Promise<void> {
   try {
     await work();
@@ -107,7 +107,7 @@ function asksForLock(headers: ReadonlyMap<string, string>): boolean {
   return value.toLowerCase() === 'true';
 }
 
-/** Has versions of a bucket be lockable. */
+/** Enables Object Lock. */
 async function addLock(name: string, primitives: Primitives): Promise<void> {
   if ((await primitives.readBucketSettings(name, LOCK_SETTING)) !== undefined) return;
   await primitives.writeVersioning(name, 'Enabled');

@@ -15,7 +15,7 @@ import { bypassesGovernance } from '../settings/object-lock.ts';
 const DOCUMENT = xmlDocument('Delete', { Object: [texts('Key', 'VersionId', 'ETag', 'LastModifiedTime', 'Size')], Quiet: TEXT });
 const KEY_LIMIT = 1000;
 const KEY_BYTES = 1024;
-/** Deletes of one request that run side by side: enough to fill a group commit, few enough to leave room for others. */
+/** Concurrent deletes per request: enough to fill a group commit, few enough to leave room for other requests. */
 const AT_ONCE = 32;
 
 export const deleteObjects = {
@@ -88,7 +88,7 @@ function failed({ key, version }: NamedObject, { code, message }: S3Error): Resu
   return { key, version, status: s3ErrorTable[code].status, code, kind: 'error', element };
 }
 
-/** What is wrong with an id, if it can be none. */
+/** The problem with an invalid version ID. */
 function problemOf(version: string): S3Error | undefined {
   try {
     checkVersion(version);
@@ -143,7 +143,7 @@ async function deleteNamed(
   try {
     return await service.primitives.deleteObject(bucket, key, { condition });
   } catch (error) {
-    // A key that is not there is another error than one that holds something else.
+    // A missing key and a different ETag are different errors.
     if (toS3Error(error)?.code === 'PreconditionFailed') await service.primitives.headObject(bucket, key);
     throw error;
   }

@@ -50,7 +50,7 @@ export const listMultipartUploads = {
       EncodingType: isEncoded ? 'url' : undefined,
       IsTruncated: next !== undefined,
       Upload: page.rows.map((row) => ({
-        // Most parsers refuse a page with other characters, and no other upload is meant: its id is its own.
+        // Most parsers reject a page with such characters. Replacing them is safe, because the upload ID is unique.
         Key: replaceUnprintable(encode(row.key)),
         UploadId: row.upload,
         Initiator: initiatorElement(row.initiator, service.owner),

@@ -9,7 +9,7 @@ import { S3Error } from '../errors.ts';
 import type { Operation } from '../operation.ts';
 import { isChecksumHeader } from './checksum.ts';
 
-/** Chunks without signatures, and a trailer. S3 takes them for objects and parts only; here all but settings may have them. */
+/** Unsigned chunks with a trailer. S3 accepts them only for objects and parts; here, for everything except settings. */
 const UNSIGNED_CHUNKS = 'STREAMING-UNSIGNED-PAYLOAD-TRAILER';
 
 /**

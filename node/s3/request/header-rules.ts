@@ -9,7 +9,7 @@ import { invalidArgument, S3Error, type S3ErrorCode } from '../errors.ts';
 export type HeaderRule = {
   /** In lower case. With `*` at its end it means every header that begins so. */
   readonly name: string;
-  /** Values that ask for no more than there is. `*` at the end as in names. */
+  /** Values that need no unimplemented feature. A trailing `*` is a wildcard, as in names. */
   readonly harmless: readonly string[];
   readonly code: S3ErrorCode;
   /** The end of the sentence "The header NAME with the value VALUE ...". */
@@ -21,8 +21,8 @@ function missing(name: string, ...harmless: readonly string[]): HeaderRule {
 }
 
 /**
- * S3's storage classes, but for GLACIER and DEEP_ARCHIVE: clients do not even try to read what a list shows as archived, and would leave
- * such objects behind when they fetch a bucket.
+ * S3's storage classes except GLACIER and DEEP_ARCHIVE: clients skip objects that a list shows as archived, for example when they download
+ * a bucket.
  */
 const STORAGE_CLASSES = [
   'STANDARD',

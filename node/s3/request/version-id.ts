@@ -12,7 +12,10 @@ export function versionOf({ query }: ControlRequest): string | undefined {
   return version === undefined ? undefined : checkVersion(version);
 }
 
-/** Throws InvalidArgument for what can be no id. Those of other stores are ids: no version has them (native/http, request/version_id.rs). */
+/**
+ * Throws InvalidArgument for a malformed ID. IDs of other stores are well-formed, and match no version (native/http,
+ * request/version_id.rs).
+ */
 export function checkVersion(version: string, parameter = VERSION_PARAMETER): string {
   if (version === '') throw invalidArgument(parameter, version, 'Version id cannot be the empty string');
   if (!/^(null|[\w.-]{24,64})$/.test(version)) throw invalidArgument(parameter, version, 'Invalid version id specified');

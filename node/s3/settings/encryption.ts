@@ -55,7 +55,7 @@ function toText(configuration: XmlElement, hasKeyService: boolean): string {
   return verbatimLines.encode(...lines);
 }
 
-/** A bucket can't refuse customers' keys. */
+/** Blocking SSE-C is not implemented. */
 function refuseBlocking(rule: XmlElement): void {
   const types = rule.all('BlockedEncryptionTypes').flatMap((blocked) => blocked.all('EncryptionType').map((type) => type.ownText().trim()));
   const other = types.find((type) => type !== 'NONE');

@@ -94,7 +94,7 @@ function readId(rule: XmlElement): string | undefined {
   return id === '' ? undefined : id;
 }
 
-/** The same for the same rule at the same place, so that a repeated PUT changes nothing. */
+/** Deterministic for a rule and its position, so that PUT is idempotent. */
 function makeId(place: number, lines: RuleLines): string {
   const digest = createHash('sha256').update(JSON.stringify([place, lines]));
   return digest.digest('base64url').slice(0, 32);

@@ -42,7 +42,7 @@ export const objectLock = bucketSetting('object-lock', {
   },
 });
 
-/** Whether a client asks to get past a retention of mode GOVERNANCE. */
+/** Whether the client asks to bypass a GOVERNANCE retention. */
 export function bypassesGovernance(headers: ReadonlyMap<string, string>): boolean {
   return headers.get('x-amz-bypass-governance-retention')?.toLowerCase() === 'true';
 }
