@@ -97,7 +97,7 @@ test('what has no meaning here is named and ignored; what would break a promise 
   assert.ok(ignored.kind === 'ok');
   assert.equal(ignored.config.io.memory_bytes, 1073741824);
   assert.deepEqual(ignored.hostWarnings, [
-    's3_port is ignored: the port of s3_addr counts',
+    's3_port is ignored: the port of s3_addr is used',
     'kv_slab is ignored: there is no mode "kv"',
     'rdma is ignored: nodes find their RDMA devices automatically',
     'memory_pool is ignored except for size_bytes',

@@ -186,7 +186,7 @@ const refused: readonly (readonly [document: string, message: string, detail: Re
     'Normalized policy document exceeds the maximum allowed size of 20480 bytes',
     /\d+ bytes without/,
   ],
-  [`{"Statement":${'['.repeat(90_000)}${']'.repeat(90_000)}}`, 'This policy contains invalid Json', /more than 10 objects/],
+  [`{"Statement":${'['.repeat(90_000)}${']'.repeat(90_000)}}`, 'This policy contains invalid Json', /more than 10 levels/],
 ];
 
 for (const [document, message, detail] of refused) {
