@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 /// Its name, which begins with [`crate::name::RESERVED`].
 pub(crate) const STAGING: &[u8] = b".openlake-serve";
 
-/// Removes what a process left that ended in the middle of a write. Uploads stay. Nobody else serves the folder.
+/// Removes the files of writes that a crash interrupted, and keeps multipart uploads. No other process serves the folder.
 pub(crate) fn remove_leftovers(root: &Entry) -> io::Result<()> {
     let staging = match root.folder(STAGING) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),

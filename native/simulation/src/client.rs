@@ -259,7 +259,7 @@ impl Client {
         self.finish_read(ticket, outcome, &detail)
     }
 
-    /// The whole body as it lies in the client's memory, once nobody writes there any more. The outer `None`: it comes as it is.
+    /// The body in the client's memory, after all writes to it have ended. The outer `None`: the body is sent without RDMA.
     async fn in_memory(&self, body: &mut ObjectBody, length: u64) -> Option<Option<Result<Bytes, StoreError>>> {
         let memory = self
             .memory

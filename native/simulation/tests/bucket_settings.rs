@@ -1,5 +1,5 @@
-//! The rule for settings of buckets (protocol.md, "Bucket settings") on whole nodes: what somebody has read is in force, also if its writer
-//! died halfway.
+//! Bucket settings (protocol.md, "Bucket settings") on simulated nodes: a setting that a client has read is in effect, even if its writer
+//! crashed halfway.
 
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, switch_on};

@@ -1,5 +1,5 @@
-//! Lifecycle rules on whole nodes: they are carried out soon after they are put and soon after midnight, and go on when the node dies that
-//! does so. What is gone never comes back.
+//! Lifecycle rules on simulated nodes: they run soon after they are set and soon after midnight, and continue when the node that runs
+//! them crashes. An expired object never reappears.
 
 use bytes::Bytes;
 use openlake_io::SimOptions;

@@ -1,5 +1,5 @@
-//! Several drives of one set are replaced at the same instant (protocol.md, "Slot ownership"): they take turns, so that never more is
-//! unknown than the set bears, and in the end all of them are filled.
+//! Several drives of one set are replaced simultaneously (protocol.md, "Slot ownership"). They are backfilled one after another, so that no
+//! more slots are unknown than the set tolerates.
 
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, switch_on};

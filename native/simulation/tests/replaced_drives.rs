@@ -1,5 +1,5 @@
-//! The rules for replaced drives (protocol.md, "Blank drives") by scripted histories: each holds, and shows a wrong reply where its rule is
-//! left out. Chance finds these orders of events too seldom: a message must be on its way for as long as a drive takes to be replaced.
+//! The rules for replaced drives (protocol.md, "Blank drives") in scripted histories, which show a wrong reply if a rule is omitted.
+//! Random search rarely finds them: a message must be in flight for as long as a replacement takes.
 
 use bytes::Bytes;
 use openlake_drive::mutation::{Mutation, switch_on};

@@ -1,5 +1,5 @@
-//! Many clients at once that hardly take or bring anything: what their bodies hold stays within the budget. Those for whom there is no
-//! memory are told so before anything was sent, the others get to their end.
+//! Many concurrent slow clients: their bodies stay within the memory budget. Requests without memory are refused before anything is
+//! sent, and the others complete.
 
 use bytes::Bytes;
 use futures_util::FutureExt;

@@ -14,7 +14,7 @@ use std::{fmt, io};
 
 /// A block is given up after this many reads: an index is long to rebuild.
 const ATTEMPTS: u32 = 3;
-/// This many blocks that nobody needs are read where that saves another read.
+/// Up to this many unneeded blocks are read if that saves a separate read.
 pub(super) const BLOCKS_READ_OVER: usize = 7;
 
 /// Why a run cannot be used.

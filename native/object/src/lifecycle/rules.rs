@@ -11,11 +11,11 @@
 //! tag keep no               key and value; `and` where the document had them together
 //! above 1000                only larger objects
 //! below 5000                only smaller ones
-//! days 30                   expiration: after so many days, or at a time in ms since 1970, or of markers that are alone
+//! days 30                   expiration: after this many days, or at a time in ms since 1970, or of expired delete markers
 //! date 1798761600000
 //! lone-markers true
 //! noncurrent-days 7         expiration of older versions
-//! newer-noncurrent 3        of which so many stay
+//! newer-noncurrent 3        number of them to retain
 //! upload-days 2             abort of incomplete uploads
 //! ```
 //! In values, `%` and control characters are written as `%25` and the like, in a tag's key spaces too.

@@ -1,7 +1,7 @@
-//! Has the nodes that hold an object put its blocks into the client's memory themselves, so that they cross the network once.
+//! Direct delivery: the nodes that store an object's blocks write them into the client's memory, so that they cross the network once.
 //!
-//! Only full stripes go that way, and only blocks as they are stored. Whatever is missing, damaged or late is read as ever, and written by
-//! the caller. The caller may not answer before nobody writes any more: [`ClientRegion::quiet`].
+//! This applies only to full stripes and to blocks as they are stored. The caller reads and writes missing, damaged or late blocks as
+//! usual. It must not respond until all writes have ended: [`ClientRegion::quiet`].
 
 use crate::read::version::{ReadError, Version};
 use crate::set::slot_mask::{SlotMask, bit};
@@ -17,23 +17,23 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A node says how its delivery ended. Nobody waits longer for that.
+/// Timeout for a node to report the result of its delivery.
 const DELIVERY: Duration = Duration::from_secs(15);
 
-/// A node that is silent writes no longer than this: it has to connect, to notice that nothing arrives, and to wait for stragglers.
+/// Upper bound on the writes of an unresponsive node: it connects, detects that nothing arrives, and waits for late writes.
 const LATEST: Duration = Duration::from_secs(30);
 
-/// What a process that has ended sent before may arrive for so long.
+/// Time for which writes of an exited process can still arrive.
 const STRAGGLERS: Duration = Duration::from_secs(4);
 
-/// How often it is looked whether deliveries that nobody waits for are over.
+/// Interval at which abandoned deliveries are polled for their end.
 const LOOK: Duration = Duration::from_millis(1);
 
 /// The memory of a client.
 pub struct ClientRegion {
     runtime: Runtime,
     region: RemoteRegion,
-    /// From here on nothing is written by nodes that did not say how their deliveries ended.
+    /// After this time, nodes that reported no result write nothing more.
     quiet_at: Cell<Instant>,
     /// Slots whose nodes did not deliver. They are not asked again for this object.
     declined: Cell<SlotMask>,
@@ -44,7 +44,7 @@ pub struct ClientRegion {
 pub enum Piece {
     /// To be written by the caller.
     Bytes(Bytes),
-    /// They are in the client's window.
+    /// Already in the client's memory region.
     There(DeliveredBlock),
 }
 
@@ -140,7 +140,7 @@ impl Version {
         Ok(pieces)
     }
 
-    /// The blocks of one slot; `None`: somebody else has to write them.
+    /// The blocks of one slot; `None`: the caller must write them.
     async fn deliver_slot(&self, slot: u8, stripes: &Range<u64>, region: &ClientRegion, at: u64) -> Delivered {
         let (block, count) = (self.geometry.block(), stripes.end - stripes.start);
         let request = Request::Blocks {

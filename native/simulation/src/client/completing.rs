@@ -55,7 +55,7 @@ impl Client {
         let tells = match outcome {
             Some(Outcome::Done) => true,
             // What failed or had no effect does so for all calls only if none is in flight; and calls before that had no known outcome may
-            // have had an effect, unless a condition was judged after them.
+            // have had an effect, unless a condition was evaluated after them.
             Some(Outcome::ConditionFailed) => completion.calls.get() == completion.ended.get(),
             None => alone,
             Some(_) => false,
