@@ -23,7 +23,7 @@ export async function renderMetrics(samples: readonly Sample[]): Promise<{ reado
 function family({ name, kind, help }: MetricDefinition, samples: readonly Sample[], renamed: MetricAlias['values'] = {}): object {
   const values = samples.map(({ labels, value, series }) => ({
     metricName: series === undefined ? name : `${name}_${series}`,
-    labels: Object.fromEntries(Object.entries(labels).map(([label, text]) => [label, renamed[text] ?? text])),
+    labels: Object.fromEntries(Object.entries(labels).map(([label, text]) => [label, Object.hasOwn(renamed, text) ? renamed[text] : text])),
     value,
   }));
   return { name, help, type: kind, aggregator: 'sum', values };

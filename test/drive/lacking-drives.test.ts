@@ -167,7 +167,7 @@ test('a mount that is gone is no blank disk, and a fresh filesystem in its place
   await node.ready();
   await whole(node);
   run('umount', '--lazy', mounted);
-  await failed(node, MOUNTED, /the mount at .* is gone/);
+  await failed(node, MOUNTED, /is no longer mounted at /);
   await put(node, 'unmounted');
   assert.deepEqual(readdirSync(mounted), []);
   run('mount', '-t', 'tmpfs', '-o', 'size=1500m', 'openlake-test', mounted);

@@ -56,7 +56,7 @@ test('the NIC that the kernel routes through is used, with failover to the other
   assert.equal(moveObjects(machines, config), false, 'who is under way finds out');
   assert.ok(moveObjects(machines, config), node.log);
   assert.deepEqual(devicesInUse(machines, config), ['card2']);
-  await until(async () => node.log.includes('did not get it reason="timed out connecting'), 'the log to tell the reason');
+  await until(async () => node.log.includes('or failed reason="timed out connecting'), 'the log to tell the reason');
 });
 
 test('a configured NIC is used although the kernel would route through another one', { skip }, async () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bucketSamples } from '../../../node/admin/bucket-samples.ts';
+import { renderMetrics } from '../../../node/metrics/registry.ts';
 import { sampleConfig } from '../config/sample-config.ts';
 import { healthyStatus, nodeState, sampleUsage } from './node-fixture.ts';
 
@@ -33,4 +34,10 @@ test('of many buckets the largest have series of their own, and all add up', asy
     (1499 * 1500) / 2,
   );
   assert.deepEqual([bytes[0]?.labels['bucket'], bytes.at(-1)?.labels['bucket']], ['b1499', '(others)']);
+});
+
+test('a bucket that is named like a property of Object keeps its name in the label', async () => {
+  const state = nodeState({ usage: async () => ({ buckets: [sampleUsage('constructor', 3, 500)], missingSets: 0 }) });
+  const { text } = await renderMetrics(await bucketSamples(state, healthyStatus()));
+  assert.match(text, /^openlake_bucket_objects\{bucket="constructor",kind="current"\} 3$/m);
 });
