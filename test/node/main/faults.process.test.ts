@@ -22,8 +22,8 @@ test('what a timer or a forgotten promise throws is a line in the log, with its 
     setTimeout(() => console.log('alive'), 20);`;
   const { status, stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', script], { encoding: 'utf8' });
   assert.equal(status, 0, stdout);
-  assert.match(stdout, /the node goes on.*"origin":"uncaughtException","error":"TypeError: in a timer","at":".*inTimer/);
-  assert.match(stdout, /the node goes on.*"origin":"unhandledRejection","error":"Error: in a promise","at":".*inPromise/);
+  assert.match(stdout, /the node continues to run.*"origin":"uncaughtException","error":"TypeError: in a timer","at":".*inTimer/);
+  assert.match(stdout, /the node continues to run.*"origin":"unhandledRejection","error":"Error: in a promise","at":".*inPromise/);
   assert.match(stdout, /no error at all/);
   assert.match(stdout, /alive\n$/);
 });
