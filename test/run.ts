@@ -29,7 +29,7 @@ NAME is a suite (quick, standard, all, check, core), a stage of test/stages.ts, 
 
 Logs and results.json are kept in .test-results/latest.`;
 
-/** Ends a job that hangs. A test that is named has no limit, so that a search for faults can run for hours. */
+/** Ends a job that hangs. A single test that is named has no limit, so that a search for faults can run for hours. */
 const JOB_TIMEOUT_MS = 30 * 60_000;
 const ISOLATION = { name: 'network isolation', stage: 'isolation' };
 
@@ -113,7 +113,7 @@ async function run(job: Job): Promise<Result> {
   // An installation may have brought the tools for it.
   if ('problem' in isolation) isolation = findIsolation();
   if ('problem' in isolation && job.isCheck !== true) record(withoutRun(ISOLATION, 'skipped', isolation.problem));
-  const signal = AbortSignal.any([interrupt.signal, ...(isSuite ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : [])]);
+  const signal = AbortSignal.any([interrupt.signal, ...(jobs.length > 1 || values.failed ? [AbortSignal.timeout(JOB_TIMEOUT_MS)] : [])]);
   const environment = { ...testEnvironment(process.env), ...limits, ...seeds };
   return execute(job, { log, prefix: 'prefix' in isolation ? isolation.prefix : [], environment, signal, follow });
 }

@@ -163,7 +163,7 @@ function systemTests(): readonly Job[] {
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files({ ...withNodes('process', 'standard'), uses: ['vault', 'libfabric'] }, /^test\/(native|node|operator)\/.*\.process\.test/),
-    ...files({ ...withNodes('cluster', 'standard', 'python'), uses: ['vault', 'dex'] }, /^test\/cluster\//),
+    ...files({ ...withNodes('cluster', 'standard', 'python', 'command-line tools'), uses: ['vault', 'dex'] }, /^test\/cluster\//),
     ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
     ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),
     ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
@@ -174,7 +174,10 @@ function systemTests(): readonly Job[] {
     ...files(withNodes('package', 'standard', 'npm cache'), /^test\/package\//),
     ...files(withNodes('upgrade', 'all', 'python', 'previous release'), /^test\/upgrade\//),
     ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images'), images),
-    ...files(withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'virtual machine', 'rdma kernel'), /^test\/rdma\/machine\//),
+    ...files(
+      withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'block devices', 'virtual machine', 'rdma kernel'),
+      /^test\/rdma\/machine\//,
+    ),
     ...files(withNodes('all clients', 'all', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
       ...job,
       name: `${job.name} with all clients`,

@@ -33,6 +33,14 @@ export function whyNoGo() {
 }
 
 /**
+ * Debian's python3 cannot create environments without a further package, which only root can install.
+ * @returns {string | undefined}
+ */
+export function whyNoPython() {
+  return isRoot() || spawnSync('python3', ['-c', 'import ensurepip']).status === 0 ? undefined : 'needs Python 3 with venv (python3-venv)';
+}
+
+/**
  * @param {readonly string[]} words Arguments of `unshare`.
  * @returns {string | undefined}
  */

@@ -4,7 +4,7 @@
  */
 import { isSuiteBuilt } from './conformance-suite.mjs';
 import { KUBE_GROUPS, NODE_GROUPS, whyNoTools } from './go-tools.mjs';
-import { isInstalled, isRoot, whyNoCommand, whyNoGo, whyNoNodes, whyNoRoot } from './machine.mjs';
+import { isInstalled, isRoot, whyNoCommand, whyNoGo, whyNoNodes, whyNoPython, whyNoRoot } from './machine.mjs';
 import { dex } from './openid-provider.mjs';
 
 /**
@@ -38,8 +38,9 @@ export const NEEDS = {
     commands: ['rustup target add aarch64-unknown-linux-musl'],
   },
   'macos target': { whyNot: () => whyNoCommand('rustup'), commands: ['rustup target add aarch64-apple-darwin'] },
-  python: { packages: { python3: 'python3' }, commands: [script('python-clients.mjs')] },
-  's3 clients': { packages: { python3: 'python3', restic: 'restic' }, commands: [script('s3-clients.mjs')] },
+  'command-line tools': { packages: { curl: 'curl', zstd: 'zstd', pgrep: 'procps' } },
+  python: { whyNot: whyNoPython, packages: { python3: 'python3' }, commands: [script('python-clients.mjs')] },
+  's3 clients': { whyNot: whyNoPython, packages: { python3: 'python3', restic: 'restic' }, commands: [script('s3-clients.mjs')] },
   'large s3 clients': {
     whyNot: () => whyNoGo() ?? whyNoCommand('micromamba'),
     packages: { s3fs: 's3fs', javac: 'default-jdk-headless', mvn: 'maven' },

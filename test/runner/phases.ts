@@ -51,7 +51,7 @@ export async function runPhases(jobs: readonly Job[], { cores, keepGoing, whyUna
   await runWithinCores(needs.map(installJob), cores, run);
 
   await runWithinCores(tests, cores, async (job) => {
-    const missing = needsOf(job).find((need) => failed.has(installJob(need).name));
+    const missing = job.needs?.find((need) => failed.has(installJob(need).name));
     if (missing === undefined) await run(job);
     else record(withoutRun(job, 'not run', `installing '${missing}' failed`));
   });

@@ -41,9 +41,12 @@ impl ControlPlane for Notices {
     }
 }
 
-/// An address that was free a moment ago.
+/// A free port below the range from which the kernel assigns, so that no other socket takes it.
 fn free_address() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
+    static NEXT: std::sync::atomic::AtomicU16 = std::sync::atomic::AtomicU16::new(19_500);
+    let ports = std::iter::repeat_with(|| NEXT.fetch_add(1, std::sync::atomic::Ordering::Relaxed));
+    let free = |port| TcpListener::bind(("127.0.0.1", port)).ok()?.local_addr().ok();
+    ports.take(500).find_map(free).unwrap()
 }
 
 /// A cluster of one node, with a drive for each core.
