@@ -39,7 +39,7 @@ function formatFindings(
   );
   const nics = new Set(tools.interfaces.filter(({ provider }) => provider === NIC_PROVIDER).map(({ domain }) => domain));
   const library = tools.release ? `libfabric ${tools.release} finds ${[...nics].join(', ') || 'no RDMA device'}` : 'no libfabric';
-  const problems = from.findings.map(({ kind, what, mend }) => `\n${HEADINGS[kind]}: ${what}.\n  ${mend}`);
+  const problems = from.findings.map(({ kind, what, remedy }) => `\n${HEADINGS[kind]}: ${what}.\n  ${remedy}`);
   const names = usableDevices(machine, from.requirements).map(({ name }) => name);
   const summary = from.findings.some(({ kind }) => kind === 'stops') ? [] : [`\nRDMA is available over ${names.join(', ')}.`];
   return [...ports, library, ...problems, ...summary].join('\n');
@@ -70,7 +70,9 @@ async function main(words: readonly string[]): Promise<number> {
   const requirements = await readRequirements(values.config);
   const findings = diagnoseHost(machine, tools, requirements);
   const text = (): string => formatFindings(machine, tools, { findings, requirements });
-  console.log(values.json === true ? JSON.stringify({ machine, tools, findings }, null, 2) : text());
+  // `mend` is the released name of `remedy`.
+  const withAlias = findings.map((finding) => Object.assign({ mend: finding.remedy }, finding));
+  console.log(values.json === true ? JSON.stringify({ machine, tools, findings: withAlias }, null, 2) : text());
   return findings.some(({ kind }) => kind === 'stops') ? 1 : 0;
 }
 

@@ -20,9 +20,9 @@ const TERMS: Readonly<Record<string, string>> = {
   'the first release': '0.1.0',
 };
 
-/** Text in code marks, and a string that is only the phrase, quote something that is stored or released. */
+/** Names in code marks, a stored state and a released JSON key are exempt. */
 function paraphrases(line: string): readonly string[] {
-  const prose = line.replaceAll(/`[\w ]+`|"in force"/g, '');
+  const prose = line.replaceAll(/`[\w ]+`|"in force"|\bmend:/g, '');
   return Object.entries(TERMS).flatMap(([pattern, term]) => {
     const found = new RegExp(`\\b(?:${pattern})\\b`, 'i').exec(prose);
     return found === null ? [] : [`"${found[0]}": write ${term}`];

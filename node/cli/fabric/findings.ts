@@ -7,7 +7,7 @@ export type Finding = {
   /** `stops`: RDMA is unavailable. `slows`: RDMA works, but degraded. `excludes`: one device is unusable, while others work. */
   readonly kind: 'stops' | 'slows' | 'excludes';
   readonly what: string;
-  readonly mend: string;
+  readonly remedy: string;
 };
 
 /** What the node of this machine is configured to do, as far as that is known. */
@@ -31,7 +31,7 @@ const MINIMUM_LOCKED_BYTES = 64 * 1024 * 1024;
 /** All findings, root cause first. */
 export function diagnoseHost(machine: Machine, tools: FabricTools, requirements: Requirements = NO_REQUIREMENTS): readonly Finding[] {
   const findings: Finding[] = [];
-  const stops = (what: string, mend: string): number => findings.push({ kind: 'stops', what, mend });
+  const stops = (what: string, remedy: string): number => findings.push({ kind: 'stops', what, remedy });
   if (tools.release === undefined || tools.release === null)
     stops(
       tools.reason ?? 'libfabric cannot be loaded',
@@ -83,13 +83,13 @@ function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
       {
         kind: 'stops',
         what: `${idle.map(({ interface: name }) => name).join(', ')} supports RDMA, but has no RDMA device`,
-        mend: `on the host: modprobe ${RDMA_MODULES[first.driver]}`,
+        remedy: `on the host: modprobe ${RDMA_MODULES[first.driver]}`,
       },
     ];
-  const mend = inPod
+  const remedy = inPod
     ? 'on the host, check /sys/class/infiniband; if it lists devices, set their resource name in transport.rdma.resource'
     : 'S3 over RDMA still works over TCP, which is no faster than HTTP';
-  return [{ kind: 'stops', what: 'this host has no RDMA device', mend }];
+  return [{ kind: 'stops', what: 'this host has no RDMA device', remedy }];
 }
 
 function isUsable(port: Port): boolean {
@@ -101,19 +101,19 @@ function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): re
     return [
       {
         what: `${name} exists on this host, but this process has no device file for it in /dev/infiniband`,
-        mend: inPod ? 'set the resource name of the device plugin in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
+        remedy: inPod ? 'set the resource name of the device plugin in transport.rdma.resource' : 'on the host: modprobe ib_uverbs',
       },
     ];
   return ports.flatMap((port) => {
     const where = ports.length === 1 ? name : `${name}, port ${port.number},`;
-    if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, mend: fixForState(port) }];
+    if (port.state !== 'ACTIVE') return [{ what: `${where} is ${port.state}`, remedy: fixForState(port) }];
     if (isUsable(port)) return [];
     if (port.linkLayer !== 'Ethernet')
-      return [{ what: `${where} is neither InfiniBand nor RoCE`, mend: 'use an InfiniBand or RoCE NIC; EFA is not supported' }];
+      return [{ what: `${where} is neither InfiniBand nor RoCE`, remedy: 'use an InfiniBand or RoCE NIC; EFA is not supported' }];
     return [
       {
         what: `${where} has no IPv4 address (no RoCE v2 GID)`,
-        mend: `ip address add ADDRESS/BITS dev ${port.interface?.name ?? 'INTERFACE'}`,
+        remedy: `ip address add ADDRESS/BITS dev ${port.interface?.name ?? 'INTERFACE'}`,
       },
     ];
   });
@@ -130,8 +130,8 @@ function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): 
   const own = usable.flatMap(({ ports }) => ports.filter(isUsable).flatMap(({ interface: of }) => (of === undefined ? [] : [of])));
   const small = own.filter(({ mtuBytes }) => mtuBytes < FULL_FRAME_BYTES);
   const findings = small.map(({ name, mtuBytes }): Finding => {
-    const mend = `ip link set ${name} mtu 9000, on all nodes and switches`;
-    return { kind: 'slows', what: `${name} sends small packets, because its MTU is ${mtuBytes}`, mend };
+    const remedy = `ip link set ${name} mtu 9000, on all nodes and switches`;
+    return { kind: 'slows', what: `${name} sends small packets, because its MTU is ${mtuBytes}`, remedy };
   });
   const places = [
     ...own.map(({ name, mtuBytes }) => ({ place: `${name} here`, mtuBytes })),
@@ -147,7 +147,7 @@ function diagnoseMtus(usable: readonly Device[], others: readonly OtherNode[]): 
     {
       kind: 'slows',
       what: `MTUs differ: ${described.join(' and ')}`,
-      mend: 'set the same MTU on all interfaces and switches, preferably 9000; otherwise large transfers hang',
+      remedy: 'set the same MTU on all interfaces and switches, preferably 9000; otherwise large transfers hang',
     },
   ];
 }

@@ -75,7 +75,7 @@ test('a card whose module is missing is found by its network driver', (t) => {
   assert.deepEqual([machine.idle, machine.lockedBytes, machine.mayLock], [[{ interface: 'eth1', driver: 'mlx5_core' }], 8_388_608, true]);
   assert.match(
     diagnoseHost(machine, tools)
-      .map(({ mend }) => mend)
+      .map(({ remedy }) => remedy)
       .join('\n'),
     /modprobe mlx5_ib/,
   );
@@ -106,7 +106,7 @@ for (const [name, fault, expected] of mistakes) {
   test(`${name}: the finding names what helps`, () => {
     const findings = diagnoseHost({ ...sound, ...fault }, tools);
     assert.equal(findings.length, 1);
-    assert.match(findings.map(({ what, mend }) => `${what}: ${mend}`).join('\n'), expected);
+    assert.match(findings.map(({ what, remedy }) => `${what}: ${remedy}`).join('\n'), expected);
   });
 }
 
@@ -126,7 +126,7 @@ test('names that the configuration allows are compared with what is there', () =
   const broken = { ...device, name: 'mlx5_1', ports: [{ ...port, state: 'DOWN' }] };
   const judge = (...devices: readonly string[]): readonly string[] =>
     diagnoseHost({ ...sound, devices: [device, broken] }, tools, { devices, others: [] }).map(
-      ({ kind, what, mend }) => `${kind}: ${what}: ${mend}`,
+      ({ kind, what, remedy }) => `${kind}: ${what}: ${remedy}`,
     );
   assert.deepEqual(judge('mlx5_0'), [], 'the broken one is not meant');
   assert.match(judge('mlx5_1').join('\n'), /^stops: mlx5_1 is DOWN/);
@@ -166,7 +166,7 @@ test('frames are read of cards and of RoCE without one', (t) => {
 
 test('a missing library, and one that finds no driver of the card', () => {
   const [missing] = diagnoseHost(sound, { reason: 'libfabric.so.1 is not installed', interfaces: [] });
-  assert.match(missing?.mend ?? '', /install libfabric1/);
+  assert.match(missing?.remedy ?? '', /install libfabric1/);
   const [driver] = diagnoseHost(sound, { release: '1.17', interfaces: [{ provider: 'tcp;ofi_rxm', domain: 'eth1' }] });
-  assert.match(driver?.mend ?? '', /ibverbs-providers/);
+  assert.match(driver?.remedy ?? '', /ibverbs-providers/);
 });
