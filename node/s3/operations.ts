@@ -33,7 +33,7 @@ import { quota } from './settings/quota.ts';
 import { tagging } from './settings/tagging.ts';
 import { unsupported } from './settings/unsupported.ts';
 import { versioning } from './settings/versioning.ts';
-import { website } from './settings/website.ts';
+import { bucketWebsite } from './settings/website.ts';
 
 export const operations = [
   listBuckets,
@@ -68,7 +68,7 @@ export const operations = [
   ...quota,
   ...tagging,
   ...versioning,
-  ...website,
+  ...bucketWebsite,
   ...unsupported,
 ] as const satisfies readonly Operation[];
 

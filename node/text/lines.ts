@@ -19,14 +19,16 @@ export type LineCodec = {
   readonly pairs: (text: string, keyword: string) => readonly (readonly [string, string])[];
 };
 
+function find(text: string, keyword: string): readonly string[] {
+  return text.split('\n').flatMap((line) => (line.startsWith(`${keyword} `) ? [line.slice(keyword.length + 1)] : []));
+}
+
 function lineCodec(escaped?: RegExp): LineCodec {
   const escape = (value: string, isLast: boolean): string =>
     escaped === undefined ? value : value.replace(escaped, encodeURIComponent).replaceAll(' ', isLast ? ' ' : '%20');
   const unescape = (value: string): string => (escaped === undefined ? value : decodeURIComponent(value));
   const encodeLine = ([keyword, ...values]: Line): string =>
     `${[keyword, ...values.map((value, index) => escape(value, index === values.length - 1))].join(' ')}\n`;
-  const find = (text: string, keyword: string): readonly string[] =>
-    text.split('\n').flatMap((line) => (line.startsWith(`${keyword} `) ? [line.slice(keyword.length + 1)] : []));
   return {
     encode: (...lines) => lines.map(encodeLine).join(''),
     values: (text, keyword) => find(text, keyword).map(unescape),

@@ -39,7 +39,7 @@ const DOCUMENT = xmlDocument('WebsiteConfiguration', {
   RoutingRules: { RoutingRule: [{ Condition: schemaOf(CONDITION), Redirect: schemaOf(REDIRECT) }] },
 });
 
-export const website = bucketSetting('website', {
+export const bucketWebsite = bucketSetting('website', {
   GET: {
     name: 'GetBucketWebsite',
     action: 's3:GetBucketWebsite',
