@@ -116,7 +116,7 @@ describe('images', () => {
       packages(operator).filter((name) => ['fastify', 'fast-xml-parser', 'typescript', '@aws-sdk', 'node'].includes(name)),
       [],
     );
-    for (const { folder } of [node, operator]) assert.match(readFileSync(join(folder, 'app/LICENSE'), 'utf8'), /Apache License/);
+    for (const image of [node, operator]) assert.match(readFileSync(join(image.folder, 'app/LICENSE'), 'utf8'), /Apache License/);
     assert.ok(!existsSync(join(node.folder, 'app/operator')) && !existsSync(join(operator.folder, 'app/native')));
     for (const image of [node, operator]) {
       for (const tool of ['cargo', 'rustc', 'npm', 'gcc']) assert.ok(!existsSync(join(image.folder, 'usr/local/bin', tool)), tool);
