@@ -163,6 +163,8 @@ test('each key of a batch delete gets the authorization decision of its single d
   const examples = (['user', 'anonymous'] as const).map((caller): [{ statements: object[]; caller: typeof caller; bypass: 'TRUE' }] => [
     { statements: everything, caller, bypass: 'TRUE' },
   ]);
+  // Without s3:GetObject, a caller who may list a key still learns that it is missing.
+  examples.push([{ statements: everything.filter((_, index) => index !== 3), caller: 'user', bypass: 'TRUE' }]);
   await fc.assert(property, { numRuns: 14, examples });
   assert.equal(seen.size, 6, 'successes, denials and missing keys, with and without a signature');
 });

@@ -4,10 +4,10 @@ import type { Permission } from '../../engine/addon.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { Semaphore } from '../../engine/semaphore.ts';
 import { hasExistingTags } from '../../policy/condition-keys.ts';
-import type { S3Error } from '../errors.ts';
+import { type S3Error, toS3Error } from '../errors.ts';
 import type { BucketRequest } from '../operation.ts';
 import { bypassesGovernance } from '../settings/object-lock.ts';
-import { denialOf, firstDenial, s3Arn, storedTags, withObjectTags } from './authorization.ts';
+import { denialOf, s3Arn, storedTags, withObjectTags } from './authorization.ts';
 
 /** `etag`: the one that the object must have, as the client wrote it. */
 export type NamedObject = { readonly key: string; readonly version: string | undefined; readonly etag?: string };
@@ -30,10 +30,17 @@ export async function deniedDeletes<Name extends NamedObject>(
   const reads = new Semaphore(READS_AT_ONCE);
   const denials = await Promise.all(
     needs.map(async ({ name, permission }, index) => {
-      const decision = decisions[index];
-      if (decision?.readsObjectTags !== true || !hasExistingTags(permission.action)) return denialOf(terms, permission, decision);
-      const tags = await reads.run(() => storedTags(primitives, { bucket, key: name.key }));
-      return firstDenial(terms, [withObjectTags(permission, tags)]);
+      let decision = decisions[index];
+      if (decision?.readsObjectTags === true && hasExistingTags(permission.action)) {
+        const tags = await reads.run(() => storedTags(primitives, { bucket, key: name.key }));
+        [decision] = evaluate(terms, [withObjectTags(permission, tags)]);
+      }
+      // A caller who may list a key learns that it is missing, even without permission to read it.
+      if (permission.action === 's3:GetObject' && decision?.outcome === 'implicit-deny' && deniedListings(request, [name.key]).size === 0) {
+        const failure = await reads.run(() => primitives.headObject(bucket, name.key)).then(() => undefined, toS3Error);
+        if (failure?.code === 'NoSuchKey') return failure;
+      }
+      return denialOf(terms, permission, decision);
     }),
   );
   const denied = new Map<Name, S3Error>();
