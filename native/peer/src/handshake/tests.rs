@@ -147,7 +147,7 @@ fn what_differs_is_named() {
                 key_id: [9; 8],
                 ..hello.clone()
             },
-            "wrong secret: no secret with the id 0909090909090909",
+            "wrong secret: this node has no secret with the id 0909090909090909",
         ),
         (
             Hello {
