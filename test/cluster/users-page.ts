@@ -56,11 +56,14 @@ export function awsShell(
     const keys = 'access_key' in who ? (who as Keys) : undefined;
     const env = {
       PATH: `${join(pythonFolder, 'bin')}:${process.env['PATH']}`,
+      // The CLI caches temporary credentials there.
+      HOME: folder,
       ...awsSettings(config),
       ...(keys === undefined ? who : { AWS_ACCESS_KEY_ID: keys.access_key, AWS_SECRET_ACCESS_KEY: keys.secret_key }),
       ...(keys?.session_token === undefined ? {} : { AWS_SESSION_TOKEN: keys.session_token }),
     };
-    const { code, stdout, stderr } = await runProgram('bash', { args: ['-c', script], env, cwd: folder });
+    // Bash reads ~/.bashrc if its input is a socket, as here, and that file may put another `aws` on the path.
+    const { code, stdout, stderr } = await runProgram('bash', { args: ['--norc', '-c', script], env, cwd: folder });
     assert.equal(code, 0, `${commands}\n${stdout}${stderr}`);
     return stdout;
   };

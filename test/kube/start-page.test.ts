@@ -54,7 +54,7 @@ test('the commands of the page lead from nothing to an object, and back', async 
   const run = (script: readonly string[]): ReturnType<typeof runProgram> =>
     runProgram('bash', {
       // Ends what the commands left running in their shell.
-      args: ['-euo', 'pipefail', '-c', `cd "${root}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
+      args: ['--norc', '-euo', 'pipefail', '-c', `cd "${root}"\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script.join('\n')}`],
       env: {
         PATH: [commands, dirname(toolPath('helm')), join(pythonFolder, 'bin'), process.env['PATH']].join(':'),
         KUBECONFIG: plane.adminKubeconfig,

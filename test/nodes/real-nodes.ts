@@ -91,7 +91,13 @@ async function start(count: number): Promise<RealNodes> {
     shell: (lines) =>
       runProgram('bash', {
         // Ends what is left running in this shell.
-        args: ['-euxo', 'pipefail', '-c', `PS4='+ $SECONDS s: '\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${lines.join('\n')}`],
+        args: [
+          '--norc',
+          '-euxo',
+          'pipefail',
+          '-c',
+          `PS4='+ $SECONDS s: '\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${lines.join('\n')}`,
+        ],
         cwd: root,
         env: {
           PATH: path.join(':'),
