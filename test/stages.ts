@@ -8,9 +8,37 @@ import type { Job, Suite } from './runner/job.ts';
 
 type Stage = Omit<Job, 'name' | 'command'>;
 
+const onlyInAll = (folder: string, names: readonly string[]): Readonly<Record<string, Suite>> =>
+  Object.fromEntries(names.map((name) => [`test/${folder}/${name}.test.ts`, 'all']));
+
 /** Jobs whose suite differs from that of their stage. A job that makes a suite exceed its time budget moves to the next one. */
 export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
   'test/cluster/whole-path.test.ts': 'quick',
+  'native/simulation/tests/mutations.rs': 'all',
+  ...onlyInAll('cluster', [
+    'broken-files',
+    'encryption-keys',
+    'encryption-policy',
+    'load',
+    'many-identities',
+    'outages',
+    'reclaimed-space',
+    'secret-rotation',
+    'user-command',
+  ]),
+  ...onlyInAll('kube', [
+    'begin-and-end',
+    'beside-jobs',
+    'chaos',
+    'eligibility',
+    'missing-pods',
+    'odd-orders',
+    'pod-roles',
+    's3-tls',
+    'tenants',
+  ]),
+  ...onlyInAll('faults', ['availability', 'crowds', 'stopped-node', 'wrong-drives']),
+  ...onlyInAll('drive', ['lacking-drives']),
 };
 
 const testFiles = sourceFiles(/^test\/.*\.test\.ts$/);
@@ -155,19 +183,28 @@ const onRealNodes = (path: string, ...more: readonly string[]): readonly string[
 
 /** Tests that start storage nodes. */
 function systemTests(): readonly Job[] {
-  const nodes = { ...withNodes('nodes', 'all', 'root', 'python', 'kubernetes add-ons', 'images', 'kubelet'), usesAllCores: true };
+  const nodes = {
+    ...withNodes('nodes', 'all', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'images', 'kubelet'),
+    usesAllCores: true,
+  };
   // Two files install the operator themselves. The others share one cluster.
   const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node)\.).*\.test\.ts$/);
   const images = /^test\/kube\/(images|operator-image)\./;
-  const kube = /^test\/kube\/(?!(images|operator-image)\.)/;
+  const certManager = /^test\/kube\/(peer-tls|s3-tls-default)\./;
+  const kube = /^test\/kube\/(?!(images|operator-image|peer-tls|s3-tls-default)\.)/;
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files({ ...withNodes('process', 'standard'), uses: ['vault', 'libfabric'] }, /^test\/(native|node|operator)\/.*\.process\.test/),
-    ...files({ ...withNodes('cluster', 'standard', 'python', 'command-line tools'), uses: ['vault', 'dex'] }, /^test\/cluster\//),
+    ...files(
+      { ...withNodes('cluster', 'standard', 'python', 'command-line tools'), uses: ['vault'] },
+      /^test\/cluster\/(?!openid-provider\.)/,
+    ),
+    ...files(withNodes('cluster', 'all', 'python', 'dex'), /^test\/cluster\/openid-provider\./),
     ...files(withNodes('kube', 'standard', 'root', 'python', 'kubernetes', 'kubernetes add-ons'), kube),
+    ...files(withNodes('kube', 'all', 'root', 'python', 'kubernetes', 'kubernetes add-ons', 'cert-manager'), certManager),
     ...files(withNodes('faults', 'standard', 'root', 'firewall'), /^test\/faults\//),
     ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices'), /^test\/drive\/(?!(debian-11|power-cut)\.)/),
-    ...files(withNodes('drive', 'standard', 'root', 'torture', 'block devices', 'virtual machine'), virtualMachines),
+    ...files(withNodes('drive', 'all', 'root', 'torture', 'block devices', 'virtual machine'), virtualMachines),
     ...files(withNodes('conformance', 'standard', 'conformance suite'), /^test\/conformance\//),
     ...files(withNodes('clients', 'standard', 's3 clients'), /^test\/clients\//),
     ...files(withNodes('rdma', 'standard', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),

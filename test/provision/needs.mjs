@@ -66,8 +66,9 @@ export const NEEDS = {
   'kubernetes add-ons': {
     whyNot: () => whyNoGo() ?? whyNoCommand('apt-get'),
     packages: { 'lua5.3': 'lua5.3' },
-    commands: ['cert-manager.mjs', 'kube-definitions.mjs', 'promtool.mjs'].map(script),
+    commands: ['kube-definitions.mjs', 'promtool.mjs'].map(script),
   },
+  'cert-manager': { whyNot: whyNoGo, commands: [script('cert-manager.mjs')] },
   images: { whyNot: whyNoRoot, packages: { buildah: 'buildah', debootstrap: 'debootstrap' }, commands: ['node test/kube/images.ts'] },
   kubelet: { whyNot: () => whyNoNodes() ?? whyNoTools(NODE_GROUPS), packages: { nft: 'nftables' }, commands: [script('node-tools.mjs')] },
   'previous release': { whyNot: whyNoRust, commands: [script('previous-release.mjs')] },
