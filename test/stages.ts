@@ -13,7 +13,7 @@ const onlyInAll = (folder: string, names: readonly string[]): Readonly<Record<st
 
 /** Jobs whose suite differs from that of their stage. A job that makes a suite exceed its time budget moves to the next one. */
 export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
-  'test/cluster/whole-path.test.ts': 'quick',
+  'test/cluster/javascript-sdk.test.ts': 'quick',
   'native/simulation/tests/mutations.rs': 'all',
   ...onlyInAll('cluster', [
     'broken-files',
