@@ -23,6 +23,8 @@ function install(files) {
 
 if (process.argv[1] === fileURLToPath(import.meta.url) && !existsSync(join(npmCache, 'ready'))) {
   console.log('provision: the npm packages that an installation downloads');
+  // After an interrupted run, npm would take half-extracted packages for installed, and not download them.
+  rmSync(npmCache, { recursive: true, force: true });
   const { scripts: _, ...manifest } = JSON.parse(read('package.json'));
   // An installation from Git compiles the package with the locked versions. The user's project then resolves the dependencies itself.
   install({ 'package.json': JSON.stringify(manifest), 'package-lock.json': lock });
