@@ -47,8 +47,8 @@ if (first.refusal !== '')
     kept: lastGoodPath(file),
   });
 if (first.hostWarnings !== undefined) {
-  const { facts, warnings } = describeLosses(first.config.sets);
-  log.info(facts.join('; '));
+  const { summary, warnings } = describeLosses(first.config.sets);
+  log.info(summary.join('; '));
   for (const warning of [...first.hostWarnings, ...warnings]) log.warn(warning);
 }
 const node = new StorageNode({

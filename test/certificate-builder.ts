@@ -35,12 +35,10 @@ export function extension(name: string, value: Buffer, options: { readonly criti
   return sequence(identifier(name), ...(options.critical === true ? [YES] : []), der(0x04, value));
 }
 
-export const basicConstraints = (isAuthority: boolean, pathLength?: number): Buffer =>
-  extension(
-    '2.5.29.19',
-    sequence(...(isAuthority ? [YES] : []), ...(pathLength === undefined ? [] : [Buffer.from([0x02, 0x01, pathLength])])),
-    { critical: true },
-  );
+export const basicConstraints = (isCa: boolean, pathLength?: number): Buffer =>
+  extension('2.5.29.19', sequence(...(isCa ? [YES] : []), ...(pathLength === undefined ? [] : [Buffer.from([0x02, 0x01, pathLength])])), {
+    critical: true,
+  });
 export const address = (text: string): Buffer => der(0x87, Buffer.from(text.split('.').map(Number)));
 export const dnsName = (text: string): Buffer => der(0x82, Buffer.from(text));
 export const names = (...list: readonly Buffer[]): Buffer => extension('2.5.29.17', sequence(...list));

@@ -1,16 +1,16 @@
-/** A certificate authority of a test, made with the `openssl` command. */
+/** A certificate ca of a test, made with the `openssl` command. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const SETTINGS = `[ca]
-default_ca = authority
-[authority]
+default_ca = ca
+[ca]
 database = index.txt
 new_certs_dir = .
 rand_serial = yes
-certificate = authority.pem
-private_key = authority.key
+certificate = ca.pem
+private_key = ca.key
 default_md = default
 copy_extensions = copy
 unique_subject = no
@@ -37,24 +37,24 @@ export type CertificateWish = {
   readonly key?: readonly string[];
 };
 
-export class Authority {
+export class CertificateAuthority {
   readonly file: string;
   readonly #folder: string;
   #count = 0;
 
-  /** Makes an authority whose files lie in a folder of its own below `parent`. */
+  /** Makes an ca whose files lie in a folder of its own below `parent`. */
   constructor(parent: string, name: string) {
     this.#folder = path.join(parent, name);
-    this.file = path.join(this.#folder, 'authority.pem');
+    this.file = path.join(this.#folder, 'ca.pem');
     mkdirSync(this.#folder, { recursive: true });
     writeFileSync(path.join(this.#folder, 'settings'), SETTINGS);
     writeFileSync(path.join(this.#folder, 'index.txt'), '');
-    this.#openssl('genpkey', '-algorithm', 'ed25519', '-out', 'authority.key');
+    this.#openssl('genpkey', '-algorithm', 'ed25519', '-out', 'ca.key');
     const subject = ['-subj', `/CN=${name}`, '-addext', 'basicConstraints=critical,CA:TRUE'];
-    this.#openssl('req', '-x509', '-new', '-key', 'authority.key', '-days', '3650', ...subject, '-out', 'authority.pem');
+    this.#openssl('req', '-x509', '-new', '-key', 'ca.key', '-days', '3650', ...subject, '-out', 'ca.pem');
   }
 
-  /** The authority's certificate. */
+  /** The ca's certificate. */
   get pem(): string {
     return readFileSync(this.file, 'utf8');
   }
@@ -78,10 +78,10 @@ export class Authority {
   }
 }
 
-/** Puts a node's certificate, key and authorities into files of a folder, replacing each as a whole. */
+/** Puts a node's certificate, key and cas into files of a folder, replacing each as a whole. */
 export function placeCertificate(
   folder: string,
-  parts: { readonly certificate: string; readonly key: string; readonly authority: string },
+  parts: { readonly certificate: string; readonly key: string; readonly ca: string },
 ): CertificateFiles {
   mkdirSync(folder, { recursive: true });
   const place = (name: string, text: string): string => {
@@ -93,6 +93,6 @@ export function placeCertificate(
   return {
     certificate_file: place('tls.crt', parts.certificate),
     key_file: place('tls.key', parts.key),
-    ca_file: place('ca.crt', parts.authority),
+    ca_file: place('ca.crt', parts.ca),
   };
 }

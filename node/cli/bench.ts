@@ -20,9 +20,9 @@ async function resolveEndpoint(url: URL): Promise<BenchConfig['endpoints'][numbe
 }
 
 /** The CA certificates to trust, if an endpoint uses HTTPS. */
-function caBundleFor({ endpoints, caFile }: BenchRequest): { readonly authorities?: string } {
+function caBundleFor({ endpoints, caFile }: BenchRequest): { readonly caBundle?: string } {
   if (!endpoints.some(({ protocol }) => protocol === 'https:')) return {};
-  return { authorities: caFile === undefined ? rootCertificates.join('\n') : readTextLossily(caFile) };
+  return { caBundle: caFile === undefined ? rootCertificates.join('\n') : readTextLossily(caFile) };
 }
 
 async function measure(request: BenchRequest, keys: { readonly access: string; readonly secret: string }): Promise<BenchReport> {

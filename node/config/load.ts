@@ -67,11 +67,11 @@ function checkWithLaterKeys(
 ): ParseResult {
   const own = checkDocument(document);
   if (own.kind === 'invalid') return own;
-  const facts = { hash: hashOfLaterKeys(later.text), ownHash: configHash(own.config) };
+  const hashes = { hash: hashOfLaterKeys(later.text), ownHash: configHash(own.config) };
   const added = addLaterKeys(document, later.document);
   const result = checkDocument(added.document);
-  if (result.kind === 'ok') return { ...result, later: { ...facts, ignored: added.ignored } };
-  return { ...own, later: { ...facts, ignored: Object.keys(later.document) } };
+  if (result.kind === 'ok') return { ...result, later: { ...hashes, ignored: added.ignored } };
+  return { ...own, later: { ...hashes, ignored: Object.keys(later.document) } };
 }
 
 function checkDocument(document: Readonly<Record<string, unknown>>): ParseResult {

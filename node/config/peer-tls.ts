@@ -22,7 +22,7 @@ export type PeerTls = {
   readonly required: boolean;
   readonly certificate: string;
   readonly key: string;
-  readonly authority: string;
+  readonly ca: string;
   /** What certificates must be for, with {id} for a node's id; absent: the node's address. */
   readonly name?: string;
 };
@@ -34,7 +34,7 @@ export type PeerTlsResult =
 const fileKeys = ['certificate_file', 'key_file', 'ca_file'] as const;
 /** Of the table that the short form has for the same files (host/schema.ts). */
 const shortFileKeys = ['cert_path', 'key_path', 'client_ca'] as const;
-const keyOf = { certificate: 'certificate_file', key: 'key_file', authority: 'ca_file' } as const;
+const keyOf = { certificate: 'certificate_file', key: 'key_file', ca: 'ca_file' } as const;
 
 /** Checks the files of a configuration; `tls` is absent where there is no `[peer_tls]`. */
 export function readPeerTls(config: NodeConfig, files: NamedFiles = readNamedFiles(peerTlsPaths(config))): PeerTlsResult {

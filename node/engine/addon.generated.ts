@@ -7,7 +7,7 @@ export type AccessTerms = {
   /** Names the caller in errors; absent if they are anonymous. */
   readonly arn?: string | undefined;
   /** Condition keys: key, value, key, value, ... */
-  readonly facts: readonly string[];
+  readonly contextEntries: readonly string[];
   readonly identity?: string | undefined;
   readonly session?: string | undefined;
   readonly resource?: ResourcePolicies | undefined;
@@ -56,7 +56,7 @@ export type BenchConfig = {
   /** `shm`, or the address of a network interface; absent: objects are sent in HTTP bodies. */
   readonly rdma?: string | undefined;
   /** The CA certificates for HTTPS endpoints, as PEM. */
-  readonly authorities?: string | undefined;
+  readonly caBundle?: string | undefined;
 };
 
 /** A server: its IP address with port, and the Host header to send. */
@@ -476,7 +476,7 @@ export type PeerTlsConfig = {
   readonly required: boolean;
   readonly certificate: string;
   readonly key: string;
-  readonly authority: string;
+  readonly ca: string;
   /** The DNS name in node certificates. Absent: they are issued for IP addresses. */
   readonly name?: string | undefined;
 };
@@ -486,7 +486,7 @@ export type Permission = {
   readonly action: string;
   readonly resource: string;
   /** Condition keys in addition to the request's: key, value, key, value, ... */
-  readonly facts?: readonly string[] | undefined;
+  readonly contextEntries?: readonly string[] | undefined;
 };
 
 /** The place of a drive in its cluster. Ids have 32 hex digits. */

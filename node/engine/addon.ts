@@ -8,7 +8,7 @@ import type { NativeModule } from './addon.generated.ts';
 export type * from './addon.generated.ts';
 
 /** Condition keys and their values: key, value, key, value, ... */
-export type Facts = readonly string[];
+export type ContextEntries = readonly string[];
 
 /** Loads the data plane. Throws an Error whose message lists the remedies. */
 export function loadAddon(file: string = dataPlaneFile()): NativeModule {

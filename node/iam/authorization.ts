@@ -1,6 +1,6 @@
 /** Authorizes IAM operations: the root user may call all, other callers those that a policy allows on the target's ARN. */
 import { evaluate } from '../engine/access.ts';
-import type { Decision, Facts } from '../engine/addon.ts';
+import type { ContextEntries, Decision } from '../engine/addon.ts';
 import { arnOf, rootArn, sessionArn } from '../identity/arns.ts';
 import { type Entity, findNamed, type Kind, ownerOfKey, type Tag } from '../identity/identities.ts';
 import { IamError } from './errors.ts';
@@ -24,7 +24,7 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
   }
   if (names.caller.kind === 'root') return;
   const resources = resourcesOf(subject, form, names);
-  const facts = factsOf(name, subject, form, names);
+  const contextEntries = contextEntriesOf(name, subject, form, names);
   const refusal = (action: string, reason: string, cause = ''): IamError =>
     new IamError(
       'AccessDenied',
@@ -37,7 +37,7 @@ export function authorize({ name, subject }: Operation, form: Form, names: Conte
   const decide = (one: string): readonly Decision[] =>
     evaluate(
       terms,
-      resources.map((resource) => ({ action: one, resource, facts })),
+      resources.map((resource) => ({ action: one, resource, contextEntries })),
     );
   const denied = decide(action).find(({ outcome }) => outcome !== 'allow');
   // Clients compare the message, which is the same for every kind of denial. The detail names the policy.
@@ -74,18 +74,18 @@ const PARAMETERS = {
 } as const satisfies Record<string, { readonly kind: Kind; readonly name: string; readonly newName: string }>;
 
 /** The condition keys of IAM, from the parameters as the operation parses them. */
-function factsOf(operation: string, subject: Subject, form: Form, names: Names): Facts {
+function contextEntriesOf(operation: string, subject: Subject, form: Form, names: Names): ContextEntries {
   const requested = tags(form, 'Tags');
   const keys = operation.startsWith('Untag') ? tagKeys(form, 'TagKeys') : requested.map(({ key }) => key);
   return [
     ...requested.flatMap(({ key, value }) => [`aws:requesttag/${key}`, value]),
     ...keys.flatMap((key) => ['aws:tagkeys', key]),
     ...(/^(Attach|Detach)/.test(operation) ? ['iam:policyarn', form.get('PolicyArn') ?? ''] : []),
-    ...resourceTagFacts(resourceTags(subject, form, names)),
+    ...resourceTagContext(resourceTags(subject, form, names)),
   ];
 }
 
-export function resourceTagFacts(ofResource: readonly Tag[]): Facts {
+export function resourceTagContext(ofResource: readonly Tag[]): ContextEntries {
   return ofResource.flatMap(({ key, value }) => [`aws:resourcetag/${key}`, value, `iam:resourcetag/${key}`, value]);
 }
 

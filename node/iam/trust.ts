@@ -11,19 +11,19 @@ import { claimValues } from '../identity/web-tokens.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { encodeStatements } from '../policy/statement.ts';
 import { isProviderKey, readTrustPolicy, type TrustedName, type TrustStatement } from '../policy/trust-policy.ts';
-import { callerArn, callerId, resourceTagFacts } from './authorization.ts';
+import { callerArn, callerId, resourceTagContext } from './authorization.ts';
 import type { Context } from './operation.ts';
 
-type Fact = readonly [key: string, value: string];
+type ContextEntry = readonly [key: string, value: string];
 type AssumeRequest = {
   readonly role: Role;
   /** Like `sts:AssumeRole`. */
   readonly action: string;
   /** What else conditions can ask for: the request's own parameters. */
-  readonly facts: readonly Fact[];
+  readonly contextEntries: readonly ContextEntry[];
 };
 
-export function mayAssume(context: Context, { role, action, facts }: AssumeRequest): boolean {
+export function mayAssume(context: Context, { role, action, contextEntries }: AssumeRequest): boolean {
   const { account, caller } = context;
   const terms = caller.kind === 'bearer' && context.terms !== undefined ? withoutSigner(context.terms) : context.terms;
   const statements = statementsOf(role);
@@ -34,9 +34,13 @@ export function mayAssume(context: Context, { role, action, facts }: AssumeReque
   const ofCaller = statements.filter(({ effect, names }) =>
     names.some((name) => isCaller(context, role, name) || (effect === 'deny' && isEveryone(name))),
   );
-  const known = [...[...claimFacts(context, statements), ...facts].flat(), ...resourceTagFacts(role.tags)];
-  const permission = { action, resource: arnOf(account, 'roles', role), facts: known };
-  const trustAlone = { principal: terms.principal, facts: terms.facts, resource: { policy: encodeTrust([...ofCaller, ...ofAccount]) } };
+  const known = [...[...claimContext(context, statements), ...contextEntries].flat(), ...resourceTagContext(role.tags)];
+  const permission = { action, resource: arnOf(account, 'roles', role), contextEntries: known };
+  const trustAlone = {
+    principal: terms.principal,
+    contextEntries: terms.contextEntries,
+    resource: { policy: encodeTrust([...ofCaller, ...ofAccount]) },
+  };
   const denied = ofAccount.filter(({ effect }) => effect === 'deny');
   return (
     isAllowed(trustAlone, permission) && isAllowed({ ...terms, resource: { policy: encodeTrust([...ofCaller, ...denied]) } }, permission)
@@ -63,15 +67,15 @@ function isCaller(context: Context, { trustBindings = {} }: Role, principal: Tru
 }
 
 /** Only the token authenticates AssumeRoleWithWebIdentity. Some clients sign the request too, which must not change the decision. */
-function withoutSigner({ facts }: AccessTerms): AccessTerms {
+function withoutSigner({ contextEntries }: AccessTerms): AccessTerms {
   const isOfSigner = /^aws:(principal(account|arn|tag\/|type)|user(id|name))/;
-  const ofRequest = facts.filter((_, index) => !isOfSigner.test(facts[index - (index % 2)] ?? ''));
+  const ofRequest = contextEntries.filter((_, index) => !isOfSigner.test(contextEntries[index - (index % 2)] ?? ''));
   const anonymous = ['aws:principaltype', 'Anonymous', 'aws:principalaccount', 'anonymous', 'aws:userid', 'anonymous'];
-  return { principal: 'anonymous', facts: [...ofRequest, ...anonymous] };
+  return { principal: 'anonymous', contextEntries: [...ofRequest, ...anonymous] };
 }
 
 /** The claims that the statements ask for. The data plane supplies all other keys. */
-function claimFacts({ caller }: Context, statements: readonly TrustStatement[]): readonly Fact[] {
+function claimContext({ caller }: Context, statements: readonly TrustStatement[]): readonly ContextEntry[] {
   if (caller.kind !== 'bearer') return [];
   const keys = new Set(statements.flatMap(({ conditions }) => conditions.map(({ key }) => key)).filter(isProviderKey));
   return [...keys].flatMap((key) => claimValues(caller.token, key).map((value) => [evaluatedKey(key), value] as const));

@@ -19,7 +19,7 @@ export function providerKeys(apiServer: () => ApiServer | undefined): FetchKeys 
     if (own === undefined || decodeJwt(own.token).iss !== url) return await fetchPublicKeys(url, signal, thumbprints);
     const headers = { authorization: `Bearer ${own.token}` };
     try {
-      return await fetchText(`${own.url}/openid/v1/jwks`, { signal, ca: own.authority, headers });
+      return await fetchText(`${own.url}/openid/v1/jwks`, { signal, ca: own.ca, headers });
     } catch (error) {
       // Unauthenticated clients see the message, so it omits the address.
       const { code, message } = error as NodeJS.ErrnoException;

@@ -29,7 +29,7 @@ export type KeyAnswersOptions = {
   /** The current configuration. When it changes, no key of the previous one stays in memory. */
   readonly config: () => KmsConfig | undefined;
   readonly nowMs: () => number;
-  readonly warn: (event: string, facts: { readonly reason: string }) => void;
+  readonly warn: (event: string, fields: { readonly reason: string }) => void;
 };
 
 export function keyAnswers({ config, nowMs, warn }: KeyAnswersOptions): KeyAnswers {

@@ -3,7 +3,7 @@ import { describeWorst, type ErasureSet } from './layout.ts';
 
 export type Losses = {
   /** The layout, and the failures that it tolerates. */
-  readonly facts: readonly string[];
+  readonly summary: readonly string[];
   /** What the user should know before the cluster holds data. */
   readonly warnings: readonly string[];
 };
@@ -11,22 +11,22 @@ export type Losses = {
 /** Sentences about a cluster whose sets all have one coding. */
 export function describeLosses(sets: readonly ErasureSet[]): Losses {
   const [set] = sets;
-  if (set === undefined) return { facts: [], warnings: [] };
+  if (set === undefined) return { summary: [], warnings: [] };
   const { data, parity } = set;
   const size = data + parity;
   const nodes = new Set(sets.flatMap((one) => one.slots.map((slot) => slot.node))).size;
   const { tolerance, drivesPerNode } = describeWorst(sets);
   const { writesLose, readsLose } = tolerance;
-  const facts = [
+  const summary = [
     `${count(sets.length * size, 'disk')} of ${count(nodes, 'node')} in ${count(sets.length, 'set')} of ${data} data + ${parity} parity shards`,
     `${Math.round((100 * data) / size)} % of the raw capacity is usable, the rest holds parity`,
     `writes tolerate the loss of: ${tolerated(writesLose)}`,
     `reads tolerate the loss of: ${tolerated(readsLose)}`,
   ];
-  if (writesLose.nodes > 0) return { facts, warnings: [] };
+  if (writesLose.nodes > 0) return { summary, warnings: [] };
   const stops = readsLose.nodes > 0 ? 'writes stop' : 'reads and writes stop';
   const why = nodes === 1 ? 'all disks are on one node' : `up to ${drivesPerNode} of the ${size} disks of a set are on one node`;
-  return { facts, warnings: [`${stops} while a node is down: ${why}, with ${count(parity, 'parity shard')}`] };
+  return { summary, warnings: [`${stops} while a node is down: ${why}, with ${count(parity, 'parity shard')}`] };
 }
 
 function tolerated({ nodes, drives }: { readonly nodes: number; readonly drives: number }): string {

@@ -32,8 +32,8 @@ export function checkFiles(files: readonly string[]): { readonly text: string; r
   if (first !== undefined) {
     const { sets } = first[1].config;
     for (const pool of Map.groupBy(sets, (set) => set.pool).values()) {
-      const { facts, warnings } = describeLosses(pool);
-      lines.push(...facts, ...warnings.map((warning) => `warning: ${warning}`));
+      const { summary, warnings } = describeLosses(pool);
+      lines.push(...summary, ...warnings.map((warning) => `warning: ${warning}`));
     }
     if (files.length === 1) lines.push(...sets.map(describeSlots));
   }

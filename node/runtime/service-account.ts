@@ -8,16 +8,16 @@ export const SERVICE_ACCOUNT_FOLDER = '/var/run/secrets/kubernetes.io/serviceacc
 /** In that folder: a token with Vault's audience, which the API server does not accept. */
 export const VAULT_TOKEN_FILE = 'vault-token';
 
-export type ApiServer = { readonly url: string; readonly token: string; readonly authority: string };
+export type ApiServer = { readonly url: string; readonly token: string; readonly ca: string };
 
 /** Undefined outside Kubernetes. Not cached, because the token is rotated every hour. */
 export function ownApiServer(folder = SERVICE_ACCOUNT_FOLDER): ApiServer | undefined {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
   if (host === undefined) return undefined;
   try {
-    const [token, authority] = ['token', 'ca.crt'].map((name) => readFileSync(path.join(folder, name), 'utf8'));
-    if (token === undefined || authority === undefined) return undefined;
-    return { url: `https://${host.includes(':') ? `[${host}]` : host}:${port}`, token: token.trim(), authority };
+    const [token, ca] = ['token', 'ca.crt'].map((name) => readFileSync(path.join(folder, name), 'utf8'));
+    if (token === undefined || ca === undefined) return undefined;
+    return { url: `https://${host.includes(':') ? `[${host}]` : host}:${port}`, token: token.trim(), ca };
   } catch {
     return undefined;
   }

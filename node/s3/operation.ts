@@ -2,7 +2,7 @@
  * The definition of an S3 operation: route, limits and handler. The files in `operations/` and `settings/` export these, and
  * `operations.ts` lists them.
  */
-import type { Facts } from '../engine/addon.ts';
+import type { ContextEntries } from '../engine/addon.ts';
 import type { ControlReply, ControlRequest } from '../engine/requests.ts';
 import type { S3Service } from './service.ts';
 
@@ -25,7 +25,7 @@ type Route = {
   /** Default: the node's limit for all operations (8 MiB). */
   readonly bodyLimitBytes?: number;
   /** The condition keys whose values are in its body, as its handler parses them. Called only if a policy has a condition on one. */
-  readonly bodyFacts?: (request: ControlRequest) => Facts;
+  readonly bodyContext?: (request: ControlRequest) => ContextEntries;
 };
 
 /** Answers a request. Throws S3Error, or EngineError from the primitives. */

@@ -8,7 +8,7 @@ import type { X509Certificate } from 'node:crypto';
 import { type CertificateFields, certificateFields } from './certificate-fields.ts';
 import { areNamesAllowed } from './certificate-names.ts';
 
-export type ChainOptions = { readonly between: readonly X509Certificate[]; readonly authorities: readonly X509Certificate[] };
+export type ChainOptions = { readonly between: readonly X509Certificate[]; readonly cas: readonly X509Certificate[] };
 
 export type Chain = {
   /** The trusted CAs at which the chain ends. */
@@ -63,10 +63,10 @@ type Step = { readonly certificate: X509Certificate; readonly fields: Certificat
 
 /** `path` begins with the certificate of the node. */
 function climb(path: readonly Step[], options: ChainOptions & { readonly refusals: string[] }): X509Certificate[] {
-  const { authorities, between, refusals } = options;
+  const { cas, between, refusals } = options;
   const top = path.at(-1) as Step;
-  const found = authorities.filter((authority) => {
-    const issuer = readStep(authority, 'authority');
+  const found = cas.filter((ca) => {
+    const issuer = readStep(ca, 'ca');
     if (issuer === undefined || !hasSigned(issuer, top)) return false;
     const reason = whyNot(issuer, path);
     if (reason !== undefined) refusals.push(reason);
@@ -86,7 +86,7 @@ function climb(path: readonly Step[], options: ChainOptions & { readonly refusal
 }
 
 /** An unparsable certificate is skipped, which is harmless unless the chain needs it. */
-function readStep(certificate: X509Certificate, role: 'authority' | 'shown'): Step | undefined {
+function readStep(certificate: X509Certificate, role: 'ca' | 'shown'): Step | undefined {
   try {
     return { certificate, fields: certificateFields(certificate, role) };
   } catch {

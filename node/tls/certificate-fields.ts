@@ -45,7 +45,7 @@ const CURVE_KEY = '06072a8648ce3d0201';
 const NAME_TAGS = new Set([0xa0, 0x81, 0x82, 0xa3, 0xa4, 0xa5, 0x86, 0x87, 0x88]);
 
 /** Throws for an unsupported certificate. A trusted CA may have unknown critical extensions. */
-export function certificateFields(certificate: X509Certificate, role: 'authority' | 'shown' = 'shown'): CertificateFields {
+export function certificateFields(certificate: X509Certificate, role: 'ca' | 'shown' = 'shown'): CertificateFields {
   const { signatureAlgorithm, issuer, validity, subject, key, extensions: element } = openCertificate(certificate.raw);
   const extensions = readExtensions(element, role);
   const sequence = (name: keyof typeof EXTENSIONS): readonly DerElement[] | undefined => {
@@ -102,7 +102,7 @@ function readKeyAlgorithm(key: Buffer): string {
   return isCompressed ? `${identifier} compressed` : identifier;
 }
 
-function readExtensions(element: DerElement | undefined, role: 'authority' | 'shown'): ReadonlyMap<string, Buffer> {
+function readExtensions(element: DerElement | undefined, role: 'ca' | 'shown'): ReadonlyMap<string, Buffer> {
   const found = new Map<string, Buffer>();
   if (element === undefined) return found;
   for (const { content } of readDer(onlyElement(element.content, SEQUENCE))) {

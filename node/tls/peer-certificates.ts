@@ -19,7 +19,7 @@ export type PeerCertificates = {
   readonly certificate: string;
   readonly key: string;
   /** The certificates of all trusted CAs. */
-  readonly authority: string;
+  readonly ca: string;
 };
 
 /** What a certificate must be for. */
@@ -72,8 +72,8 @@ function apply(
 }
 
 /** Re-encodes validated parts as canonical PEM. */
-export function rewriteCertificates({ certificate, key, authority }: PeerCertificates): PeerCertificates {
-  return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)), authority: rewriteChain(authority) };
+export function rewriteCertificates({ certificate, key, ca }: PeerCertificates): PeerCertificates {
+  return { certificate: rewriteChain(certificate), key: writePeerKey(readPeerKey(key)), ca: rewriteChain(ca) };
 }
 
 /** Re-encodes the certificates of a validated text as canonical PEM. */
@@ -100,11 +100,11 @@ function certificateIsReadable(parts: PeerCertificates): CertificateProblem[] {
 }
 
 function casAreReadable(parts: PeerCertificates): CertificateProblem[] {
-  const problems = unreadableCertificates(parts, 'authority', 'CA certificates in PEM');
+  const problems = unreadableCertificates(parts, 'ca', 'CA certificates in PEM');
   if (problems.length > 0) return problems;
-  const other = certificatesOf(parts.authority).find((certificate) => !certificate.ca);
+  const other = certificatesOf(parts.ca).find((certificate) => !certificate.ca);
   if (other === undefined) return [];
-  return problem('authority', `only CA certificates; ${oneLine(other.subject)} is not a CA`);
+  return problem('ca', `only CA certificates; ${oneLine(other.subject)} is not a CA`);
 }
 
 function unreadableCertificates(parts: PeerCertificates, part: keyof PeerCertificates, expected: string): CertificateProblem[] {
@@ -145,17 +145,17 @@ function certificateIsUnderstood({ certificate }: PeerCertificates): Certificate
   return bytes > MAXIMUM_BYTES ? problem('certificate', `at most ${MAXIMUM_BYTES} bytes of certificates; there are ${bytes}`) : [];
 }
 
-function casAreSupported({ authority }: PeerCertificates): CertificateProblem[] {
+function casAreSupported({ ca }: PeerCertificates): CertificateProblem[] {
   let subjectBytes = 0;
-  for (const certificate of certificatesOf(authority)) {
+  for (const certificate of certificatesOf(ca)) {
     try {
-      subjectBytes += certificateFields(certificate, 'authority').subject.length;
+      subjectBytes += certificateFields(certificate, 'ca').subject.length;
     } catch (error) {
       const subject = oneLine(certificate.subject);
-      return problem('authority', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
+      return problem('ca', `supported CA certificates; that of ${subject} ${messageOf(error)}`);
     }
   }
-  return subjectBytes > MAXIMUM_BYTES ? problem('authority', 'fewer CA certificates: only those of this cluster') : [];
+  return subjectBytes > MAXIMUM_BYTES ? problem('ca', 'fewer CA certificates: only those of this cluster') : [];
 }
 
 function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: ValidationOptions): CertificateProblem[] {
@@ -164,14 +164,14 @@ function keyIsOfTheCertificate(parts: PeerCertificates, { titles }: ValidationOp
 }
 
 /** The trusted CAs at which the chain in `certificate` ends. */
-export function issuersOf(parts: Pick<PeerCertificates, 'certificate' | 'authority'>): readonly X509Certificate[] {
+export function issuersOf(parts: Pick<PeerCertificates, 'certificate' | 'ca'>): readonly X509Certificate[] {
   return chainOf(parts).issuers;
 }
 
-function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate' | 'authority'>): ReturnType<typeof followChain> {
+function chainOf({ certificate, ca }: Pick<PeerCertificates, 'certificate' | 'ca'>): ReturnType<typeof followChain> {
   const [own, ...between] = certificatesOf(certificate);
   try {
-    if (own !== undefined) return followChain(own, { between, authorities: certificatesOf(authority) });
+    if (own !== undefined) return followChain(own, { between, cas: certificatesOf(ca) });
   } catch {
     // Nodes may still have a certificate that this version rejects.
   }
@@ -181,7 +181,7 @@ function chainOf({ certificate, authority }: Pick<PeerCertificates, 'certificate
 function isIssuedByCa(parts: PeerCertificates, { titles }: ValidationOptions): CertificateProblem[] {
   const { issuers, refusals } = chainOf(parts);
   if (issuers.length > 0) return [];
-  const expected = `a certificate issued by a CA in ${titles.authority}`;
+  const expected = `a certificate issued by a CA in ${titles.ca}`;
   if (refusals[0] !== undefined)
     return problem('certificate', `${expected} through a chain that other nodes accept; this one ${refusals[0]}`);
   return problem('certificate', `${expected}; this one was issued by ${oneLine(firstCertificate(parts.certificate).issuer)}`);

@@ -103,7 +103,7 @@ export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { read
 function hiddenPeerTls(cluster: OpenLakeCluster): PeerTlsSettings | undefined {
   const { mode, name = defaultPeerName(cluster) } = cluster.spec.tls.peer;
   if (mode === 'Disabled') return undefined;
-  return { mode: mode === 'Require' ? 'require' : 'accept', name, certificate: HIDDEN, key: HIDDEN, authority: HIDDEN };
+  return { mode: mode === 'Require' ? 'require' : 'accept', name, certificate: HIDDEN, key: HIDDEN, ca: HIDDEN };
 }
 
 function hiddenS3Tls(cluster: OpenLakeCluster): S3TlsSettings | undefined {

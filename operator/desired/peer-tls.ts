@@ -27,7 +27,7 @@ export function peerTlsTable(settings: PeerTlsSettings): PeerTlsConfig {
     mode: settings.mode,
     certificate_file: `${CONFIG_MOUNT}/${files.certificate}`,
     key_file: `${CONFIG_MOUNT}/${files.key}`,
-    ca_file: `${CONFIG_MOUNT}/${files.authority}`,
+    ca_file: `${CONFIG_MOUNT}/${files.ca}`,
     name: settings.name,
   };
 }
@@ -38,7 +38,7 @@ export function peerTlsFiles(settings: PeerTlsSettings): Readonly<Record<string,
   return {
     [names.certificate]: settings.certificate,
     [names.key]: settings.key,
-    [names.authority]: settings.authority,
+    [names.ca]: settings.ca,
   };
 }
 
@@ -50,9 +50,9 @@ export function readPeerTlsSettings(
   // The Secret may have been changed by hand.
   const read = (path: unknown): string | undefined => (typeof path === 'string' ? files[path.slice(path.lastIndexOf('/') + 1)] : undefined);
   const { mode = 'require', name } = table;
-  const [certificate, key, authority] = [read(table.certificate_file), read(table.key_file), read(table.ca_file)];
-  if (certificate === undefined || key === undefined || authority === undefined || name === undefined) return undefined;
-  return isReadable(certificate) && isReadable(authority) ? { mode, name, certificate, key, authority } : undefined;
+  const [certificate, key, ca] = [read(table.certificate_file), read(table.key_file), read(table.ca_file)];
+  if (certificate === undefined || key === undefined || ca === undefined || name === undefined) return undefined;
+  return isReadable(certificate) && isReadable(ca) ? { mode, name, certificate, key, ca } : undefined;
 }
 
 export function isReadable(text: string): boolean {
@@ -68,7 +68,7 @@ export function defaultPeerName({ metadata }: Pick<OpenLakeCluster, 'metadata'>)
   return `${metadata.name}-nodes.${metadata.namespace}.svc`;
 }
 
-function fileNames({ certificate, key, authority }: PeerCertificates): Record<keyof PeerCertificates, string> {
-  const stem = `${PEER_TLS_FILES}${hashOf([certificate, key, authority]).slice(0, 16)}`;
-  return { certificate: `${stem}.crt`, key: `${stem}.key`, authority: `${stem}-ca.crt` };
+function fileNames({ certificate, key, ca }: PeerCertificates): Record<keyof PeerCertificates, string> {
+  const stem = `${PEER_TLS_FILES}${hashOf([certificate, key, ca]).slice(0, 16)}`;
+  return { certificate: `${stem}.crt`, key: `${stem}.key`, ca: `${stem}-ca.crt` };
 }

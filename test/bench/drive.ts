@@ -96,9 +96,9 @@ try {
   else {
     for (const { what, perSecond, floor, ratio, bar } of rows) {
       const [own, bare] = [perSecond.toFixed(0), floor.toFixed(0)];
-      const verdict = ratio >= bar ? 'met' : 'missed';
+      const result = ratio >= bar ? 'met' : 'missed';
       console.log(
-        `${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x  (target ${bar}: ${verdict})`,
+        `${what.padEnd(44)} ${own.padStart(9)}/s ${bare.padStart(9)}/s ${ratio.toFixed(2).padStart(7)} x  (target ${bar}: ${result})`,
       );
     }
     const [clean, crashed] = [many.openCleanMs, many.openCrashedMs].map((ms) => (ms / 1000).toFixed(2));

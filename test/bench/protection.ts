@@ -11,7 +11,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { CreateBucketCommand, PutBucketEncryptionCommand } from '@aws-sdk/client-s3';
-import { Authority, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, placeCertificate } from '../certificates.ts';
 import { openlake } from '../cluster/cluster.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder } from '../node/engine/node-process.ts';
 import { type Load, loads } from './loads.ts';
@@ -59,10 +59,10 @@ async function makeUser(folder: string, owner: Readonly<Record<string, string>>)
   return { AWS_ACCESS_KEY_ID: access, AWS_SECRET_ACCESS_KEY: secret };
 }
 
-async function waysTo(node: NodeProcess, folder: string, authority: Authority): Promise<readonly Way[]> {
+async function waysTo(node: NodeProcess, folder: string, ca: CertificateAuthority): Promise<readonly Way[]> {
   const { config } = node;
   const [root] = config.credentials;
-  const owner = { AWS_ACCESS_KEY_ID: root?.access_key ?? '', AWS_SECRET_ACCESS_KEY: root?.secret_key ?? '', AWS_CA_BUNDLE: authority.file };
+  const owner = { AWS_ACCESS_KEY_ID: root?.access_key ?? '', AWS_SECRET_ACCESS_KEY: root?.secret_key ?? '', AWS_CA_BUNDLE: ca.file };
   const [plain, secure] = [`http://${config.listen.s3}`, `https://${config.listen.s3}`];
   const client = clientOf(config);
   try {
@@ -137,8 +137,8 @@ async function describeCostOfUser(load: Load, [owner, user]: readonly Way[]): Pr
 async function startNode(): Promise<AsyncDisposable & { readonly ways: readonly Way[] }> {
   await using stack = new AsyncDisposableStack();
   const folder = stack.use(temporaryFolder()).path;
-  const authority = new Authority(folder, 'bench');
-  const issued = placeCertificate(join(folder, 'certificate'), { ...authority.issue({ names: 'IP:127.0.0.1', key: P256 }), authority: '' });
+  const ca = new CertificateAuthority(folder, 'bench');
+  const issued = placeCertificate(join(folder, 'certificate'), { ...ca.issue({ names: 'IP:127.0.0.1', key: P256 }), ca: '' });
   const [config] = await clusterConfigs(folder, { nodes: 1, drivesPerNode: 4 });
   assert.ok(config !== undefined);
   const node = stack.use(
@@ -151,7 +151,7 @@ async function startNode(): Promise<AsyncDisposable & { readonly ways: readonly 
   );
   await node.ready();
   pin(node.pid, SERVER_PROCESSOR);
-  const ways = await waysTo(node, folder, authority);
+  const ways = await waysTo(node, folder, ca);
   const kept = stack.move();
   return { ways, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }

@@ -31,10 +31,8 @@ const LOOK_MS = 150;
 const folder = temporaryFolder();
 const read = path.join(folder.path, 'read');
 const next = random(seed);
-const authority = makeKey('P-256');
-const authorityPem = pemOf(
-  makeCertificate({ subject: 'ours', issuer: 'ours', key: authority, signer: authority, extensions: [basicConstraints(true)] }),
-);
+const ca = makeKey('P-256');
+const caPem = pemOf(makeCertificate({ subject: 'ours', issuer: 'ours', key: ca, signer: ca, extensions: [basicConstraints(true)] }));
 const running: NodeProcess[] = [];
 /** What stands in the files when all is well. */
 const good = new Map<string, string>();
@@ -51,7 +49,7 @@ function issue({ kind = 'P-256', further, hash }: Wish = {}): { readonly 'tls.cr
     subject: 'node',
     issuer: 'ours',
     key,
-    signer: authority,
+    signer: ca,
     extensions,
     ...(hash === undefined ? {} : { hash }),
   });
@@ -144,7 +142,7 @@ before(async () => {
   configs = (await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 })).map((config) => ({ ...config, peer_tls }));
   for (const config of configs) good.set(`${config.node.name}.toml`, renderOwnPart(config));
   good.set(SHARED_FILE, renderSharedPart(configs[0] as NodeConfig));
-  for (const [name, text] of Object.entries({ ...issue(), 'ca.crt': authorityPem })) good.set(name, text);
+  for (const [name, text] of Object.entries({ ...issue(), 'ca.crt': caPem })) good.set(name, text);
   restore();
   await startAll();
   clients = running.map((node) => node.client());

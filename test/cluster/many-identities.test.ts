@@ -23,7 +23,7 @@ test('many identities', async (context) => {
   const issuer = stack.use(await issuerServer(folder));
   // One core has the shortest queue in front of the control plane.
   const configs = await clusterConfigs(folder, { nodes: 4, drivesPerNode: 1, cores: 1 });
-  const under = ['env', `NODE_EXTRA_CA_CERTS=${issuer.authority}`];
+  const under = ['env', `NODE_EXTRA_CA_CERTS=${issuer.ca}`];
   const nodes = configs.map((config) => stack.use(new NodeProcess(folder, config, { under })));
   await Promise.all(nodes.map((node) => node.ready()));
   const [first, , , last] = configs;

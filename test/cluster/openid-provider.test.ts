@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { Authority } from '../certificates.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { dex } from '../provision/openid-provider.mjs';
 import { reservePort } from '../support/ports.ts';
@@ -26,13 +26,13 @@ type Provider = AsyncDisposable & {
   readonly logIn: (email: string) => Promise<string>;
 };
 
-/** Dex with two people, at 127.0.0.1, with a certificate of this authority. */
-async function startDex(folder: string, authority: Authority): Promise<Provider> {
+/** Dex with two people, at 127.0.0.1, with a certificate of this ca. */
+async function startDex(folder: string, ca: CertificateAuthority): Promise<Provider> {
   const port = await reservePort();
   const url = `https://127.0.0.1:${port}/dex`;
-  const { certificate, key } = authority.issue({ names: 'IP:127.0.0.1' });
+  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1' });
   const files = { tlsCert: join(folder, 'dex.crt'), tlsKey: join(folder, 'dex.key') };
-  writeFileSync(files.tlsCert, `${certificate}\n${authority.pem}`);
+  writeFileSync(files.tlsCert, `${certificate}\n${ca.pem}`);
   writeFileSync(files.tlsKey, key);
   const staticPasswords = ['alice@example.com', 'eve@example.org'].map((email) => {
     return { email, hash: HASH, username: email, userID: email };
@@ -50,7 +50,7 @@ async function startDex(folder: string, authority: Authority): Promise<Provider>
   writeFileSync(join(folder, 'dex.yaml'), JSON.stringify(config));
   const child: ChildProcess = spawn(dex ?? '', ['serve', join(folder, 'dex.yaml')], { stdio: ['ignore', 'inherit', 'inherit'] });
   const ask = async (path: string, form?: URLSearchParams): Promise<string> => {
-    const asked = request(`${url}${path}`, { method: form === undefined ? 'GET' : 'POST', ca: authority.pem, agent: false });
+    const asked = request(`${url}${path}`, { method: form === undefined ? 'GET' : 'POST', ca: ca.pem, agent: false });
     asked.setHeader('content-type', 'application/x-www-form-urlencoded');
     asked.end(form?.toString());
     const [reply] = await once(asked, 'response');
@@ -76,8 +76,8 @@ async function startDex(folder: string, authority: Authority): Promise<Provider>
 
 test('who logs in to Dex gets keys of a role', { skip: dex === undefined && 'Dex is not built, as that takes Go' }, async () => {
   using folder = temporaryFolder();
-  const authority = new Authority(folder.path, 'own');
-  await using provider = await startDex(folder.path, authority);
+  const ca = new CertificateAuthority(folder.path, 'own');
+  await using provider = await startDex(folder.path, ca);
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
   await using stack = new AsyncDisposableStack();
   const nodes = configs.map((config) => stack.use(new NodeProcess(folder.path, config)));
@@ -89,7 +89,7 @@ test('who logs in to Dex gets keys of a role', { skip: dex === undefined && 'Dex
     assert.equal(await answersOf([config], root, (client) => client.send(command as PutObjectCommand)), 'done');
   }
 
-  writeFileSync(join(folder.path, 'ca.pem'), authority.pem);
+  writeFileSync(join(folder.path, 'ca.pem'), ca.pem);
   const shell = awsShell(folder.path, config);
   const [make = '', take = ''] = commandsOf('Single sign-on with OIDC').split(/^(?=aws sts assume-role-with)/m);
   await shell(make.replace('https://dex.example.com', provider.url));

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { lastGoodPath } from '../../node/config/last-good.ts';
 import type { NodeConfig, PeerTlsConfig } from '../../node/config/schema.ts';
-import { Authority, type CertificateWish, EXPIRED, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../certificates.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 
 const Bucket = 'encrypted';
@@ -18,8 +18,8 @@ const HERE: CertificateWish = { names: 'IP:127.0.0.1' };
 /** Stands in objects, and must not be seen between nodes. */
 const WORDS = 'words that nobody on the network is to read ';
 const folder = temporaryFolder();
-const ours = new Authority(folder.path, 'ours');
-const other = new Authority(folder.path, 'other');
+const ours = new CertificateAuthority(folder.path, 'ours');
+const other = new CertificateAuthority(folder.path, 'other');
 const running = new Map<number, NodeProcess>();
 let configs: readonly NodeConfig[] = [];
 let client: S3Client;
@@ -30,10 +30,10 @@ const folderOf = (node: number): string => path.join(folder.path, `certificates-
 /** Gives a node a new certificate, in the files that it has. */
 function certify(
   node: number,
-  options: { readonly by?: Authority; readonly wish?: CertificateWish; readonly trusted?: string } = {},
+  options: { readonly by?: CertificateAuthority; readonly wish?: CertificateWish; readonly trusted?: string } = {},
 ): PeerTlsConfig {
   const { by = ours, wish = HERE, trusted = ours.pem } = options;
-  return { mode: 'require', ...placeCertificate(folderOf(node), { ...by.issue(wish), authority: trusted }) };
+  return { mode: 'require', ...placeCertificate(folderOf(node), { ...by.issue(wish), ca: trusted }) };
 }
 
 function start(node: number, config = configs[node] as NodeConfig): NodeProcess {
@@ -133,7 +133,7 @@ test('certificates and their CA are rotated under load without a failed request'
     }
   });
   const both = ours.pem + other.pem;
-  // Renewed; then the other authority is trusted too, used, and back again.
+  // Renewed; then the other ca is trusted too, used, and back again.
   const steps = [{}, { trusted: both }, { by: other, trusted: both }, { trusted: both }, {}];
   for (const step of steps) {
     for (const node of configs.keys()) {
@@ -175,7 +175,7 @@ test('an expired certificate is refused until it is renewed, which takes no rest
 
 test('a certificate that cannot be used is not taken, by a running node and by one that starts again', async () => {
   const node = running.get(2) as NodeProcess;
-  placeCertificate(folderOf(2), { certificate: 'nothing', key: ours.issue(HERE).key, authority: ours.pem });
+  placeCertificate(folderOf(2), { certificate: 'nothing', key: ours.issue(HERE).key, ca: ours.pem });
   const text = /peer_tls\.certificate_file = .*: expected a certificate in PEM/;
   await until(async () => text.test(node.log), 'the refusal in its log');
   assert.match(JSON.stringify(await node.admin('/v1/config')), /peer_tls\.certificate_file/);
@@ -190,7 +190,7 @@ test('a certificate that cannot be used is not taken, by a running node and by o
   // Without the last one that could be used, nothing is left to start with.
   await stop(2);
   rmSync(lastGoodPath(again.file));
-  placeCertificate(folderOf(2), { certificate: 'nothing', key: ours.issue(HERE).key, authority: ours.pem });
+  placeCertificate(folderOf(2), { certificate: 'nothing', key: ours.issue(HERE).key, ca: ours.pem });
   const bare = start(2);
   assert.equal(await bare.exit(), 2);
   assert.match(bare.log, text);

@@ -21,7 +21,7 @@ test('trusted principals assume a role, and get its permissions on every node', 
   await using issuer = await issuerServer(folder.path);
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
   await using stack = new AsyncDisposableStack();
-  const under = ['env', `NODE_EXTRA_CA_CERTS=${issuer.authority}`];
+  const under = ['env', `NODE_EXTRA_CA_CERTS=${issuer.ca}`];
   const nodes = configs.map((config) => stack.use(new NodeProcess(folder.path, config, { under })));
   await Promise.all(nodes.map((node) => node.ready()));
   const [config] = configs;

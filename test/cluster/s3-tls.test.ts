@@ -9,7 +9,7 @@ import { after, before, test } from 'node:test';
 import tls, { type SecureVersion } from 'node:tls';
 import { CreateBucketCommand, GetObjectCommand, PutBucketPolicyCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { NodeConfig } from '../../node/config/schema.ts';
-import { Authority, type CertificateWish, placeCertificate } from '../certificates.ts';
+import { CertificateAuthority, type CertificateWish, placeCertificate } from '../certificates.ts';
 import { clientOf, clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 import { pythonFolder } from '../provision/python-clients.mjs';
 import { openlake, runProgram, startClusterIn } from './cluster.ts';
@@ -19,7 +19,7 @@ const MIB = 1024 * 1024;
 const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'] as const;
 const HERE: CertificateWish = { names: 'IP:127.0.0.1', key: P256 };
 const folder = temporaryFolder();
-const ours = new Authority(folder.path, 'ours');
+const ours = new CertificateAuthority(folder.path, 'ours');
 const place = path.join(folder.path, 'certificate');
 let node: NodeProcess;
 let config: NodeConfig;
@@ -27,11 +27,11 @@ const clients: S3Client[] = [];
 
 /** Writes a new certificate into the files that the node has. */
 function certify(wish: CertificateWish = HERE): NonNullable<NodeConfig['s3_tls']> {
-  const { certificate_file, key_file } = placeCertificate(place, { ...ours.issue(wish), authority: '' });
+  const { certificate_file, key_file } = placeCertificate(place, { ...ours.issue(wish), ca: '' });
   return { mode: 'require', certificate_file, key_file };
 }
 
-/** Believes only our authority, and repeats nothing. */
+/** Believes only our ca, and repeats nothing. */
 function client(options: { readonly keepAlive: boolean; readonly maxVersion?: SecureVersion }): S3Client {
   const httpsAgent = new https.Agent({ ca: ours.pem, ...options });
   const made = clientOf(config, { endpoint: `https://${config.listen.s3}`, maxAttempts: 1, requestHandler: { httpsAgent } });
@@ -195,7 +195,7 @@ test('a node does not start with a certificate that it cannot use, and names it'
     ],
   ] as const;
   for (const [parts, text] of cases) {
-    const files = placeCertificate(path.join(folder.path, 'unusable'), { ...ours.issue(HERE), authority: '', ...parts });
+    const files = placeCertificate(path.join(folder.path, 'unusable'), { ...ours.issue(HERE), ca: '', ...parts });
     const s3_tls = { mode: 'require', certificate_file: files.certificate_file, key_file: files.key_file } as const;
     await using broken = new NodeProcess(folder.path, { ...other, s3_tls });
     assert.equal(await broken.exit(), 2);

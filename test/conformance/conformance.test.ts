@@ -38,7 +38,7 @@ test('S3 conformance tests fail only where the list says so', async () => {
   try {
     await using cluster = await startCluster(folder);
     await cluster.waitHealthy();
-    // The SDK in the suite has no use for authorities, and fails over them.
+    // The SDK in the suite has no use for cas, and fails over them.
     const finished = await runProgram('env', { args: ['-u', 'AWS_CA_BUNDLE', conformanceSuite, wanted, WEBSITES], env: cluster.env });
     assert.equal(finished.code, 0, finished.stderr.slice(-5000));
     const results = finished.stdout

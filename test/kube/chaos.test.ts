@@ -15,7 +15,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, ListBucketsCommand, S3Client } from '@aws-sdk/client-s3';
 import type { KubernetesListObject, KubernetesObject } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
-import { Authority } from '../certificates.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { random, seed } from '../support/random.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
@@ -222,9 +222,9 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
   test('TLS comes between its nodes, step by step', async () => {
     const earlier = podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`);
     const folder = mkdtempSync(join(tmpdir(), 'openlake-chaos-tls-'));
-    const authority = new Authority(folder, 'ours');
-    const { certificate, key } = authority.issue({ names: `DNS:minimal-nodes.${cluster.namespace}.svc` });
-    const stringData = { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem };
+    const ca = new CertificateAuthority(folder, 'ours');
+    const { certificate, key } = ca.issue({ names: `DNS:minimal-nodes.${cluster.namespace}.svc` });
+    const stringData = { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem };
     rmSync(folder, { recursive: true });
     const metadata = { name: 'lake-tls', namespace: cluster.namespace };
     await cluster.apply(spec({ roots: ['new'], tls: true }));

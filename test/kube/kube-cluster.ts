@@ -41,9 +41,9 @@ export type KubeCluster = AsyncDisposable & {
   ) => Promise<ClusterStatus>;
   readonly waitUntil: (what: string, wanted: () => Promise<boolean> | boolean) => Promise<void>;
   readonly secret: (name: string) => Promise<Readonly<Record<string, string>>>;
-  /** `authority` is the file with the one to believe over TLS. */
+  /** `ca` is the file with the one to believe over TLS. */
   readonly aws: (
-    access: { readonly endpoint: string; readonly credentials: Credentials; readonly authority?: string },
+    access: { readonly endpoint: string; readonly credentials: Credentials; readonly ca?: string },
     ...args: readonly string[]
   ) => Promise<Finished>;
   /** The Service as a client on this node reaches it, or, without a node, as one on a node without storage does. */
@@ -166,7 +166,7 @@ export async function startKubeCluster(
         args,
         env: {
           AWS_ENDPOINT_URL: access.endpoint,
-          ...(access.authority === undefined ? {} : { AWS_CA_BUNDLE: access.authority }),
+          ...(access.ca === undefined ? {} : { AWS_CA_BUNDLE: access.ca }),
           AWS_ACCESS_KEY_ID: access.credentials.accessKey,
           AWS_SECRET_ACCESS_KEY: access.credentials.secretKey,
           AWS_REGION: 'us-east-1',

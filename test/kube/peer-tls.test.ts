@@ -46,12 +46,12 @@ function spec(mode: Mode): object {
   };
 }
 
-/** Asks cert-manager for what the page shows, by an authority of this name. */
-async function request(authority: string): Promise<void> {
+/** Asks cert-manager for what the page shows, by an ca of this name. */
+async function request(ca: string): Promise<void> {
   const names = [
     ['lake-nodes.openlake.svc', `minimal-nodes.${cluster.namespace}.svc`],
     ['namespace: openlake', `namespace: ${cluster.namespace}`],
-    ['lake-peer-ca', authority],
+    ['lake-peer-ca', ca],
   ] as const;
   const asked = names.reduce((text, [from, to]) => text.replaceAll(from, to), PAGE);
   await cluster.plane.apply(...(loadAllYaml(asked) as object[]));
@@ -75,12 +75,12 @@ const requires = (status: ClusterStatus): boolean =>
   condition(status, 'PeersEncrypted').status === 'True' &&
   condition(status, 'PeersEncrypted').message === 'nodes require TLS';
 
-/** How many authorities the nodes trust, and the mode, by their configuration. */
-async function applied(): Promise<{ readonly authorities: number; readonly mode: string | undefined }> {
+/** How many cas the nodes trust, and the mode, by their configuration. */
+async function applied(): Promise<{ readonly cas: number; readonly mode: string | undefined }> {
   const files = await cluster.secret('minimal-config');
-  const [, authority = ''] = Object.entries(files).find(([name]) => name.endsWith('-ca.crt')) ?? [];
+  const [, ca = ''] = Object.entries(files).find(([name]) => name.endsWith('-ca.crt')) ?? [];
   const mode = /\[peer_tls\][^[]*?^mode = "(\w+)"/ms.exec(files['_cluster.toml'] ?? '')?.[1];
-  return { authorities: authority.split('BEGIN CERTIFICATE').length - 1, mode };
+  return { cas: ca.split('BEGIN CERTIFICATE').length - 1, mode };
 }
 
 describe('TLS between nodes', () => {
@@ -128,7 +128,7 @@ describe('TLS between nodes', () => {
     await request('lake-peer-ca');
     await cluster.waitUntil('accept', async () => (await applied()).mode === 'accept');
     const status = await cluster.waitFor('TLS to be required', requires);
-    assert.deepEqual(await applied(), { authorities: 1, mode: 'require' });
+    assert.deepEqual(await applied(), { cas: 1, mode: 'require' });
     assert.deepEqual(new Set(await links()), new Set([true]));
     const { validToDate } = new X509Certificate((await cluster.secret(SECRET))['tls.crt'] ?? '');
     assert.deepEqual(status.certificates, [{ name: SECRET, notAfter: validToDate.toISOString().replace('.000Z', 'Z') }]);
@@ -150,8 +150,8 @@ describe('TLS between nodes', () => {
 
   test('a certificate from another CA replaces the old one in steps', async () => {
     await request('lake-other-ca');
-    await cluster.waitUntil('both authorities to be trusted', async () => (await applied()).authorities === 2);
-    await cluster.waitUntil('the old authority to be gone', async () => (await applied()).authorities === 1);
+    await cluster.waitUntil('both cas to be trusted', async () => (await applied()).cas === 2);
+    await cluster.waitUntil('the old ca to be gone', async () => (await applied()).cas === 1);
     await cluster.waitFor('all nodes to use the new one', requires);
     assert.deepEqual(new Set(await links()), new Set([true]));
   });

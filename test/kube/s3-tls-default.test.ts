@@ -23,7 +23,7 @@ let certManager: Service | undefined;
 let earlier: ClusterStatus;
 let service: ServiceProxy;
 /** What a client of the new cluster needs over TLS. */
-let secured: { readonly endpoint: string; readonly credentials: Credentials; readonly authority: string };
+let secured: { readonly endpoint: string; readonly credentials: Credentials; readonly ca: string };
 let uid: string;
 
 /** A cluster on one node. */
@@ -46,7 +46,7 @@ async function keysOf(name: string): Promise<Credentials> {
   return { accessKey, secretKey };
 }
 
-/** The certificate that a node shows to a client that knows the authority, and reaches it by the name of the cluster's Service. */
+/** The certificate that a node shows to a client that knows the ca, and reaches it by the name of the cluster's Service. */
 async function shown(name = 'later', index = 1): Promise<Buffer> {
   const { 'ca.crt': ca = '' } = await cluster.secret(`${name}-s3-tls`);
   const socket = tls.connect({ host: cluster.nodes[index]?.address, port: 9000, servername: `${name}.${cluster.namespace}.svc`, ca });
@@ -94,11 +94,11 @@ describe('TLS with S3 clients by default', () => {
     const made = await cluster.secret('later-s3-tls');
     const notAfter = new X509Certificate(made['tls.crt'] ?? '').validToDate.toISOString().replace('.000Z', 'Z');
     assert.deepEqual(status.certificates, [{ name: 'later-s3-tls', notAfter }]);
-    const authority = join(folder, 'ca.crt');
-    writeFileSync(authority, made['ca.crt'] ?? '');
+    const ca = join(folder, 'ca.crt');
+    writeFileSync(ca, made['ca.crt'] ?? '');
     const credentials = await keysOf('later');
     service = await cluster.proxy('later');
-    secured = { endpoint: service.url.replace('http:', 'https:'), credentials, authority };
+    secured = { endpoint: service.url.replace('http:', 'https:'), credentials, ca };
     const created = await cluster.aws(secured, 's3', 'mb', 's3://bucket');
     assert.equal(created.code, 0, created.stderr);
     const listed = await cluster.aws({ endpoint: service.url, credentials }, 's3', 'ls');
@@ -134,14 +134,14 @@ describe('TLS with S3 clients by default', () => {
       metadata: { name, namespace: cluster.namespace },
       spec: content,
     });
-    const authority = { isCA: true, commonName: 'company', secretName: 'company', issuerRef: { name: 'company-root' } };
+    const ca = { isCA: true, commonName: 'company', secretName: 'company', issuerRef: { name: 'company-root' } };
     await cluster.plane.apply(
       make('Issuer', 'company-root', { selfSigned: {} }),
-      make('Certificate', 'company', authority),
+      make('Certificate', 'company', ca),
       make('Issuer', 'company', { ca: { secretName: 'company' } }),
     );
     await cluster.apply(spec(1, { tls: { s3: { mode: 'Require', issuerRef: { kind: 'Issuer', name: 'company' } } } }), 'later');
-    // While the Secret is new and the node's certificate is not, the client knows another authority.
+    // While the Secret is new and the node's certificate is not, the client knows another ca.
     await cluster.waitUntil('its certificate', () =>
       shown().then(
         (certificate) => new X509Certificate(certificate).issuer === 'CN=company',

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import type { ClusterStatus } from '../../operator/api/status.ts';
-import { Authority, type CertificateWish } from '../certificates.ts';
+import { CertificateAuthority, type CertificateWish } from '../certificates.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { condition, type KubeCluster } from './kube-cluster.ts';
 import type { ServiceProxy } from './service-proxy.ts';
@@ -18,7 +18,7 @@ import { createLoad, type VerifiedLoad } from './verified-load.ts';
 
 let cluster: KubeCluster;
 let folder: string;
-let authority: Authority;
+let ca: CertificateAuthority;
 let service: ServiceProxy;
 let load: VerifiedLoad;
 let uids: string[];
@@ -32,13 +32,13 @@ const podUids = (): string[] =>
 /** Writes the Secret as cert-manager does when it issues or renews a certificate. Returns the certificate. */
 async function certify(wish: Partial<CertificateWish> = {}, key?: string): Promise<string> {
   // Clients reach the Service by its name, and here by a port of this machine.
-  const issued = authority.issue({ names: `DNS:minimal.${cluster.namespace}.svc,IP:127.0.0.1`, ...wish });
+  const issued = ca.issue({ names: `DNS:minimal.${cluster.namespace}.svc,IP:127.0.0.1`, ...wish });
   await cluster.plane.apply({
     apiVersion: 'v1',
     kind: 'Secret',
     type: 'kubernetes.io/tls',
     metadata: { name: 'lake-s3', namespace: cluster.namespace },
-    stringData: { 'tls.crt': issued.certificate, 'tls.key': key ?? issued.key, 'ca.crt': authority.pem },
+    stringData: { 'tls.crt': issued.certificate, 'tls.key': key ?? issued.key, 'ca.crt': ca.pem },
   });
   return issued.certificate;
 }
@@ -46,7 +46,7 @@ async function certify(wish: Partial<CertificateWish> = {}, key?: string): Promi
 /** Connects to a node as clients of the Service do, and returns the certificate that it shows. */
 async function shownBy(address: string): Promise<string> {
   const servername = `minimal.${cluster.namespace}.svc`;
-  const socket = tls.connect({ host: address, port: 9000, servername, ca: authority.pem });
+  const socket = tls.connect({ host: address, port: 9000, servername, ca: ca.pem });
   try {
     await once(socket, 'secureConnect');
     return socket.getPeerX509Certificate()?.toString() ?? '';
@@ -65,7 +65,7 @@ const isValid = (status: ClusterStatus): boolean => condition(status, 'Certifica
 describe('TLS with S3 clients', () => {
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'openlake-kube-s3-'));
-    authority = new Authority(folder, 'ours');
+    ca = new CertificateAuthority(folder, 'ours');
     cluster = await startFourNodes();
     await cluster.startOperator();
   });
@@ -99,11 +99,11 @@ describe('TLS with S3 clients', () => {
     const credentials = { accessKey, secretKey };
     service = await cluster.proxy('minimal');
     const endpoint = service.url.replace('http:', 'https:');
-    const made = await cluster.aws({ endpoint, credentials, authority: authority.file }, 's3', 'mb', 's3://bucket');
+    const made = await cluster.aws({ endpoint, credentials, ca: ca.file }, 's3', 'mb', 's3://bucket');
     assert.equal(made.code, 0, made.stderr);
     await cluster.waitUntil('requests without TLS to be refused', async () => (await fetch(`${service.url}/bucket`)).status === 400);
     // One attempt: a connection that breaks is a failure.
-    load = createLoad('bucket', credentials, { attempts: 1, authority: authority.pem });
+    load = createLoad('bucket', credentials, { attempts: 1, ca: ca.pem });
     load.start(endpoint);
   });
 
@@ -119,7 +119,7 @@ describe('TLS with S3 clients', () => {
 
   test('an unusable certificate is reported, and the last valid one stays', async () => {
     const good = await shownBy(cluster.nodes[0]?.address ?? '');
-    const { key } = authority.issue({ names: 'DNS:a' });
+    const { key } = ca.issue({ names: 'DNS:a' });
     const cases = [
       [() => certify({}, key), /lake-s3: key tls\.key: expected the key of the first certificate in tls\.crt/],
       [() => certify({ extension: 'extendedKeyUsage=clientAuth' }), /lake-s3: key tls\.crt: expected .*serverAuth/],

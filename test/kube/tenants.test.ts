@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { Authority } from '../certificates.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 
@@ -209,27 +209,27 @@ describe('buckets and users as resources', () => {
     const file = path.join(folder, 'ca.crt');
     const names = cluster.nodes.map(({ address }) => `IP:${address}`).join();
     const credentials = await keysOf(blue, 'job');
-    const authorityOf = async (): Promise<string | undefined> => (await secretOf(blue, 'job'))['ca.crt'];
+    const caOf = async (): Promise<string | undefined> => (await secretOf(blue, 'job'))['ca.crt'];
     try {
       // The second one takes the first one's place.
       for (const name of ['first', 'second']) {
-        const authority = new Authority(folder, name);
-        const { certificate, key } = authority.issue({ names });
+        const ca = new CertificateAuthority(folder, name);
+        const { certificate, key } = ca.issue({ names });
         await cluster.plane.apply({
           apiVersion: 'v1',
           kind: 'Secret',
           type: 'kubernetes.io/tls',
           metadata: { name: 'lake-s3', namespace: cluster.namespace },
-          stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem },
+          stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem },
         });
         await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Accept', secretRef: { name: 'lake-s3' } } } });
-        await cluster.waitUntil(`the ${name} authority`, async () => (await authorityOf()) === authority.pem);
-        writeFileSync(file, (await authorityOf()) ?? '');
-        const secured = { endpoint: endpoint().replace('http:', 'https:'), credentials, authority: file };
+        await cluster.waitUntil(`the ${name} ca`, async () => (await caOf()) === ca.pem);
+        writeFileSync(file, (await caOf()) ?? '');
+        const secured = { endpoint: endpoint().replace('http:', 'https:'), credentials, ca: file };
         await cluster.waitUntil('a request over TLS', async () => (await cluster.aws(secured, 's3', 'ls', 's3://blue-data/')).code === 0);
       }
       await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Disabled' } } });
-      await cluster.waitUntil('the authority to be gone', async () => (await authorityOf()) === undefined);
+      await cluster.waitUntil('the ca to be gone', async () => (await caOf()) === undefined);
       assert.deepEqual(await keysOf(blue, 'job'), credentials);
     } finally {
       rmSync(folder, { recursive: true, force: true });

@@ -29,11 +29,11 @@ const ATTEMPTS = 10;
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** A load on an existing bucket. A request counts as failed after `attempts`. `authority` is the one to believe over TLS, as PEM. */
+/** A load on an existing bucket. A request counts as failed after `attempts`. `ca` is the one to believe over TLS, as PEM. */
 export function createLoad(
   bucket: string,
   keys: Credentials,
-  { attempts = ATTEMPTS, authority }: { readonly attempts?: number; readonly authority?: string } = {},
+  { attempts = ATTEMPTS, ca }: { readonly attempts?: number; readonly ca?: string } = {},
 ): VerifiedLoad {
   let current = keys;
   let requests = 0;
@@ -48,7 +48,7 @@ export function createLoad(
       region: 'us-east-1',
       forcePathStyle: true,
       maxAttempts: attempts,
-      ...(authority === undefined ? {} : { requestHandler: { httpsAgent: new https.Agent({ ca: authority, keepAlive: true }) } }),
+      ...(ca === undefined ? {} : { requestHandler: { httpsAgent: new https.Agent({ ca, keepAlive: true }) } }),
       credentials: () => Promise.resolve({ accessKeyId: current.accessKey, secretAccessKey: current.secretKey, expiration: new Date(0) }),
     });
 

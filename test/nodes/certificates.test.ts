@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { V1Secret } from '@kubernetes/client-node';
 import type { ClusterStatus } from '../../operator/api/status.ts';
-import { Authority } from '../certificates.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { condition } from '../kube/kube-cluster.ts';
 import { waitUntil } from '../support/wait.ts';
 import { isWhole, sharedLake } from './lake.ts';
@@ -22,13 +22,13 @@ test('certificates between nodes come into force, and are renewed', async (conte
   assert.ok(first !== undefined);
   const folder = mkdtempSync(join(tmpdir(), 'openlake-tls-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
-  const certify = async (authority: Authority): Promise<void> => {
-    const issued = authority.issue({ names: 'DNS:trial-nodes.openlake.svc', extension: 'extendedKeyUsage=serverAuth,clientAuth' });
-    const stringData = { 'tls.crt': issued.certificate, 'tls.key': issued.key, 'ca.crt': authority.pem };
+  const certify = async (ca: CertificateAuthority): Promise<void> => {
+    const issued = ca.issue({ names: 'DNS:trial-nodes.openlake.svc', extension: 'extendedKeyUsage=serverAuth,clientAuth' });
+    const stringData = { 'tls.crt': issued.certificate, 'tls.key': issued.key, 'ca.crt': ca.pem };
     const metadata = { name: SECRET, namespace: 'openlake' };
     await lake.plane.apply({ apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', metadata, stringData });
   };
-  /** How many authorities the nodes trust, by their configuration. */
+  /** How many cas the nodes trust, by their configuration. */
   const trusted = async (): Promise<string> => {
     const { data = {} } = JSON.parse(await lake.kubectl('get', 'secret', 'trial-config', '-o', 'json')) as V1Secret;
     const [, text = ''] = Object.entries(data).find(([name]) => name.endsWith('-ca.crt')) ?? [];
@@ -36,20 +36,20 @@ test('certificates between nodes come into force, and are renewed', async (conte
   };
   await using client = await lake.startClient(first);
   await client.goOn(200);
-  await certify(new Authority(folder, 'first'));
+  await certify(new CertificateAuthority(folder, 'first'));
   await lake.change({ tls: { peer: { mode: 'Require', secretRef: { name: SECRET } } } });
   const onS = await lake.waitFor('TLS to be required', requiresTls);
   await client.goOn(200);
 
-  const second = new Authority(folder, 'second');
+  const second = new CertificateAuthority(folder, 'second');
   const renewedMs = performance.now();
   await certify(second);
-  await waitUntil('the old authority to be gone', async () => (await trusted()) === second.pem.trim());
+  await waitUntil('the old ca to be gone', async () => (await trusted()) === second.pem.trim());
   await lake.waitFor('all nodes to have the new certificate', requiresTls);
   const renewedS = Math.round((performance.now() - renewedMs) / 1000);
   await client.goOn(200);
   const requests = await client.end();
-  context.diagnostic(`in force after ${onS} s, renewed by another authority after ${renewedS} s, ${requests} requests`);
+  context.diagnostic(`in force after ${onS} s, renewed by another ca after ${renewedS} s, ${requests} requests`);
   assert.deepEqual([...client.said('failed'), ...client.said('wrong')], []);
   await lake.change({ tls: null });
   await lake.waitFor('TLS to be gone', isWhole);

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { V1Pod, V1Secret, V1Service } from '@kubernetes/client-node';
-import { Authority } from '../certificates.ts';
+import { CertificateAuthority } from '../certificates.ts';
 import { waitUntil } from '../support/wait.ts';
 import { isWhole, type Lake, sharedLake } from './lake.ts';
 
@@ -115,14 +115,14 @@ describe('two teams', () => {
   test('do the same when the cluster requires TLS, with the CA bundle as a file', async (context) => {
     const folder = mkdtempSync(join(tmpdir(), 'openlake-teams-'));
     context.after(() => rmSync(folder, { recursive: true, force: true }));
-    const authority = new Authority(folder, 'ours');
-    const { certificate, key } = authority.issue({ names: 'DNS:trial.openlake.svc' });
+    const ca = new CertificateAuthority(folder, 'ours');
+    const { certificate, key } = ca.issue({ names: 'DNS:trial.openlake.svc' });
     await lake.plane.apply({
       apiVersion: 'v1',
       kind: 'Secret',
       type: 'kubernetes.io/tls',
       metadata: { name: 'lake-s3', namespace: 'openlake' },
-      stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem },
+      stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem },
     });
     await lake.change({ tls: { s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } } });
     for (const team of TEAMS)
@@ -134,9 +134,9 @@ describe('two teams', () => {
       // What AWS_CA_BUNDLE is to AWS's tools.
       container: {
         env: [{ name: 'NODE_EXTRA_CA_CERTS', value: '/etc/openlake/ca.crt' }],
-        volumeMounts: [{ name: 'authority', mountPath: '/etc/openlake' }],
+        volumeMounts: [{ name: 'ca', mountPath: '/etc/openlake' }],
       },
-      volumes: (team) => [{ name: 'authority', secret: { secretName: `${team}-data`, items: [{ key: 'ca.crt', path: 'ca.crt' }] } }],
+      volumes: (team) => [{ name: 'ca', secret: { secretName: `${team}-data`, items: [{ key: 'ca.crt', path: 'ca.crt' }] } }],
     });
   });
 });

@@ -11,7 +11,7 @@ pub struct AccessTerms {
     /// Names the caller in errors; absent if they are anonymous.
     pub arn: Option<String>,
     /// Condition keys: key, value, key, value, ...
-    pub facts: Vec<String>,
+    pub context_entries: Vec<String>,
     pub identity: Option<String>,
     pub session: Option<String>,
     pub resource: Option<ResourcePolicies>,
@@ -36,7 +36,7 @@ pub struct Permission {
     pub action: String,
     pub resource: String,
     /// Condition keys in addition to the request's: key, value, key, value, ...
-    pub facts: Option<Vec<String>>,
+    pub context_entries: Option<Vec<String>>,
 }
 
 #[napi(object)]
@@ -59,7 +59,7 @@ impl From<AccessTerms> for openlake_http::AccessTerms {
         Self {
             principal: terms.principal,
             arn: terms.arn,
-            facts: pairs(&terms.facts),
+            context_entries: pairs(&terms.context_entries),
             identity: terms.identity,
             session: terms.session,
             resource: [resource.policy, resource.acl, resource.public_access].map(Option::unwrap_or_default),
@@ -75,7 +75,7 @@ pub fn terms_object(terms: openlake_http::AccessTerms) -> AccessTerms {
     AccessTerms {
         principal: terms.principal,
         arn: terms.arn,
-        facts: terms.facts.into_iter().flat_map(|(key, value)| [key, value]).collect(),
+        context_entries: terms.context_entries.into_iter().flat_map(|(key, value)| [key, value]).collect(),
         identity: terms.identity,
         session: terms.session,
         resource: Some(ResourcePolicies {
@@ -94,7 +94,7 @@ pub fn evaluate(terms: AccessTerms, permissions: Vec<Permission>) -> Result<Vec<
     let permission = |object: Permission| openlake_http::Permission {
         action: object.action,
         resource: object.resource,
-        facts: pairs(&object.facts.unwrap_or_default()),
+        context_entries: pairs(&object.context_entries.unwrap_or_default()),
     };
     let permissions: Vec<_> = permissions.into_iter().map(permission).collect();
     let evaluated = openlake_http::AccessTerms::from(terms).evaluate(&permissions);

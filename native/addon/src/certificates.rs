@@ -11,7 +11,7 @@ pub struct PeerTlsConfig {
     pub required: bool,
     pub certificate: String,
     pub key: String,
-    pub authority: String,
+    pub ca: String,
     /// The DNS name in node certificates. Absent: they are issued for IP addresses.
     pub name: Option<String>,
 }
@@ -31,7 +31,7 @@ pub fn plan_tls(config: Option<PeerTlsConfig>) -> Result<Option<PeerTls>, String
         required: config.required,
         certificate: config.certificate,
         key: config.key,
-        ca: config.authority,
+        ca: config.ca,
         name: config.name,
     };
     PeerTls::new(&options).map(Some).map_err(|error| format!("peerTls: {error}"))

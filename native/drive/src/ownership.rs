@@ -172,7 +172,7 @@ impl Ownership {
             None => self.known.is_lost.set(true),
         }
     }
-    /// Why the drive answers nothing but questions about its set, if so.
+    /// Why the drive only answers queries about its set, if so.
     pub fn why_silent(&self) -> Option<&'static str> {
         self.awaits_admission.get().then_some(UNADMITTED)
     }

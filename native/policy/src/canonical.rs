@@ -1,5 +1,5 @@
 //! Values that have several spellings. The policy's value and the request's value are both reduced to one form before they are compared, so
-//! that neither the policy's author nor the client changes the verdict by choosing a spelling.
+//! that neither the policy's author nor the client changes the decision by choosing a spelling.
 
 use std::borrow::Cow;
 

@@ -2,7 +2,7 @@
 
 use crate::codec::{DecodeError, Record};
 use crate::request::{AccessRequest, Principal};
-use crate::statement::{Policy, Verdict};
+use crate::statement::{Policy, PolicyDecision};
 
 /// No policy denies these to the root user, who can therefore always repair a bucket policy. In lower case.
 pub const ROOT_ONLY_ACTIONS: [&str; 3] = ["s3:getbucketpolicy", "s3:putbucketpolicy", "s3:deletebucketpolicy"];
@@ -37,10 +37,10 @@ impl ResourcePolicies {
             ..ResourcePolicies::default()
         }
     }
-    fn evaluate(&self, request: &AccessRequest<'_>) -> Verdict {
+    fn evaluate(&self, request: &AccessRequest<'_>) -> PolicyDecision {
         match self.policy.evaluate(request).and(self.acl.evaluate(request)) {
-            Verdict::Allow if self.refuses_anonymous && request.principal == Principal::Anonymous => Verdict::ImplicitDeny,
-            verdict => verdict,
+            PolicyDecision::Allow if self.refuses_anonymous && request.principal == Principal::Anonymous => PolicyDecision::ImplicitDeny,
+            decision => decision,
         }
     }
 }
@@ -76,20 +76,24 @@ impl Policies<'_> {
         if is_root && ROOT_ONLY_ACTIONS.contains(&request.action) {
             return Decision::Allow;
         }
-        let resource = self.resource.map_or(Verdict::ImplicitDeny, |policies| policies.evaluate(request));
-        let identity = self.identity.map_or(Verdict::ImplicitDeny, |policy| policy.evaluate(request));
-        let session = self.session.map_or(Verdict::Allow, |policy| policy.evaluate(request));
+        let resource = self
+            .resource
+            .map_or(PolicyDecision::ImplicitDeny, |policies| policies.evaluate(request));
+        let identity = self
+            .identity
+            .map_or(PolicyDecision::ImplicitDeny, |policy| policy.evaluate(request));
+        let session = self.session.map_or(PolicyDecision::Allow, |policy| policy.evaluate(request));
         match (resource, identity, session) {
-            (Verdict::ExplicitDeny, ..) => Decision::ExplicitDeny(PolicyKind::Resource),
-            (_, Verdict::ExplicitDeny, _) => Decision::ExplicitDeny(PolicyKind::Identity),
-            (.., Verdict::ExplicitDeny) => Decision::ExplicitDeny(PolicyKind::Session),
-            (Verdict::ImplicitDeny, Verdict::ImplicitDeny, _) if !is_root => Decision::ImplicitDeny(PolicyKind::Identity),
-            (.., Verdict::ImplicitDeny) => Decision::ImplicitDeny(PolicyKind::Session),
+            (PolicyDecision::ExplicitDeny, ..) => Decision::ExplicitDeny(PolicyKind::Resource),
+            (_, PolicyDecision::ExplicitDeny, _) => Decision::ExplicitDeny(PolicyKind::Identity),
+            (.., PolicyDecision::ExplicitDeny) => Decision::ExplicitDeny(PolicyKind::Session),
+            (PolicyDecision::ImplicitDeny, PolicyDecision::ImplicitDeny, _) if !is_root => Decision::ImplicitDeny(PolicyKind::Identity),
+            (.., PolicyDecision::ImplicitDeny) => Decision::ImplicitDeny(PolicyKind::Session),
             _ => Decision::Allow,
         }
     }
     /// Whether any statement with this effect names the request's principal and action. Resources and conditions are not evaluated.
-    pub fn mention(&self, effect: Verdict, request: &AccessRequest<'_>) -> bool {
+    pub fn mention(&self, effect: PolicyDecision, request: &AccessRequest<'_>) -> bool {
         let of_resource = self.resource.into_iter().flat_map(|resource| [&resource.policy, &resource.acl]);
         let mut all = of_resource.chain(self.identity).chain(self.session);
         all.any(|policy| policy.mentions(effect, request))

@@ -5,7 +5,7 @@
 //! ```text
 //! evaluator.rs    combines identity, session and resource policies into one decision
 //!   codec.rs        decodes the stored format
-//!     statement.rs    statements, and the verdict of one policy
+//!     statement.rs    statements, and the decision of one policy
 //!       condition.rs    condition operators
 //!         canonical.rs    values that have several spellings
 //!         network.rs      ranges of IP addresses
@@ -33,4 +33,4 @@ pub use codec::{DecodeError, Record};
 pub use evaluator::{Decision, Policies, PolicyKind, ROOT_ONLY_ACTIONS, ResourcePolicies};
 pub use network::Network;
 pub use request::{AccessRequest, ConditionContext, LEGACY_NAME, Principal};
-pub use statement::{Policy, Verdict};
+pub use statement::{Policy, PolicyDecision};

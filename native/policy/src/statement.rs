@@ -1,4 +1,4 @@
-//! Statements, and the verdict of one policy on a request.
+//! Statements, and the decision of one policy on a request.
 
 use crate::condition::Condition;
 use crate::pattern::Pattern;
@@ -8,7 +8,7 @@ use std::cell::OnceCell;
 
 /// The result of evaluating one policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum PolicyDecision {
     /// No statement applies. Another policy may still allow the request.
     ImplicitDeny,
     Allow,
@@ -16,14 +16,14 @@ pub enum Verdict {
     ExplicitDeny,
 }
 
-impl Verdict {
-    /// The verdict of two policies together.
+impl PolicyDecision {
+    /// The decision of two policies together.
     #[must_use]
-    pub fn and(self, other: Verdict) -> Verdict {
+    pub fn and(self, other: PolicyDecision) -> PolicyDecision {
         match (self, other) {
-            (Verdict::ExplicitDeny, _) | (_, Verdict::ExplicitDeny) => Verdict::ExplicitDeny,
-            (Verdict::Allow, _) | (_, Verdict::Allow) => Verdict::Allow,
-            _ => Verdict::ImplicitDeny,
+            (PolicyDecision::ExplicitDeny, _) | (_, PolicyDecision::ExplicitDeny) => PolicyDecision::ExplicitDeny,
+            (PolicyDecision::Allow, _) | (_, PolicyDecision::Allow) => PolicyDecision::Allow,
+            _ => PolicyDecision::ImplicitDeny,
         }
     }
 }
@@ -80,25 +80,25 @@ impl Policy {
             ..Statement::new(true)
         }])
     }
-    pub fn evaluate(&self, request: &AccessRequest<'_>) -> Verdict {
-        let mut verdict = Verdict::ImplicitDeny;
+    pub fn evaluate(&self, request: &AccessRequest<'_>) -> PolicyDecision {
+        let mut decision = PolicyDecision::ImplicitDeny;
         let seen = PrefixKey::of(request.resource);
         for (statement, filter) in self.statements.iter().zip(&self.outlines) {
             if !filter.may_match(seen) {
                 continue;
             }
-            if (statement.denies || verdict == Verdict::ImplicitDeny) && statement.applies_to(request) {
+            if (statement.denies || decision == PolicyDecision::ImplicitDeny) && statement.applies_to(request) {
                 if statement.denies {
-                    return Verdict::ExplicitDeny;
+                    return PolicyDecision::ExplicitDeny;
                 }
-                verdict = Verdict::Allow;
+                decision = PolicyDecision::Allow;
             }
         }
-        verdict
+        decision
     }
     /// Whether a statement with this effect names the principal and the action, whatever its resources and conditions are.
-    pub(crate) fn mentions(&self, effect: Verdict, request: &AccessRequest<'_>) -> bool {
-        let denies = effect == Verdict::ExplicitDeny;
+    pub(crate) fn mentions(&self, effect: PolicyDecision, request: &AccessRequest<'_>) -> bool {
+        let denies = effect == PolicyDecision::ExplicitDeny;
         let mut statements = self.statements.iter();
         statements.any(|one| one.denies == denies && one.is_for(request) && matches(&one.actions, request.action, request))
     }

@@ -1,6 +1,6 @@
 //! Cluster shapes: erasure code, nodes and sets.
 
-/// Shape of a cluster: every set has one slot on each of its drives, and a node's drives lie in different sets where possible.
+/// Shape of a cluster: every set has one slot on each of its drives, and a node's drives are in different sets where possible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
     pub data: u8,
@@ -26,7 +26,7 @@ impl Shape {
     pub fn slots_per_node(self) -> usize {
         self.slots().div_ceil(self.nodes)
     }
-    /// How many nodes can be away while all sets take writes.
+    /// How many nodes can be down while all sets accept writes.
     pub fn writable_unavailable(self) -> usize {
         (self.slots() - self.write_quorum()) / self.slots_per_node()
     }

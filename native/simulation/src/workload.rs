@@ -173,9 +173,9 @@ pub async fn work(client: Client, mut random: Random, mix: Mix, shift: Rc<Shift>
         let pause = random.between(0, mix.pause_ms * 1000);
         client.runtime.sleep(Duration::from_micros(pause)).await;
         let timeout = Duration::from_micros(random.between(100, 300_000));
-        let impatient = random.percent(mix.abandon_percent);
+        let abandons = random.percent(mix.abandon_percent);
         let step = step(&client, &mut random, &mix, &mut seen);
-        if impatient {
+        if abandons {
             if client.runtime.timeout(timeout, step).await.is_err() {
                 client
                     .history

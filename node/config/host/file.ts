@@ -163,8 +163,15 @@ function longForm(file: HostFile, cluster: string | undefined): Table {
  */
 function clusterId(file: HostFile): string {
   const nodes = file.nodes.toSorted((left, right) => left.id - right.id).map((node) => [node.id, node.rpc_addr, node.disk_count]);
-  const facts = ['openlake-hosts-1', file.region, file.set_drive_count, file.default_parity_count, file.credentials[0]?.access_key, nodes];
-  return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 32);
+  const identity = [
+    'openlake-hosts-1',
+    file.region,
+    file.set_drive_count,
+    file.default_parity_count,
+    file.credentials[0]?.access_key,
+    nodes,
+  ];
+  return createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 32);
 }
 
 /** Derived from the first two credentials, so that they can be rotated without downtime. */

@@ -43,11 +43,11 @@ export const sessions = [
       if (caller.kind === 'root') throw new IamError('AccessDenied', 'Roles may not be assumed by root accounts.');
       const role = findRole(context, input.RoleArn);
       const action = 'sts:AssumeRole';
-      const facts = [
+      const contextEntries = [
         ['sts:RoleSessionName', input.RoleSessionName],
         ...(input.ExternalId === undefined ? [] : [['sts:ExternalId', input.ExternalId] as const]),
       ] as const;
-      if (role === undefined || !mayAssume(context, { role, action, facts })) {
+      if (role === undefined || !mayAssume(context, { role, action, contextEntries })) {
         const message = `User: ${callerArn(context)} is not authorized to perform: ${action} on resource: ${input.RoleArn}`;
         throw new IamError('AccessDenied', message);
       }
@@ -67,7 +67,7 @@ export const sessions = [
       const action = 'sts:AssumeRoleWithWebIdentity';
       if (caller.kind !== 'bearer' || role === undefined) throw new IamError('AccessDenied', `Not authorized to perform ${action}`);
       const { provider, subject, audience } = caller.token;
-      if (!mayAssume(context, { role, action, facts: [['sts:RoleSessionName', input.RoleSessionName]] })) {
+      if (!mayAssume(context, { role, action, contextEntries: [['sts:RoleSessionName', input.RoleSessionName]] })) {
         const detail = `The trust policy of ${role.name} does not allow the subject ${subject} of ${provider.name} with the audience ${audience}.`;
         throw new IamError('AccessDenied', `Not authorized to perform ${action}`, detail);
       }

@@ -3,7 +3,7 @@
  * version that an operation reads or changes. The data plane has checked everything else (`native/http/src/access`).
  */
 import { evaluate } from '../../engine/access.ts';
-import type { AccessTerms, Decision, Facts, Permission } from '../../engine/addon.ts';
+import type { AccessTerms, ContextEntries, Decision, Permission } from '../../engine/addon.ts';
 import type { ObjectHead, ObjectPlace, Primitives, Tag } from '../../engine/primitives.ts';
 import { hasExistingTags } from '../../policy/condition-keys.ts';
 import { S3Error, toS3Error } from '../errors.ts';
@@ -35,11 +35,11 @@ export function firstDenial(terms: AccessTerms, permissions: readonly Permission
 /** The same permission with the tags of the stored object. */
 export function withObjectTags(permission: Permission, tags: readonly Tag[]): Permission {
   const ofTags = tags.flatMap(({ key, value }) => [`s3:ExistingObjectTag/${key}`, value]);
-  return { ...permission, facts: [...(permission.facts ?? []), ...ofTags] };
+  return { ...permission, contextEntries: [...(permission.contextEntries ?? []), ...ofTags] };
 }
 
 /** The condition keys for tags that a request sets. */
-export function requestTagFacts(tags: readonly Tag[]): Facts {
+export function requestTagContext(tags: readonly Tag[]): ContextEntries {
   return tags.flatMap(({ key, value }) => [`s3:RequestObjectTag/${key}`, value, 's3:RequestObjectTagKeys', key]);
 }
 
@@ -61,8 +61,8 @@ export async function completeAuthorization(operation: Operation, request: Objec
   const { terms, bucket, key } = request;
   if (terms?.isProvisional !== true) return service;
   const { primitives } = service;
-  const facts = operation.bodyFacts?.(request);
-  const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket, key), facts }));
+  const contextEntries = operation.bodyContext?.(request);
+  const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket, key), contextEntries }));
   const check = (tags: readonly Tag[]): void => {
     const denial = firstDenial(
       terms,

@@ -57,7 +57,7 @@ export function deniedListings({ terms, bucket }: BucketRequest, keys: readonly 
   const listing = { action: 's3:ListBucket', resource: s3Arn(bucket) };
   const decisions = evaluate(
     terms,
-    keys.map((key) => ({ ...listing, facts: ['s3:prefix', key, 's3:delimiter', ''] })),
+    keys.map((key) => ({ ...listing, contextEntries: ['s3:prefix', key, 's3:delimiter', ''] })),
   );
   return new Map(
     keys.flatMap((key, index) => {
@@ -69,11 +69,14 @@ export function deniedListings({ terms, bucket }: BucketRequest, keys: readonly 
 
 function permissionsOf({ bucket, headers }: BucketRequest, { key, version, etag }: NamedObject): readonly Permission[] {
   const resource = s3Arn(bucket, key);
-  const facts = [...(version === undefined ? [] : ['s3:versionid', version]), ...(etag === undefined ? [] : ['s3:if-match', etag])];
+  const contextEntries = [
+    ...(version === undefined ? [] : ['s3:versionid', version]),
+    ...(etag === undefined ? [] : ['s3:if-match', etag]),
+  ];
   const testsContent = etag !== undefined && etag.replaceAll('"', '') !== '*';
   return [
-    { action: version === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion', resource, facts },
-    ...(version !== undefined && bypassesGovernance(headers) ? [{ action: 's3:BypassGovernanceRetention', resource, facts }] : []),
+    { action: version === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion', resource, contextEntries },
+    ...(version !== undefined && bypassesGovernance(headers) ? [{ action: 's3:BypassGovernanceRetention', resource, contextEntries }] : []),
     ...(testsContent ? [{ action: 's3:GetObject', resource }] : []),
   ];
 }

@@ -72,8 +72,8 @@ export function authorizeGrants({ terms, headers, bucket = '' }: ControlRequest,
     return [header, groups.map((group) => `uri=${GROUP_PREFIX}${group}`).join()] as const;
   });
   const others = [[CANNED_HEADER, canned] as const, ...granted].filter(([header, value]) => value !== '' && !headers.has(header));
-  const facts = others.flatMap(([header, value]) => [`s3:${header}`, value]);
-  const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket), facts }));
+  const contextEntries = others.flatMap(([header, value]) => [`s3:${header}`, value]);
+  const permissions = (terms.actions ?? []).map((action) => ({ action, resource: s3Arn(bucket), contextEntries }));
   const denial = firstDenial(terms, permissions);
   if (denial !== undefined) throw denial;
 }

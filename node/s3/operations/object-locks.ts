@@ -67,7 +67,7 @@ export const objectLocks = [
     target: 'object',
     selector: retentionSelector,
     parameters,
-    bodyFacts: (request) => {
+    bodyContext: (request) => {
       const retention = readRetention(request);
       return retention === undefined ? [] : ['s3:object-lock-mode', retention.mode, 's3:object-lock-retain-until-date', retention.until];
     },
@@ -96,7 +96,7 @@ export const objectLocks = [
     target: 'object',
     selector: holdSelector,
     parameters,
-    bodyFacts: (request) => ['s3:object-lock-legal-hold', readLegalHold(request)],
+    bodyContext: (request) => ['s3:object-lock-legal-hold', readLegalHold(request)],
     handler: async (request, { primitives }) => {
       const status = readLegalHold(request);
       await mustBeLockable(request, primitives);

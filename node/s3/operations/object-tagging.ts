@@ -2,7 +2,7 @@
 import { EngineError } from '../../engine/errors.ts';
 import type { ObjectHead, Tag } from '../../engine/primitives.ts';
 import type { ControlRequest } from '../../engine/requests.ts';
-import { requestTagFacts } from '../access/authorization.ts';
+import { requestTagContext } from '../access/authorization.ts';
 import { S3Error } from '../errors.ts';
 import { buildTagSet, readTagSet, TAGGING } from '../objects/tag-set.ts';
 import type { ObjectRequest, Operation } from '../operation.ts';
@@ -29,7 +29,7 @@ export const objectTagging = [
     target: 'object',
     selector,
     parameters: [VERSION_PARAMETER],
-    bodyFacts: (request) => requestTagFacts(readTags(request)),
+    bodyContext: (request) => requestTagContext(readTags(request)),
     handler: async (request, service) => {
       const head = await replaceTags(request, service, readTags(request));
       return emptyReply(200, versionHeader(head));

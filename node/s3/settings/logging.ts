@@ -121,6 +121,6 @@ async function checkTarget({ bucket, prefix }: LogTarget, request: BucketRequest
   );
   const write = { action: 's3:PutObject', resource: s3Arn(bucket, prefix + ANY_NAME) };
   const denial = firstDenial({ ...terms, resource: { policy, acl, publicAccess } }, [write]);
-  const facts = ['aws:SourceArn', s3Arn(request.bucket), 'aws:SourceAccount', accountIdOf(owner.id)];
-  if (denial !== undefined && !isAllowed({ principal: LOG_DELIVERY, facts, resource: { policy } }, write)) throw denial;
+  const contextEntries = ['aws:SourceArn', s3Arn(request.bucket), 'aws:SourceAccount', accountIdOf(owner.id)];
+  if (denial !== undefined && !isAllowed({ principal: LOG_DELIVERY, contextEntries, resource: { policy } }, write)) throw denial;
 }

@@ -43,8 +43,8 @@ function readLast({ paths, nowMs }: PeerTlsSource): Omit<PeerTlsSettings, 'mode'
   for (const config of readNodeConfigs(paths)) {
     const read = readNodePeerTls(config);
     if (read.kind === 'invalid' || read.tls?.name === undefined || (read.notAfterMs ?? 0) <= nowMs) continue;
-    const { certificate, key, authority } = read.tls;
-    return { certificate, key, authority, name: read.tls.name };
+    const { certificate, key, ca } = read.tls;
+    return { certificate, key, ca, name: read.tls.name };
   }
   return undefined;
 }

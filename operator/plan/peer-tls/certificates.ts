@@ -40,7 +40,7 @@ export function planCertificates(
   const places = {
     certificate: { name: secretRef.name, key: CERTIFICATE },
     key: { name: secretRef.name, key: KEY },
-    authority: caRef,
+    ca: caRef,
   };
   for (const place of Object.values(places)) {
     if (from.secrets.every((secret) => secret.name !== place.name))
@@ -58,7 +58,7 @@ export function planCertificates(
   const titles = {
     certificate: CERTIFICATE,
     key: KEY,
-    authority: caSecretRef === undefined ? CA_KEY : `${caSecretRef.name}/${caSecretRef.key}`,
+    ca: caSecretRef === undefined ? CA_KEY : `${caSecretRef.name}/${caSecretRef.key}`,
   };
   const mistakes = validatePeerCertificates(parts, { names, titles });
   if (mistakes.length > 0) {

@@ -93,11 +93,11 @@ function changeCertificates(
   from: { readonly wanted: Omit<PeerTlsSettings, 'mode'>; readonly input: PeerTlsInput },
 ): PeerTlsPlan | undefined {
   const { wanted, input } = from;
-  const [before, after] = [byFingerprint(applied.authority), byFingerprint(wanted.authority)];
+  const [before, after] = [byFingerprint(applied.ca), byFingerprint(wanted.ca)];
   const added = [...after].filter(([print]) => !before.has(print)).map(([, pem]) => pem);
   if (added.length > 0) {
-    const authority = [applied.authority.trimEnd(), ...added, ''].join('\n');
-    return change({ ...applied, authority }, 'configuring nodes to trust both the old and the new CA');
+    const ca = [applied.ca.trimEnd(), ...added, ''].join('\n');
+    return change({ ...applied, ca }, 'configuring nodes to trust both the old and the new CA');
   }
   const isChanging = [...before.keys()].some((print) => !after.has(print));
   if (applied.certificate !== wanted.certificate || applied.key !== wanted.key) {
@@ -116,7 +116,7 @@ function changeCertificates(
   if (!isChanging) return undefined;
   const wait = whyNotInUse(input) ?? whyNotSettled(input);
   if (wait !== undefined) return keep(applied, `waiting to remove the old CA until no link uses its certificate: ${wait}`);
-  return change({ ...applied, authority: wanted.authority }, 'configuring nodes to trust only the new CA');
+  return change({ ...applied, ca: wanted.ca }, 'configuring nodes to trust only the new CA');
 }
 
 /** Why not every running node is known to use the applied configuration. A node that does not run reads it when it starts. */
@@ -161,9 +161,7 @@ function whyNotSettled(
 /** Whether nodes already trust the new certificate, because the CA of the current one issued it. */
 function hasSameIssuer(applied: PeerTlsSettings, wanted: Omit<PeerTlsSettings, 'mode'>): boolean {
   const prints = issuersOf(applied).map((issuer) => issuer.fingerprint256);
-  return issuersOf({ certificate: wanted.certificate, authority: applied.authority }).some((issuer) =>
-    prints.includes(issuer.fingerprint256),
-  );
+  return issuersOf({ certificate: wanted.certificate, ca: applied.ca }).some((issuer) => prints.includes(issuer.fingerprint256));
 }
 
 /** Certificates by fingerprint. */

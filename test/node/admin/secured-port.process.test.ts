@@ -10,12 +10,12 @@ import { after, test } from 'node:test';
 import tls, { type TLSSocket } from 'node:tls';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import type { S3Tls } from '../../../node/config/s3-tls.ts';
-import { Authority } from '../../certificates.ts';
+import { CertificateAuthority } from '../../certificates.ts';
 import { nodeState, TOKEN } from './node-fixture.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-admin-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 const certify = (required: boolean): S3Tls => ({ required, ...ours.issue({ names: 'IP:127.0.0.1' }) });
 const authorized = { authorization: `Bearer ${TOKEN}` };
 

@@ -13,7 +13,7 @@ import { readNodeFiles } from '../../../node/config/node-files.ts';
 import { readPeerTls } from '../../../node/config/peer-tls.ts';
 import { compareConfigs } from '../../../node/config/reload.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
-import { Authority, placeCertificate } from '../../certificates.ts';
+import { CertificateAuthority, placeCertificate } from '../../certificates.ts';
 import { type HostText, hostText } from './host-text.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-host-file-'));
@@ -144,11 +144,11 @@ test('TLS with clients is kept', () => {
 });
 
 test('files that [rpc_tls] names are read and judged; a key in place of its file is not shown', () => {
-  const authority = new Authority(folder, 'authority');
+  const ca = new CertificateAuthority(folder, 'ca');
   const place = path.join(folder, 'tls');
   const { certificate_file, key_file, ca_file } = placeCertificate(place, {
-    ...authority.issue({ names: 'IP:10.0.0.1' }),
-    authority: authority.pem,
+    ...ca.issue({ names: 'IP:10.0.0.1' }),
+    ca: ca.pem,
   });
   const file = path.join(folder, 'tls.toml');
   writeFileSync(

@@ -12,14 +12,14 @@ import { compareConfigs } from '../../../node/config/reload.ts';
 import { renderNodeConfig } from '../../../node/config/render.ts';
 import type { NodeConfig, PeerTlsConfig } from '../../../node/config/schema.ts';
 import { watchConfigFile } from '../../../node/config/watch.ts';
-import { Authority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
+import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
 import { writeAtomically } from '../../kube/pod-mounts.ts';
 import { sampleConfig } from './sample-config.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-peer-tls-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
-const other = new Authority(folder, 'other');
+const ours = new CertificateAuthority(folder, 'ours');
+const other = new CertificateAuthority(folder, 'other');
 /** The address of the sample's node. */
 const HERE: CertificateWish = { names: 'IP:10.0.0.1' };
 
@@ -28,12 +28,12 @@ function withTls(peer_tls: PeerTlsConfig): NodeConfig {
 }
 
 type Change = {
-  readonly parts?: Partial<Record<'certificate' | 'key' | 'authority', string>>;
+  readonly parts?: Partial<Record<'certificate' | 'key' | 'ca', string>>;
   readonly name?: string;
 };
 
 function problemsOf(wish: CertificateWish, change: Change = {}): readonly string[] {
-  const files = placeCertificate(folder, { ...ours.issue(wish), authority: ours.pem, ...change.parts });
+  const files = placeCertificate(folder, { ...ours.issue(wish), ca: ours.pem, ...change.parts });
   const read = readPeerTls(withTls({ mode: 'require', ...files, ...(change.name === undefined ? {} : { name: change.name }) }));
   return read.kind === 'ok' ? [] : read.problems.map((problem) => describeProblem(problem).replaceAll(`${folder}/`, ''));
 }
@@ -46,7 +46,7 @@ test('without the table there is no TLS', () => {
 });
 
 test('the table renders, parses back and gets its default mode', () => {
-  const files = placeCertificate(folder, { ...ours.issue(HERE), authority: ours.pem });
+  const files = placeCertificate(folder, { ...ours.issue(HERE), ca: ours.pem });
   const config = withTls({ mode: 'accept', ...files, name: 'node-{id}.example' });
   assert.deepEqual(parseNodeConfig(renderNodeConfig(config)), { kind: 'ok', config });
   const text = renderNodeConfig(config).replace('mode = "accept"\n', '');
@@ -70,10 +70,10 @@ test('every mistake that shows from here names its file, and what to do', () => 
     ],
     [
       HERE,
-      { parts: { authority: '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n' } },
+      { parts: { ca: '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n' } },
       'ca_file = "ca.crt": expected CA certificates in PEM (',
     ],
-    [HERE, { parts: { authority: ours.issue(HERE).certificate } }, 'ca_file = "ca.crt": expected only CA certificates; CN=leaf-'],
+    [HERE, { parts: { ca: ours.issue(HERE).certificate } }, 'ca_file = "ca.crt": expected only CA certificates; CN=leaf-'],
     [HERE, { parts: { key: 'nothing' } }, 'key_file = "tls.key": expected a private key in PEM, without a passphrase'],
     [
       HERE,
@@ -82,7 +82,7 @@ test('every mistake that shows from here names its file, and what to do', () => 
     ],
     [
       HERE,
-      { parts: { authority: other.pem } },
+      { parts: { ca: other.pem } },
       'certificate_file = "tls.crt": expected a certificate issued by a CA in ca_file; this one was issued by CN=ours',
     ],
     [
@@ -111,15 +111,15 @@ test('every mistake that shows from here names its file, and what to do', () => 
   assert.match(describeProblem(missing.problems[0] as never), /^peer_tls\.certificate_file = "\/none": expected a readable file \(ENOENT/);
 });
 
-test('names with the node id, wildcards, several authorities and both usages are taken', () => {
+test('names with the node id, wildcards, several cas and both usages are taken', () => {
   assert.deepEqual(problemsOf({ names: 'DNS:node-0.example' }, { name: 'node-{id}.example' }), []);
   assert.deepEqual(problemsOf({ names: 'DNS:*.store.example' }, { name: 'node-{id}.store.example' }), []);
-  assert.deepEqual(problemsOf(HERE, { parts: { authority: other.pem + ours.pem } }), []);
+  assert.deepEqual(problemsOf(HERE, { parts: { ca: other.pem + ours.pem } }), []);
   assert.deepEqual(problemsOf({ ...HERE, extension: 'extendedKeyUsage=serverAuth,clientAuth' }), []);
 });
 
 test('an expired certificate is no mistake of the configuration; its end is told', () => {
-  const files = placeCertificate(folder, { ...ours.issue({ ...HERE, validity: EXPIRED }), authority: ours.pem });
+  const files = placeCertificate(folder, { ...ours.issue({ ...HERE, validity: EXPIRED }), ca: ours.pem });
   const read = readPeerTls(withTls({ mode: 'require', ...files }));
   assert.ok(read.kind === 'ok');
   assert.equal(read.notAfterMs, Date.UTC(2021, 0, 1));
@@ -133,7 +133,7 @@ test('a bad name is an error of the file', () => {
 });
 
 test('new content of a certificate file is noticed under its old name', async () => {
-  const files = placeCertificate(folder, { ...ours.issue(HERE), authority: ours.pem });
+  const files = placeCertificate(folder, { ...ours.issue(HERE), ca: ours.pem });
   const text = renderNodeConfig(withTls({ mode: 'require', ...files }));
   const file = path.join(folder, 'node.toml');
   writeFileSync(file, text);

@@ -13,18 +13,18 @@ import { renderLaterKeys, renderNodeConfig, renderOwnPart, renderSharedPart } fr
 import { readS3Tls } from '../../../node/config/s3-tls.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { whyNoClients } from '../../../node/engine/certificate-trial.ts';
-import { Authority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
+import { CertificateAuthority, type CertificateWish, EXPIRED, placeCertificate } from '../../certificates.ts';
 import { sampleConfig } from './sample-config.ts';
 
 type S3TlsConfig = NonNullable<NodeConfig['s3_tls']>;
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-tls-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 const USUAL: CertificateWish = { names: 'DNS:s3.example.com' };
 
 function place(wish: CertificateWish, parts: Partial<Record<'certificate' | 'key', string>> = {}): S3TlsConfig {
-  const { certificate_file, key_file } = placeCertificate(folder, { ...ours.issue(wish), authority: '', ...parts });
+  const { certificate_file, key_file } = placeCertificate(folder, { ...ours.issue(wish), ca: '', ...parts });
   return { mode: 'require', certificate_file, key_file };
 }
 

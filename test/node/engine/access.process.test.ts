@@ -9,7 +9,7 @@ const DENY = 'deny\naction s3:deleteobject\nresource arn:aws:s3:::b/kept/*\nif I
 
 function reasons(terms: Partial<AccessTerms>, ...keys: readonly string[]): readonly string[] {
   const permissions = keys.map((key) => ({ action: 's3:DeleteObject', resource: `arn:aws:s3:::b/${key}` }));
-  return evaluate({ principal: 'user a', facts: ['aws:sourceip', '10.1.2.3'], ...terms }, permissions).map(({ reason }) => reason);
+  return evaluate({ principal: 'user a', contextEntries: ['aws:sourceip', '10.1.2.3'], ...terms }, permissions).map(({ reason }) => reason);
 }
 
 test('each permission gets its own decision, which names the policy that denies it', () => {

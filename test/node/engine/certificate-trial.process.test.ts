@@ -43,19 +43,19 @@ const unknown = '1.2.3.4';
 const nothing = Buffer.from('0500', 'hex');
 
 type Wish = Partial<CertificateWish>;
-/** Changes to the certificate of the node, those between and the authority's. */
-type Oddity = { readonly own?: Wish; readonly between?: Wish; readonly authority?: Wish };
+/** Changes to the certificate of the node, those between and the ca's. */
+type Oddity = { readonly own?: Wish; readonly between?: Wish; readonly ca?: Wish };
 
 const ownNames = names(address(HERE), dnsName('a.example.com'));
 const odd: Readonly<Record<string, Oddity>> = {
   nothing: {},
   'version 1': { own: { version: 0, extensions: undefined as never } },
   'version 2': { own: { version: 1 } },
-  'authority of version 1': { authority: { version: 0, extensions: undefined as never } },
+  'ca of version 1': { ca: { version: 0, extensions: undefined as never } },
   'unknown extension': { own: { extensions: [ownNames, extension(unknown, nothing)] } },
   'unknown critical extension': { own: { extensions: [ownNames, extension(unknown, nothing, { critical: true })] } },
-  'unknown critical extension of the authority': {
-    authority: { extensions: [basicConstraints(true), extension(unknown, nothing, { critical: true })] },
+  'unknown critical extension of the ca': {
+    ca: { extensions: [basicConstraints(true), extension(unknown, nothing, { critical: true })] },
   },
   'unknown critical extension between': {
     between: { extensions: [basicConstraints(true), extension(unknown, nothing, { critical: true })] },
@@ -63,26 +63,26 @@ const odd: Readonly<Record<string, Oddity>> = {
   'an extension twice': { own: { extensions: [ownNames, ownNames] } },
   'another address': { own: { extensions: [names(address('10.0.0.2'))] } },
   'no names': { own: { extensions: [] } },
-  'an authority as a node': { own: { extensions: [ownNames, basicConstraints(true)] } },
+  'an ca as a node': { own: { extensions: [ownNames, basicConstraints(true)] } },
   'for servers only': { own: { extensions: [ownNames, purposes(SERVER)] } },
   'for both': { own: { extensions: [ownNames, purposes(CLIENT, SERVER)] } },
   'for no purpose': { own: { extensions: [ownNames, purposes()] } },
   'between: for servers only': { between: { extensions: [basicConstraints(true), purposes(SERVER)] } },
-  'between: no authority': { between: { extensions: [basicConstraints(false)] } },
+  'between: no ca': { between: { extensions: [basicConstraints(false)] } },
   'between: none below': { between: { extensions: [basicConstraints(true, 0)] } },
   'between: years before': { between: { from: '200101', until: '210101' }, own: { from: '220101' } },
   'another algorithm inside': { own: { toldAlgorithm: der(0x30, identifier('1.2.840.113549.1.1.11')) } },
   'ends before it begins': { own: { from: '300101', until: '290101' } },
   'expired long ago': { own: { from: '200101', until: '210101' } },
   'allowed addresses': {
-    authority: { extensions: [basicConstraints(true), nameConstraints([der(0x87, Buffer.from([10, 0, 0, 0, 255, 0, 0, 0]))])] },
+    ca: { extensions: [basicConstraints(true), nameConstraints([der(0x87, Buffer.from([10, 0, 0, 0, 255, 0, 0, 0]))])] },
   },
   'forbidden addresses': {
-    authority: { extensions: [basicConstraints(true), nameConstraints([], [der(0x87, Buffer.from([10, 0, 0, 0, 255, 0, 0, 0]))])] },
+    ca: { extensions: [basicConstraints(true), nameConstraints([], [der(0x87, Buffer.from([10, 0, 0, 0, 255, 0, 0, 0]))])] },
   },
   'allowed domain': { between: { extensions: [basicConstraints(true), nameConstraints([dnsName('example.com')])] } },
-  'another domain': { authority: { extensions: [basicConstraints(true), nameConstraints([dnsName('example.org')])] } },
-  'allowed subjects': { authority: { extensions: [basicConstraints(true), nameConstraints([der(0xa4, der(0x30))])] } },
+  'another domain': { ca: { extensions: [basicConstraints(true), nameConstraints([dnsName('example.org')])] } },
+  'allowed subjects': { ca: { extensions: [basicConstraints(true), nameConstraints([der(0xa4, der(0x30))])] } },
 };
 
 const keys = new Map<string, KeyObject>();
@@ -96,7 +96,7 @@ function keyOf(kind: string, role: string): KeyObject {
 type Choice = {
   readonly ownKey: string;
   readonly betweenKey: string;
-  readonly authorityKey: string;
+  readonly caKey: string;
   readonly hash: Hash;
   readonly pss: boolean;
   readonly between: number;
@@ -105,7 +105,7 @@ type Choice = {
 const USUAL: Choice = {
   ownKey: 'P-256',
   betweenKey: 'P-256',
-  authorityKey: 'P-256',
+  caKey: 'P-256',
   hash: 'sha256',
   pss: false,
   between: 0,
@@ -114,21 +114,21 @@ const USUAL: Choice = {
 
 function build(choice: Choice): PeerCertificates {
   const { hash, between } = choice;
-  const { own, authority, between: middle } = odd[choice.oddity] ?? {};
+  const { own, ca, between: middle } = odd[choice.oddity] ?? {};
   const signing = (signer: KeyObject): Pick<CertificateWish, 'signer' | 'hash' | 'pss'> => ({
     signer,
     hash,
     // A short key has no room for a long hash.
     pss: choice.pss && (signer.asymmetricKeyDetails?.modulusLength ?? 0) >= 2048,
   });
-  const root = keyOf(choice.authorityKey, 'authority');
+  const root = keyOf(choice.caKey, 'ca');
   const top = makeCertificate({
     subject: 'top',
     issuer: 'top',
     key: root,
     signer: root,
     extensions: [basicConstraints(true)],
-    ...authority,
+    ...ca,
   });
   const chain: Buffer[] = [];
   let [issuer, signer] = ['top', root];
@@ -140,11 +140,11 @@ function build(choice: Choice): PeerCertificates {
   }
   const key = keyOf(choice.ownKey, 'own');
   const leaf = makeCertificate({ subject: 'node', issuer, key, ...signing(signer), extensions: [ownNames], ...own });
-  return { certificate: pemOf(leaf, ...chain), key: key.export({ type: 'pkcs8', format: 'pem' }) as string, authority: pemOf(top) };
+  return { certificate: pemOf(leaf, ...chain), key: key.export({ type: 'pkcs8', format: 'pem' }) as string, ca: pemOf(top) };
 }
 
 function judge(parts: PeerCertificates): readonly CertificateProblem[] {
-  const titles = { certificate: 'certificate', key: 'key', authority: 'authority' };
+  const titles = { certificate: 'certificate', key: 'key', ca: 'ca' };
   return validatePeerCertificates(parts, { names: [{ kind: 'address', address: HERE }], titles });
 }
 
@@ -157,8 +157,8 @@ function compare(choice: Choice): boolean {
   const mistakes = judge(parts);
   const reason = ask(mistakes.length === 0 ? rewriteCertificates(parts) : parts);
   const said = `seed ${seed}, ${JSON.stringify(choice)}: ${JSON.stringify(mistakes)}, and the data plane: ${reason ?? 'good'}`;
-  // The data plane would trust any certificate as an authority's.
-  const isStricter = choice.oddity === 'authority of version 1' && mistakes.some(({ expected }) => expected.endsWith('is not a CA'));
+  // The data plane would trust any certificate as an ca's.
+  const isStricter = choice.oddity === 'ca of version 1' && mistakes.some(({ expected }) => expected.endsWith('is not a CA'));
   assert.equal(mistakes.length === 0, reason === undefined && !isStricter, said);
   assert.ok(
     mistakes.every(({ part, expected }) => part in parts && expected.length > 20),
@@ -174,12 +174,12 @@ function good(choices: readonly Choice[]): number {
 test('both say the same of one oddity at a time', () => {
   const oddities = Object.keys(odd).flatMap((oddity) => [0, 1, 2].map((between) => ({ ...USUAL, oddity, between })));
   const ownKeys = [...KEYS, ...LONG_KEYS].map((ownKey) => ({ ...USUAL, ownKey }));
-  const authorityKeys = [...KEYS, ...LONG_KEYS].map((authorityKey) => ({ ...USUAL, authorityKey }));
-  const hashes = HASHES.flatMap((hash) => ['P-384', 'rsa-2048'].map((authorityKey) => ({ ...USUAL, authorityKey, hash })));
-  const salted = HASHES.map((hash) => ({ ...USUAL, authorityKey: 'rsa-2048', hash, pss: true }));
+  const caKeys = [...KEYS, ...LONG_KEYS].map((caKey) => ({ ...USUAL, caKey }));
+  const hashes = HASHES.flatMap((hash) => ['P-384', 'rsa-2048'].map((caKey) => ({ ...USUAL, caKey, hash })));
+  const salted = HASHES.map((hash) => ({ ...USUAL, caKey: 'rsa-2048', hash, pss: true }));
   const lengths = [5, 6, 7].map((between) => ({ ...USUAL, between }));
   assert.equal(good(ownKeys), 7);
-  assert.equal(good(authorityKeys), 10);
+  assert.equal(good(caKeys), 10);
   assert.equal(good(hashes), 5);
   assert.equal(good(salted), 3);
   assert.equal(good(lengths), 2);
@@ -195,7 +195,7 @@ test('both say the same of any mixture', () => {
     const choice = {
       ownKey: usually('P-256', KEYS),
       betweenKey: usually('P-384', KEYS),
-      authorityKey: usually('ed25519', KEYS),
+      caKey: usually('ed25519', KEYS),
       hash: usually('sha256', HASHES),
       pss: next() < 0.3,
       between: pick([0, 0, 1, 2]),
@@ -208,10 +208,10 @@ test('both say the same of any mixture', () => {
 
 test('damaged ones are told by name, and what passes is good for the data plane too', () => {
   const next = random(seed);
-  const usual = build({ ...USUAL, between: 1, authorityKey: 'rsa-2048', oddity: 'allowed domain' });
+  const usual = build({ ...USUAL, between: 1, caKey: 'rsa-2048', oddity: 'allowed domain' });
   let refused = 0;
   for (let index = 0; index < DAMAGES; index += 1) {
-    const part = (['certificate', 'key', 'authority'] as const)[index % 3] ?? 'key';
+    const part = (['certificate', 'key', 'ca'] as const)[index % 3] ?? 'key';
     const damaged = usual[part].replaceAll(/-----\n([^-]+)\n-----/g, (_all, body: string) => {
       const bytes = Buffer.from(body, 'base64');
       bytes[Math.floor(next() * bytes.length)] = Math.floor(next() * 256);
@@ -241,7 +241,7 @@ test('a text may be saved, joined and copied in any usual way', () => {
     'other blocks before it': (text) => `-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n${text}`,
   };
   for (const [name, form] of Object.entries(forms)) {
-    const parts = { certificate: form(usual.certificate), key: form(usual.key), authority: form(usual.authority) };
+    const parts = { certificate: form(usual.certificate), key: form(usual.key), ca: form(usual.ca) };
     assert.deepEqual(judge(parts), [], name);
     assert.deepEqual(rewriteCertificates(parts), written, name);
   }

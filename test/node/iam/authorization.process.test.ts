@@ -8,7 +8,7 @@ import { ACCOUNT, memoryIam, type Result } from './iam-fixture.ts';
 type Words = Readonly<Record<string, string>>;
 type Sender = {
   readonly principal: string;
-  readonly terms: { readonly identity: string; readonly principal: string; readonly facts: readonly string[] };
+  readonly terms: { readonly identity: string; readonly principal: string; readonly contextEntries: readonly string[] };
 };
 
 /** Valid parameters for any operation. */
@@ -33,7 +33,7 @@ const WORDS: Words = {
 
 const sender = (name: string, rules: string): Sender => {
   const principal = `user ${name}`;
-  return { principal, terms: { identity: rules, principal, facts: [] } };
+  return { principal, terms: { identity: rules, principal, contextEntries: [] } };
 };
 const arn = (path: string): string => `arn:aws:iam::${ACCOUNT}:user${path}`;
 const allow = (action: string, resource: string): string => `allow\naction iam:${action.toLowerCase()}\nresource ${resource}\n`;

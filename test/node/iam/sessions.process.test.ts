@@ -12,8 +12,8 @@ const TAKE = { RoleArn: arn('role/ci'), RoleSessionName: 'build-7' };
 const OWN_POLICY = 'allow\naction sts:assumerole\nresource *\n';
 
 const sender = (principal: string, rules = '', more: Partial<Sender> = {}): Sender => {
-  const facts = ['aws:sourceip', '192.0.2.1', 'aws:principalarn', arn(principal.replace(' ', '/'))];
-  return { principal, terms: { identity: rules, principal, facts }, accessKey: 'AKIAALICE', ...more };
+  const contextEntries = ['aws:sourceip', '192.0.2.1', 'aws:principalarn', arn(principal.replace(' ', '/'))];
+  return { principal, terms: { identity: rules, principal, contextEntries }, accessKey: 'AKIAALICE', ...more };
 };
 const trust = (Principal: object, fields: object = {}): object => ({ Effect: 'Allow', Principal, Action: 'sts:AssumeRole', ...fields });
 

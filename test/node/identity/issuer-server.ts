@@ -1,27 +1,27 @@
-/** An OpenID provider of a test: over HTTPS at 127.0.0.1, with a certificate of the test's own authority. */
+/** An OpenID provider of a test: over HTTPS at 127.0.0.1, with a certificate of the test's own ca. */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { Authority } from '../../certificates.ts';
+import { CertificateAuthority } from '../../certificates.ts';
 import { type TokenMaker, tokenMaker } from './web-token-maker.ts';
 
 export type IssuerServer = TokenMaker &
   AsyncDisposable & {
     readonly url: string;
-    /** Its own; it sends that of the authority, too. */
+    /** Its own; it sends that of the ca, too. */
     readonly certificate: string;
-    /** The file with the authority's certificate. */
-    readonly authority: string;
+    /** The file with the ca's certificate. */
+    readonly ca: string;
     /** Paths that were asked for. */
     readonly asked: readonly string[];
   };
 
 /** `documents`: what it answers instead, by path. It never ends the document `hang`. */
 export async function issuerServer(folder: string, documents: Readonly<Record<string, string>> = {}): Promise<IssuerServer> {
-  const authority = new Authority(folder, 'issuer');
-  const { certificate, key } = authority.issue({ names: 'IP:127.0.0.1' });
+  const ca = new CertificateAuthority(folder, 'issuer');
+  const { certificate, key } = ca.issue({ names: 'IP:127.0.0.1' });
   const asked: string[] = [];
-  const server = createServer({ cert: [certificate, authority.pem].join('\n'), key }, (request, reply) => {
+  const server = createServer({ cert: [certificate, ca.pem].join('\n'), key }, (request, reply) => {
     asked.push(request.url ?? '');
     const document = { ...usual, ...documents }[request.url ?? ''];
     reply.writeHead(document === undefined ? 404 : 200, { 'content-type': 'application/json' });
@@ -39,5 +39,5 @@ export async function issuerServer(folder: string, documents: Readonly<Record<st
     server.closeAllConnections();
     await once(server.close(), 'close');
   };
-  return { ...maker, url, certificate, authority: authority.file, asked, [Symbol.asyncDispose]: close };
+  return { ...maker, url, certificate, ca: ca.file, asked, [Symbol.asyncDispose]: close };
 }

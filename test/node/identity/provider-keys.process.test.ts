@@ -20,9 +20,9 @@ const soon = (): AbortSignal => AbortSignal.timeout(20_000);
 test('keys come from where the provider says', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
-  await assert.rejects(fetchProviderKeys(issuer.url, soon(), []), /certificate/, 'nobody knows the authority');
+  await assert.rejects(fetchProviderKeys(issuer.url, soon(), []), /certificate/, 'nobody knows the ca');
   assert.deepEqual(issuer.asked, []);
-  setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.authority, 'utf8')]);
+  setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.ca, 'utf8')]);
   assert.equal(await fetchProviderKeys(issuer.url, soon(), []), issuer.keys);
   assert.deepEqual(issuer.asked, [DISCOVERY, '/keys']);
   await assert.rejects(
@@ -31,12 +31,12 @@ test('keys come from where the provider says', async () => {
   );
 });
 
-test('a provider with an own authority is trusted by a thumbprint, and only under its name', async () => {
+test('a provider with an own ca is trusted by a thumbprint, and only under its name', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
   await assert.rejects(fetchProviderKeys(issuer.url, soon(), ['a'.repeat(40)]), /has a certificate from an unknown CA/);
   assert.deepEqual(issuer.asked, []);
-  for (const sent of [issuer.certificate, readFileSync(issuer.authority, 'utf8')]) {
+  for (const sent of [issuer.certificate, readFileSync(issuer.ca, 'utf8')]) {
     assert.equal(await fetchProviderKeys(issuer.url, soon(), ['b'.repeat(40), print(sent).toUpperCase()]), issuer.keys);
   }
   const elsewhere = issuer.url.replace('127.0.0.1', 'localhost');
@@ -51,7 +51,7 @@ for (const [what, documents, message] of [
   test(`a document ${what} is refused`, async () => {
     using folder = temporaryFolder();
     await using issuer = await issuerServer(folder.path, documents);
-    setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.authority, 'utf8')]);
+    setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.ca, 'utf8')]);
     await assert.rejects(fetchProviderKeys(issuer.url, soon(), []), message);
   });
 }
@@ -59,7 +59,7 @@ for (const [what, documents, message] of [
 test('a provider that hangs is given up', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path, { [DISCOVERY]: 'hang' });
-  setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.authority, 'utf8')]);
+  setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.ca, 'utf8')]);
   await assert.rejects(fetchProviderKeys(issuer.url, AbortSignal.timeout(300), []), /abort/);
 });
 
@@ -68,7 +68,7 @@ test('those for ServiceAccounts come from the API server of the own cluster', as
   const ownIssuer = 'https://kubernetes.default.svc';
   await using server = await issuerServer(folder.path, { '/openid/v1/jwks': 'keys' });
   const maker = await tokenMaker(ownIssuer);
-  writeFileSync(path.join(folder.path, 'ca.crt'), readFileSync(server.authority));
+  writeFileSync(path.join(folder.path, 'ca.crt'), readFileSync(server.ca));
   writeFileSync(path.join(folder.path, 'token'), await maker.token());
   const fetchKeys = providerKeys(() => ownApiServer(folder.path));
   await assert.rejects(fetchKeys(ownIssuer, AbortSignal.abort(), []), /abort/, 'it is not in a cluster');

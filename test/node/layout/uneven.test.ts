@@ -74,8 +74,8 @@ test('a set lies on one node only where that cannot be avoided', () => {
 
 function describeCluster(drives: readonly number[], coding: Coding): readonly string[] {
   const nodes = drives.map((count, id) => ({ id, drives: count }));
-  const { facts, warnings } = describeLosses(layoutNodes({ pool: 'p', nodes, ...coding, weight: 1 }));
-  return [...facts, ...warnings];
+  const { summary, warnings } = describeLosses(layoutNodes({ pool: 'p', nodes, ...coding, weight: 1 }));
+  return [...summary, ...warnings];
 }
 
 test('what may be away is said in words', () => {

@@ -25,32 +25,34 @@ function linesOf(looks: readonly DriveStatus[]): readonly string[] {
   return lines;
 }
 
-const facts = (state: string): string => `drive=0 path=/mnt/d0 set=3 slot=1 state=${state}`;
+const fields = (state: string): string => `drive=0 path=/mnt/d0 set=3 slot=1 state=${state}`;
 
 test('a drive is told at the start, when it falls ill with the reason, and when it is well again', () => {
   const looks = [drive('Healthy'), drive('Healthy'), drive('Suspect', 'a block is damaged'), drive('Suspect', 'a block is damaged')];
   assert.deepEqual(linesOf([...looks, drive('Failed', 'writes fail'), drive('Healthy')]), [
-    `info  drive open ${facts('Healthy')} durability=flush`,
-    `warn  a block is damaged ${facts('Suspect')}`,
-    `error writes fail ${facts('Failed')}`,
-    `info  drive is healthy again ${facts('Healthy')}`,
+    `info  drive open ${fields('Healthy')} durability=flush`,
+    `warn  a block is damaged ${fields('Suspect')}`,
+    `error writes fail ${fields('Failed')}`,
+    `info  drive is healthy again ${fields('Healthy')}`,
   ]);
 });
 
 test('what is wrong with the place of a drive is told once, before the drive is open', () => {
   const looks = [drive('Healthy', '', ['/mnt/d0 lies on a thin pool']), drive('Healthy', '', ['/mnt/d0 lies on a thin pool'])];
-  assert.deepEqual(linesOf(looks), ['warn  /mnt/d0 lies on a thin pool drive=0', `info  drive open ${facts('Healthy')} durability=flush`]);
+  assert.deepEqual(linesOf(looks), ['warn  /mnt/d0 lies on a thin pool drive=0', `info  drive open ${fields('Healthy')} durability=flush`]);
 });
 
 test('a drive that is ill from the start says why', () => {
   assert.deepEqual(linesOf([drive('Suspect', 'the log is damaged')]), [
-    `warn  the log is damaged ${facts('Suspect')}`,
-    `info  drive open ${facts('Suspect')} durability=flush`,
+    `warn  the log is damaged ${fields('Suspect')}`,
+    `info  drive open ${fields('Suspect')} durability=flush`,
   ]);
-  assert.deepEqual(linesOf([drive('Failed', 'it belongs to another cluster')]), [`error it belongs to another cluster ${facts('Failed')}`]);
+  assert.deepEqual(linesOf([drive('Failed', 'it belongs to another cluster')]), [
+    `error it belongs to another cluster ${fields('Failed')}`,
+  ]);
 });
 
 test('a drive whose index is rebuilt is open when that is over', () => {
   const looks = [drive('Rebuilding', '1 of 9 segments'), drive('Rebuilding', '2 of 9 segments'), drive('Suspect', 'it was rebuilt')];
-  assert.deepEqual(linesOf(looks), [`warn  it was rebuilt ${facts('Suspect')}`, `info  drive open ${facts('Suspect')} durability=flush`]);
+  assert.deepEqual(linesOf(looks), [`warn  it was rebuilt ${fields('Suspect')}`, `info  drive open ${fields('Suspect')} durability=flush`]);
 });

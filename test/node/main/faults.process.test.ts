@@ -15,7 +15,7 @@ const MAIN = fileURLToPath(new URL('../../../node/main.ts', import.meta.url));
 test('what a timer or a forgotten promise throws is a line in the log, with its place', () => {
   const script = `
     import { surviveFaults } from ${JSON.stringify(FAULTS)};
-    surviveFaults(process, { error: (event, facts) => console.log(event, JSON.stringify(facts)) });
+    surviveFaults(process, { error: (event, fields) => console.log(event, JSON.stringify(fields)) });
     setTimeout(function inTimer() { throw new TypeError('in a timer'); }, 1);
     setTimeout(async function inPromise() { throw new Error('in a promise'); }, 2);
     setTimeout(() => { throw 'no error at all'; }, 3);

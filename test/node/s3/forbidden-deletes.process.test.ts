@@ -17,7 +17,7 @@ async function leftBy(statement: object): Promise<readonly string[]> {
     `<Object><Key>etag</Key><ETag>"${etag}"</ETag></Object></Delete>`;
   const headers = { 'content-md5': createHash('md5').update(body).digest('base64') };
   const policy = encodeStatements(statementsOf(policyWith({ Effect: 'Deny', Action: 's3:DeleteObject*', ...statement })));
-  const terms = { resource: { policy }, principal: 'root', facts: [] };
+  const terms = { resource: { policy }, principal: 'root', contextEntries: [] };
   const request = { ...controlRequest('POST', '/b?delete', { body, headers }), terms };
   const reply = await memoryRouter(new Map([['b', bucket]])).send(request);
   assert.equal(reply.body.match(/<Code>AccessDenied<\/Code>/g)?.length ?? 0, bucket.objects.size);

@@ -21,7 +21,7 @@ async function codeFor(own: string, ofTarget: string): Promise<unknown> {
     ]),
   );
   logs.settings.set('policy', { text: ofTarget, etag: '1' });
-  const terms = { identity: own, principal: 'user alice', facts: ['aws:principalarn', 'arn:aws:iam::123:user/alice'] };
+  const terms = { identity: own, principal: 'user alice', contextEntries: ['aws:principalarn', 'arn:aws:iam::123:user/alice'] };
   const reply = await send({ ...controlRequest('PUT', '/bucket?logging', { body: BODY }), principal: 'user alice', terms });
   return reply.body === '' ? 'OK' : documentOf(reply)['Code'];
 }

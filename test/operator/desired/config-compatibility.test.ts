@@ -31,7 +31,7 @@ const peerTls = {
   mode: 'accept',
   certificate: 'c',
   key: 'k',
-  authority: 'a',
+  ca: 'a',
   name: 'nodes.example.com',
 } as const;
 

@@ -10,12 +10,12 @@ import { createAdminServer } from '../../../node/admin/server.ts';
 import type { S3Tls } from '../../../node/config/s3-tls.ts';
 import { fetchInfo } from '../../../operator/observe/admin-client.ts';
 import type { AdminTls } from '../../../operator/observe/pinned-connection.ts';
-import { Authority } from '../../certificates.ts';
+import { CertificateAuthority } from '../../certificates.ts';
 import { nodeState, TOKEN } from '../../node/admin/node-fixture.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-pins-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 const certify = (): S3Tls => ({ required: true, ...ours.issue({ names: 'DNS:s3.example.com' }) });
 
 const MEMBER = { id: 0, pool: 'p0', nodeName: 'node-0', address: '127.0.0.1', zone: '' };

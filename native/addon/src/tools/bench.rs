@@ -46,7 +46,7 @@ pub struct BenchConfig {
     /// `shm`, or the address of a network interface; absent: objects are sent in HTTP bodies.
     pub rdma: Option<String>,
     /// The CA certificates for HTTPS endpoints, as PEM.
-    pub authorities: Option<String>,
+    pub ca_bundle: Option<String>,
 }
 
 /// Results for one operation.
@@ -121,7 +121,7 @@ pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>)
             config.mix
         ))
     })?;
-    let ca_bundle = config.authorities.as_deref().map(CaBundle::new).transpose();
+    let ca_bundle = config.ca_bundle.as_deref().map(CaBundle::new).transpose();
     let ca_bundle = ca_bundle.map_err(Error::from_reason)?;
     let endpoints = config.endpoints.into_iter().map(|endpoint| {
         let address = endpoint

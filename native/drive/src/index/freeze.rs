@@ -1,4 +1,4 @@
-//! A checkpoint's view of the rows in memory: all changes up to one instant, while work goes on.
+//! A checkpoint's view of the rows in memory: all changes up to one instant, while requests continue.
 //!
 //! The freeze itself ends an epoch and is done. Then the frozen rows are encoded step by step; one that changes before it is reached is
 //! encoded first (copy on write), so the run holds every row as of the freeze.

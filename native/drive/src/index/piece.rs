@@ -1,7 +1,7 @@
 //! A piece of a range of keys as the runs have it: its blocks are read at once, then walked through without waiting.
 //!
 //! The walk may jump, and a piece may lack blocks that it was expected to jump over. So it reaches as far as the walk comes: to the first
-//! key that may lie in a block that was not read.
+//! key that may be in a block that was not read.
 
 use crate::device::io::DriveIo;
 use crate::index::part_walk::{Part, PartWalk, Position};

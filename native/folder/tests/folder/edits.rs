@@ -28,7 +28,7 @@ fn head(world: &World, key: &'static str) -> ObjectInfo {
 
 fn edit_unnoticed(world: &World, key: &str) {
     let file = std::fs::File::options().write(true).open(world.path(key)).expect("open");
-    let modified = file.metadata().and_then(|facts| facts.modified()).expect("a time");
+    let modified = file.metadata().and_then(|metadata| metadata.modified()).expect("a time");
     file.write_all_at(b"b", 0).expect("written");
     file.set_modified(modified).expect("set");
 }

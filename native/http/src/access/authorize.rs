@@ -15,7 +15,7 @@ use crate::state::ServerState;
 use crate::transport::stream::Client;
 use bytes::Bytes;
 use openlake_object::{ACCESS_SETTINGS, ObjectInfo, StoreError};
-use openlake_policy::{Decision, Verdict};
+use openlake_policy::{Decision, PolicyDecision};
 
 /// Checks that the caller has every permission that the request's operation needs.
 pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Request<'_>, client: Client) -> Result<(), Failure> {
@@ -69,7 +69,7 @@ pub(crate) async fn authorize<O: Objects>(state: &ServerState<O>, request: &Requ
 /// Whether the resources are named in the body. An anonymous batch delete is read only if the bucket allows some anonymous deletes.
 fn is_authorized_by_control_plane(evaluator: Evaluator<'_, '_>) -> bool {
     let request = evaluator.request;
-    let is_allowed = |action| evaluator.is_mentioned(Verdict::Allow, action);
+    let is_allowed = |action| evaluator.is_mentioned(PolicyDecision::Allow, action);
     match request.caller {
         Caller::Anonymous => is_batch_delete(request) && (is_allowed("s3:DeleteObject") || is_allowed("s3:DeleteObjectVersion")),
         _ => is_batch_delete(request) || is_iam_query(request),

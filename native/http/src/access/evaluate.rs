@@ -8,7 +8,7 @@ use crate::request::authorization::Authorization;
 use crate::request::caller::Caller;
 use crate::state::bucket_policies::BucketPolicies;
 use openlake_object::Metadata;
-use openlake_policy::{AccessRequest, Decision, Policies, Verdict};
+use openlake_policy::{AccessRequest, Decision, Policies, PolicyDecision};
 
 /// A request, with the policies of the bucket in which it needs a permission.
 #[derive(Clone, Copy)]
@@ -37,7 +37,9 @@ impl<'q, 'r> Evaluator<'q, 'r> {
     pub(crate) fn is_within_session(&self, need: &Need<'_>) -> bool {
         let context = RequestContext::new(self.request, self.authorization, &need.scope, None);
         self.ask(need.action, need.resource().as_str(), &context, |policies, request| {
-            policies.session.is_none_or(|policy| policy.evaluate(request) == Verdict::Allow)
+            policies
+                .session
+                .is_none_or(|policy| policy.evaluate(request) == PolicyDecision::Allow)
         })
     }
     /// The decision for a resource of another service, to which no bucket policy applies.
@@ -46,7 +48,7 @@ impl<'q, 'r> Evaluator<'q, 'r> {
         Evaluator { bucket: None, ..*self }.ask(action, resource, &context, Policies::evaluate)
     }
     /// Whether any statement with this effect names the caller and the action.
-    pub(crate) fn is_mentioned(&self, effect: Verdict, action: &str) -> bool {
+    pub(crate) fn is_mentioned(&self, effect: PolicyDecision, action: &str) -> bool {
         let context = RequestContext::new(self.request, self.authorization, &Scope::Caller, None);
         self.ask(action, "", &context, |policies, request| policies.mention(effect, request))
     }

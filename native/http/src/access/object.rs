@@ -11,7 +11,7 @@ use crate::request::{Request, encryption};
 use crate::state::ServerState;
 use bytes::Bytes;
 use openlake_object::{AskedEncryption, BucketView, Metadata, SERVICE_KEY, Sealing};
-use openlake_policy::{Decision, Verdict, kms_key_name};
+use openlake_policy::{Decision, PolicyDecision, kms_key_name};
 
 const DECRYPT: &str = "kms:Decrypt";
 const GENERATE_DATA_KEY: &str = "kms:GenerateDataKey";
@@ -113,7 +113,11 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
     };
     let Some(evaluator) = evaluator_of(request) else { return Ok(()) };
     let evaluator = Evaluator { bucket: None, ..evaluator };
-    if !request.caller.is_anonymous() && !actions.iter().any(|action| evaluator.is_mentioned(Verdict::ExplicitDeny, action)) {
+    if !request.caller.is_anonymous()
+        && !actions
+            .iter()
+            .any(|action| evaluator.is_mentioned(PolicyDecision::ExplicitDeny, action))
+    {
         return Ok(());
     }
     let (bucket, key) = request.object(&state.objects).await?;

@@ -46,7 +46,7 @@ pub(crate) async fn terms_of<O: Objects>(
     Ok(Some(AccessTerms {
         principal: request.caller.principal().to_string(),
         arn: request.caller.session_arn(&authorization.settings.tables.account),
-        facts: RequestContext::new(request, &authorization, &Scope::Request, None).listed(),
+        context_entries: RequestContext::new(request, &authorization, &Scope::Request, None).listed(),
         identity: signer.map(|signer| signer.who.encoded_policy.clone()),
         session: signer
             .and_then(|signer| signer.session_policy())

@@ -17,7 +17,7 @@ pub struct AccessTerms {
     /// The caller's ARN for error messages. `None` if anonymous.
     pub arn: Option<String>,
     /// The request's condition keys and their values.
-    pub facts: Vec<(String, String)>,
+    pub context_entries: Vec<(String, String)>,
     pub identity: Option<String>,
     pub session: Option<String>,
     /// The bucket's policy, ACL and public access block. Empty for what it does not have.
@@ -34,7 +34,7 @@ pub struct Permission {
     pub action: String,
     pub resource: String,
     /// Condition keys in addition to those of the request.
-    pub facts: Vec<(String, String)>,
+    pub context_entries: Vec<(String, String)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl AccessTerms {
         };
         let evaluate = |permission: &Permission| {
             let context = ListedContext {
-                lists: [&self.facts, &permission.facts],
+                lists: [&self.context_entries, &permission.context_entries],
                 reads_object_tags: Cell::new(false),
             };
             let decision = policies.evaluate(&AccessRequest {

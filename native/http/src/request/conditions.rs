@@ -124,7 +124,7 @@ mod tests {
     const SAME: &str = "Sun, 06 Nov 1994 08:49:37 GMT";
     const BEFORE: &str = "Sun, 06 Nov 1994 08:49:36 GMT";
 
-    fn verdict(headers: &[(&str, &str)]) -> Outcome {
+    fn outcome_of(headers: &[(&str, &str)]) -> Outcome {
         evaluate(&Fields::new(headers), ETAG, MODIFIED)
     }
 
@@ -151,7 +151,7 @@ mod tests {
             (vec![("if-modified-since", BEFORE)], Outcome::Serve),
             (vec![("if-match", "\"x\""), ("if-none-match", quoted.as_str())], Outcome::Failed),
         ] {
-            assert_eq!(verdict(&headers), expected, "{headers:?}");
+            assert_eq!(outcome_of(&headers), expected, "{headers:?}");
         }
     }
 

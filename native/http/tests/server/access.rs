@@ -26,7 +26,7 @@ fn allowed(terms: &AccessTerms, action: &str, resources: &[String]) -> Vec<bool>
     let permission = |resource: &String| Permission {
         action: action.to_owned(),
         resource: resource.clone(),
-        facts: Vec::new(),
+        context_entries: Vec::new(),
     };
     let evaluations = terms.evaluate(&resources.iter().map(permission).collect::<Vec<_>>());
     evaluations

@@ -15,7 +15,7 @@ use openlake_peer::{NodeAnswer, NodeRequest};
 use std::rc::Rc;
 use std::time::Duration;
 
-/// Pause between questions whether a node still has writes under an older revision.
+/// Pause between checks whether a node still has writes under an older revision.
 const PASSING_POLL: Duration = Duration::from_millis(2);
 
 /// Has every node read the live bucket's record again before it serves another request of the bucket: gives it a new revision, and brings

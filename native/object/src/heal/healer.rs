@@ -23,7 +23,7 @@ const STEPS_IN_A_ROW: usize = 256;
 /// An interrupted scrub is repeated at this multiple of the usual frequency.
 const SCRUBS_WHERE_CUT_SHORT: u32 = 8;
 
-/// First pause between questions whether the drive was replaced.
+/// First pause between checks whether the drive was replaced.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 
 /// After this time, a drive no longer insists on hearing from those that would surely know whether it was replaced.

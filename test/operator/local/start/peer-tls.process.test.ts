@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { parseNodeConfig } from '../../../../node/config/load.ts';
 import { readPeerTls } from '../../../../node/config/peer-tls.ts';
-import { Authority } from '../../../certificates.ts';
+import { CertificateAuthority } from '../../../certificates.ts';
 import { directory, openlake } from '../openlake.ts';
 
 test('without the folder the error names its path; with it, nodes get their certificates in files', {
@@ -20,11 +20,11 @@ test('without the folder the error names its path; with it, nodes get their cert
   const secret = path.join(data, 'secrets/lake-tls');
   assert.ok(refused.errors.includes(`lake-tls is the directory ${secret}, with one file for each key`), refused.errors);
 
-  const authority = new Authority(path.dirname(data), 'ours');
+  const ca = new CertificateAuthority(path.dirname(data), 'ours');
   const place = (): void => {
-    const { certificate, key } = authority.issue({ names: 'DNS:sample-nodes.default.svc' });
+    const { certificate, key } = ca.issue({ names: 'DNS:sample-nodes.default.svc' });
     mkdirSync(secret, { recursive: true });
-    for (const [name, text] of Object.entries({ 'tls.crt': certificate, 'tls.key': key, 'ca.crt': authority.pem }))
+    for (const [name, text] of Object.entries({ 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem }))
       writeFileSync(path.join(secret, name), text);
   };
   const folder = path.join(data, 'p0-1/config');

@@ -6,13 +6,13 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { planCertificates } from '../../../../operator/plan/peer-tls/certificates.ts';
 import type { ObservedSecret } from '../../../../operator/plan/snapshot.ts';
-import { Authority, type CertificateWish, EXPIRED } from '../../../certificates.ts';
+import { CertificateAuthority, type CertificateWish, EXPIRED } from '../../../certificates.ts';
 import { sampleCluster } from '../../sample-cluster.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-certificates-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
-const other = new Authority(folder, 'other');
+const ours = new CertificateAuthority(folder, 'ours');
+const other = new CertificateAuthority(folder, 'other');
 const NAME = 'sample-nodes.default.svc';
 const nowMs = Date.UTC(2026, 0, 1);
 
@@ -55,10 +55,10 @@ test('a certificate in the format of cert-manager is accepted, and its expiry is
   assert.equal(words({}), 'known CertificatesFound: it is valid until 2099-01-01T00:00:00Z');
   const named = { wish: { names: 'DNS:*.store.example' }, peer: { name: 'node-{id}.store.example' } };
   assert.match(words(named), /^known/);
-  const bundle = { name: 'authorities', labels: {}, data: { 'bundle.pem': other.pem + ours.pem } };
+  const bundle = { name: 'cas', labels: {}, data: { 'bundle.pem': other.pem + ours.pem } };
   const apart: Case = {
     data: { 'ca.crt': undefined },
-    peer: { caSecretRef: { name: 'authorities', key: 'bundle.pem' } },
+    peer: { caSecretRef: { name: 'cas', key: 'bundle.pem' } },
     further: [bundle],
   };
   assert.match(words(apart), /^known/);
@@ -80,8 +80,8 @@ test('every mistake names the Secret, its key and what was expected', () => {
     ],
     [{ data: { 'ca.crt': other.pem } }, 'key tls.crt: expected a certificate issued by a CA in ca.crt; this one was issued by CN=ours'],
     [
-      { peer: { caSecretRef: { name: 'authorities' } }, further: [{ name: 'authorities', labels: {}, data: { 'ca.crt': other.pem } }] },
-      'expected a certificate issued by a CA in authorities/ca.crt; this one was issued by CN=ours',
+      { peer: { caSecretRef: { name: 'cas' } }, further: [{ name: 'cas', labels: {}, data: { 'ca.crt': other.pem } }] },
+      'expected a certificate issued by a CA in cas/ca.crt; this one was issued by CN=ours',
     ],
     [{ wish: { names: 'DNS:a.example' } }, `expected a certificate for the name ${NAME}; its subject alternative names: DNS:a.example`],
     [{ wish: { names: 'DNS:node-0.a,DNS:node-2.a' }, peer: { name: 'node-{id}.a' } }, 'expected a certificate for the name node-1.a;'],

@@ -13,13 +13,13 @@ import { readAppliedHashes, readAppliedSecrets } from '../../../../operator/obse
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
-import { Authority } from '../../../certificates.ts';
+import { CertificateAuthority } from '../../../certificates.ts';
 import { wholeConfigs } from '../../sample-cluster.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-passes-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 
 const ask = (mode: string): object => ({ tls: { peer: { mode, secretRef: { name: 'lake-tls' } } } });
 const certify = (): ObservedSecret => {

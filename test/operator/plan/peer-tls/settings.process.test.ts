@@ -18,20 +18,24 @@ import type { ObservedMember } from '../../../../operator/plan/health/members.ts
 import { sumOfHashes } from '../../../../operator/plan/health/newest-config.ts';
 import { checkLinks } from '../../../../operator/plan/peer-tls/links.ts';
 import { type PeerTlsPlan, planPeerTls } from '../../../../operator/plan/peer-tls/settings.ts';
-import { Authority } from '../../../certificates.ts';
+import { CertificateAuthority } from '../../../certificates.ts';
 import { samplePod } from '../../sample-snapshot.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-steps-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 type Material = Omit<PeerTlsSettings, 'mode'>;
-const [first, second, third] = ['first', 'second', 'third'].map((name) => new Authority(folder, name)) as [Authority, Authority, Authority];
-const issue = (authority: Authority, names: readonly string[], trusted = authority.pem): Material => ({
-  ...authority.issue({ names: names.map((name) => `DNS:${name}`).join(',') }),
-  authority: trusted,
+const [first, second, third] = ['first', 'second', 'third'].map((name) => new CertificateAuthority(folder, name)) as [
+  CertificateAuthority,
+  CertificateAuthority,
+  CertificateAuthority,
+];
+const issue = (ca: CertificateAuthority, names: readonly string[], trusted = ca.pem): Material => ({
+  ...ca.issue({ names: names.map((name) => `DNS:${name}`).join(',') }),
+  ca: trusted,
   name: names[0] ?? '',
 });
-/** Certificates: renewed ones, by other authorities, by several at once, for other names. */
+/** Certificates: renewed ones, by other cas, by several at once, for other names. */
 const materials: readonly Material[] = [
   issue(first, ['a.example']),
   issue(first, ['a.example', 'b.example']),
@@ -100,7 +104,7 @@ class World {
   /** What planCertificates checks. */
   isUsable(material: Material): boolean {
     const { applied } = this;
-    return applied === undefined || believes({ ...applied, authority: material.authority }, { ...material, mode: 'accept' });
+    return applied === undefined || believes({ ...applied, ca: material.ca }, { ...material, mode: 'accept' });
   }
 
   /** Writes the files of a node, as its kubelet does. */
@@ -158,21 +162,19 @@ class World {
 function describe(settings: PeerTlsSettings | undefined): string {
   if (settings === undefined) return 'off';
   const leaf = materials.findIndex((material) => material.certificate === settings.certificate);
-  const trusted = [first, second, third].flatMap((authority, index) =>
-    settings.authority.includes(authority.pem.trim()) ? [index + 1] : [],
-  );
+  const trusted = [first, second, third].flatMap((ca, index) => (settings.ca.includes(ca.pem.trim()) ? [index + 1] : []));
   return `${settings.mode}, certificate ${leaf}, for ${settings.name}, by ${trusted.join(' or ')}`;
 }
 
-const verdicts = new Map<string, boolean>();
+const results = new Map<string, boolean>();
 
 /** Whether a node accepts the certificate of another one. */
 function believes(self: PeerTlsSettings, their: PeerTlsSettings): boolean {
   const pair = `${describe(self)} believes ${describe(their)}`;
-  const options = { names: [{ kind: 'name', name: self.name }], titles: { certificate: '', key: '', authority: '' } } as const;
-  const verdict = verdicts.get(pair) ?? validatePeerCertificates({ ...their, authority: self.authority }, options).length === 0;
-  verdicts.set(pair, verdict);
-  return verdict;
+  const options = { names: [{ kind: 'name', name: self.name }], titles: { certificate: '', key: '', ca: '' } } as const;
+  const result = results.get(pair) ?? validatePeerCertificates({ ...their, ca: self.ca }, options).length === 0;
+  results.set(pair, result);
+  return result;
 }
 
 /** Whether two nodes can link, over TLS if both have it. */
@@ -232,7 +234,7 @@ test('a renewed certificate is shown at once, whoever is away', () => {
   assert.equal(world.pass().progress, undefined);
 });
 
-test('another authority is trusted first, then used, then the old one goes', () => {
+test('another ca is trusted first, then used, then the old one goes', () => {
   const world = new World();
   world.mode = 'Require';
   settle(world);

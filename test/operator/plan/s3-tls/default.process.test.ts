@@ -8,13 +8,13 @@ import { REQUEST_LABEL } from '../../../../operator/desired/s3-certificate.ts';
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
-import { Authority } from '../../../certificates.ts';
+import { CertificateAuthority } from '../../../certificates.ts';
 import { carryOut, freshSnapshot, runningSnapshot } from '../../sample-snapshot.ts';
 import { condition, kinds, message, withSpec } from '../pass-views.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-default-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 
 const place = (snapshot: Snapshot, hasCertManager = true): Snapshot => ({
   ...snapshot,

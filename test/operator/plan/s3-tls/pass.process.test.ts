@@ -12,12 +12,12 @@ import { readAppliedHashes, readAppliedSecrets } from '../../../../operator/obse
 import type { Pass } from '../../../../operator/plan/actions.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { ObservedAnswer, ObservedSecret, Snapshot } from '../../../../operator/plan/snapshot.ts';
-import { Authority } from '../../../certificates.ts';
+import { CertificateAuthority } from '../../../certificates.ts';
 import { answersOf, carryOut, configHashes, freshSnapshot, revisionsOf, runningSnapshot } from '../../sample-snapshot.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'openlake-s3-passes-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
-const ours = new Authority(folder, 'ours');
+const ours = new CertificateAuthority(folder, 'ours');
 
 const ask = (mode: string): object => ({ tls: { s3: { mode, secretRef: { name: 'lake-s3' } } } });
 const certify = (): ObservedSecret => {
@@ -25,10 +25,10 @@ const certify = (): ObservedSecret => {
   return { name: 'lake-s3', labels: {}, data: { 'tls.crt': certificate, 'tls.key': key } };
 };
 
-/** `authority`: what stands where its certificate should. */
-function certifyWith(authority: string): ObservedSecret {
+/** `ca`: what stands where its certificate should. */
+function certifyWith(ca: string): ObservedSecret {
   const secret = certify();
-  return { ...secret, data: { ...secret.data, 'ca.crt': authority } };
+  return { ...secret, data: { ...secret.data, 'ca.crt': ca } };
 }
 
 function withSpec(snapshot: Snapshot, change: object): Snapshot {
@@ -159,17 +159,17 @@ test('a Secret that is removed, or holds something else, changes nothing on the 
 
 test('the CA bundle is copied to the configuration with the certificate, without any other content', () => {
   let snapshot = withSpec(runningSnapshot(), ask('Accept'));
-  const authorityAfter = (secret: ObservedSecret): string | undefined => {
+  const caAfter = (secret: ObservedSecret): string | undefined => {
     snapshot = withSecret(snapshot, secret);
     snapshot = carried(snapshot, planPass(snapshot), { read: true });
     return snapshot.applied?.s3Tls?.caBundle;
   };
   const { key } = ours.issue({ names: 'DNS:a' });
-  assert.equal(authorityAfter(certifyWith(`${key}${ours.pem}`)), ours.pem);
-  // Nodes keep the certificate that this authority issued.
+  assert.equal(caAfter(certifyWith(`${key}${ours.pem}`)), ours.pem);
+  // Nodes keep the certificate that this ca issued.
   const broken = { ...certifyWith('another'), data: { 'tls.crt': 'broken', 'tls.key': key, 'ca.crt': 'another' } };
-  assert.equal(authorityAfter(broken), ours.pem);
-  for (const nothing of ['', 'no certificate']) assert.equal(authorityAfter(certifyWith(nothing)), undefined);
+  assert.equal(caAfter(broken), ours.pem);
+  for (const nothing of ['', 'no certificate']) assert.equal(caAfter(certifyWith(nothing)), undefined);
 });
 
 test('a new cluster that asks for TLS waits for its Secret', () => {

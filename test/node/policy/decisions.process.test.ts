@@ -1,5 +1,5 @@
 /**
- * Policies in, verdicts out: documents as users write them, judged by the data plane. What is expected follows AWS's "Policy evaluation logic"
+ * Policy documents as users write them, evaluated by the data plane. What is expected follows AWS's "Policy evaluation logic"
  * for one account: an explicit deny ends it; a user needs leave from a policy of his own or from a bucket's policy that names him or everyone;
  * leave for the account is none for its users.
  */
@@ -56,7 +56,7 @@ test('what policies of a user and of a bucket say together is what AWS says', ()
             const words = [ofBucket, ofUser];
             const expected = !words.includes('deny') && (caller === 'root' || words.includes('allow'));
             const resource = { policy: encodeStatements(statementsOf(document)) };
-            const terms = { resource, identity: lines, principal, facts: ['aws:sourceip', '10.1.2.3'] };
+            const terms = { resource, identity: lines, principal, contextEntries: ['aws:sourceip', '10.1.2.3'] };
             const found = isAllowed(terms, { action: 's3:GetObject', resource: 'arn:aws:s3:::b/team/x' });
             assert.equal(found, expected, `${principal}\n${document}\n${lines}`);
             cases += 1;

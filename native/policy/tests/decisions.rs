@@ -1,6 +1,6 @@
-//! Verdicts of policies in the format that the control plane stores.
+//! Decisions of policies in the format that the control plane stores.
 
-use openlake_policy::{AccessRequest, ConditionContext, LEGACY_NAME, Principal, Record, Verdict};
+use openlake_policy::{AccessRequest, ConditionContext, LEGACY_NAME, PolicyDecision, Principal, Record};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -16,7 +16,7 @@ impl ConditionContext for Known {
 
 const NOTHING: Known = Known(&[]);
 
-fn evaluate(text: &str, principal: Principal<'_>, (action, resource): (&str, &str), context: &Known) -> Verdict {
+fn evaluate(text: &str, principal: Principal<'_>, (action, resource): (&str, &str), context: &Known) -> PolicyDecision {
     Record::decode(text).expect("a record").policy.evaluate(&AccessRequest {
         principal,
         action,
@@ -31,10 +31,10 @@ fn an_explicit_deny_wins_in_any_position() {
     const DENY: &str = "deny\nwho *\naction s3:getobject\nresource arn:aws:s3:::b/private/*\n";
     for text in [[ALLOW, DENY].concat(), [DENY, ALLOW].concat()] {
         for (action, resource, expected) in [
-            ("s3:getobject", "b/open", Verdict::Allow),
-            ("s3:getobject", "b/private/x", Verdict::ExplicitDeny),
-            ("s3:putobject", "b/private/x", Verdict::Allow),
-            ("s3:listbucket", "b", Verdict::ImplicitDeny),
+            ("s3:getobject", "b/open", PolicyDecision::Allow),
+            ("s3:getobject", "b/private/x", PolicyDecision::ExplicitDeny),
+            ("s3:putobject", "b/private/x", PolicyDecision::Allow),
+            ("s3:listbucket", "b", PolicyDecision::ImplicitDeny),
         ] {
             assert_eq!(
                 evaluate(&text, Principal::Anonymous, (action, resource), &NOTHING),
@@ -60,8 +60,8 @@ fn principals_match_by_unique_id_or_else_by_legacy_name() {
         ("", bea, Known(&[(LEGACY_NAME, "ann")]), true),
         ("", ann, Known(&[(LEGACY_NAME, "")]), false),
     ] {
-        let verdict = evaluate(&[header, ALLOW].concat(), principal, ("s3:getobject", "b/k"), &context);
-        assert_eq!(verdict == Verdict::Allow, is_allowed, "{principal} {:?}", context.0);
+        let decision = evaluate(&[header, ALLOW].concat(), principal, ("s3:getobject", "b/k"), &context);
+        assert_eq!(decision == PolicyDecision::Allow, is_allowed, "{principal} {:?}", context.0);
     }
 }
 
@@ -80,14 +80,14 @@ proptest! {
     ) {
         let principal = Principal::parse(&who);
         let of = |statements: &[String]| evaluate(&statements.concat(), principal, (&action, &resource), &Known(&[("aws:referer", "a")]));
-        let alone: Vec<Verdict> = statements.chunks(1).map(of).collect();
-        let expected = [Verdict::ExplicitDeny, Verdict::Allow].into_iter().find(|verdict| alone.contains(verdict));
-        prop_assert_eq!(of(&statements), expected.unwrap_or(Verdict::ImplicitDeny));
+        let alone: Vec<PolicyDecision> = statements.chunks(1).map(of).collect();
+        let expected = [PolicyDecision::ExplicitDeny, PolicyDecision::Allow].into_iter().find(|decision| alone.contains(decision));
+        prop_assert_eq!(of(&statements), expected.unwrap_or(PolicyDecision::ImplicitDeny));
         // The same if some are of the user and the others of the bucket.
         let (own, of_bucket) = statements.split_at(cut.min(statements.len()));
         prop_assert_eq!(of(of_bucket).and(of(own)), of(&statements));
         let deny = format!("deny\naction {action}\nresource arn:aws:s3:::{resource}\n");
-        prop_assert_eq!(of(&[own, &[deny], of_bucket].concat()), Verdict::ExplicitDeny);
+        prop_assert_eq!(of(&[own, &[deny], of_bucket].concat()), PolicyDecision::ExplicitDeny);
     }
 }
 
@@ -115,17 +115,23 @@ fn principals() {
         ),
         ("who-not root", vec![alice], vec![alice, Principal::Anonymous]),
     ] {
-        for (effect, meant, verdict) in [("allow", allowed, Verdict::Allow), ("deny", denied, Verdict::ExplicitDeny)] {
+        for (effect, meant, decision) in [
+            ("allow", allowed, PolicyDecision::Allow),
+            ("deny", denied, PolicyDecision::ExplicitDeny),
+        ] {
             for principal in [Principal::Anonymous, Principal::Root, alice, bob, Principal::Role("alice")] {
                 let found = evaluate(&statement(who, effect), principal, ("s3:getobject", "b/k"), &NOTHING);
                 if meant.contains(&principal) {
-                    assert_eq!(found, verdict, "{effect} {who} {principal:?}");
+                    assert_eq!(found, decision, "{effect} {who} {principal:?}");
                 }
             }
         }
     }
     let text = statement("who user alice", "deny");
-    assert_eq!(evaluate(&text, bob, ("s3:getobject", "b/k"), &NOTHING), Verdict::ImplicitDeny);
+    assert_eq!(
+        evaluate(&text, bob, ("s3:getobject", "b/k"), &NOTHING),
+        PolicyDecision::ImplicitDeny
+    );
     assert_eq!(
         evaluate(
             &statement("who root", "deny"),
@@ -133,7 +139,7 @@ fn principals() {
             ("s3:getobject", "b/k"),
             &NOTHING
         ),
-        Verdict::ImplicitDeny
+        PolicyDecision::ImplicitDeny
     );
 }
 
@@ -141,9 +147,9 @@ fn principals() {
 fn what_is_not_named_and_values_with_ends_of_lines() {
     let text = "source ignored\nallow\naction-not s3:delete*\nresource-not arn:aws:s3:::b/private/*\n";
     for (action, resource, expected) in [
-        ("s3:getobject", "b/k", Verdict::Allow),
-        ("s3:deleteobject", "b/k", Verdict::ImplicitDeny),
-        ("s3:getobject", "b/private/k", Verdict::ImplicitDeny),
+        ("s3:getobject", "b/k", PolicyDecision::Allow),
+        ("s3:deleteobject", "b/k", PolicyDecision::ImplicitDeny),
+        ("s3:getobject", "b/private/k", PolicyDecision::ImplicitDeny),
     ] {
         assert_eq!(
             evaluate(text, Principal::User("a"), (action, resource), &NOTHING),
@@ -154,12 +160,12 @@ fn what_is_not_named_and_values_with_ends_of_lines() {
     let text = "allow\naction *\nresource arn:aws:s3:::b/a%0Ab%250A\n";
     assert_eq!(
         evaluate(text, Principal::Root, ("s3:getobject", "b/a\nb%0A"), &NOTHING),
-        Verdict::Allow
+        PolicyDecision::Allow
     );
     // A statement that names no action or resource is about nothing.
     assert_eq!(
         evaluate("allow\nresource *\n", Principal::Root, ("s3:getobject", "b/k"), &NOTHING),
-        Verdict::ImplicitDeny
+        PolicyDecision::ImplicitDeny
     );
 }
 
@@ -187,13 +193,13 @@ fn settled_keys_neither_block_an_allow_nor_trigger_a_deny() {
     ] {
         for (effect, expected) in [("allow", allowed), ("deny", denied)] {
             let text = format!("{effect}\nwho *\naction *\nresource *\n{condition}\n");
-            let verdict = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
+            let decision = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
                 principal: Principal::Anonymous,
                 action: "s3:putobject",
                 resource: "arn:aws:s3:::b/k",
                 context: &Later,
             });
-            assert_eq!(verdict != Verdict::ImplicitDeny, expected, "{text}");
+            assert_eq!(decision != PolicyDecision::ImplicitDeny, expected, "{text}");
         }
     }
 }
@@ -261,8 +267,8 @@ fn conditions() {
         ),
     ] {
         let text = format!("allow\naction *\nresource *\n{condition}\n");
-        let verdict = evaluate(&text, Principal::Anonymous, ("s3:getobject", "b/k"), &context);
-        assert_eq!(verdict == Verdict::Allow, expected, "{condition}");
+        let decision = evaluate(&text, Principal::Anonymous, ("s3:getobject", "b/k"), &context);
+        assert_eq!(decision == PolicyDecision::Allow, expected, "{condition}");
     }
 }
 
@@ -287,7 +293,7 @@ fn a_record_appended_to_another_is_refused() {
 }
 
 #[test]
-fn spellings_of_a_value_do_not_change_the_verdict() {
+fn spellings_of_a_value_do_not_change_the_decision() {
     const KMS: &str = "s3:x-amz-server-side-encryption-aws-kms-key-id";
     const ARN: &str = "arn:aws:kms:here:1:key/team-b";
     for (key, of_policy, of_request, expected) in [
@@ -309,12 +315,12 @@ fn spellings_of_a_value_do_not_change_the_verdict() {
         ("s3:prefix", "home/*", "", false),
     ] {
         let text = format!("allow\naction *\nresource *\nif StringLike {key}\nis {of_policy}\n");
-        let verdict = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
+        let decision = Record::decode(&text).expect("a record").policy.evaluate(&AccessRequest {
             principal: Principal::Anonymous,
             action: "s3:putobject",
             resource: "arn:aws:s3:::b/k",
             context: &vec![(key.to_owned(), of_request.to_owned())],
         });
-        assert_eq!(verdict == Verdict::Allow, expected, "{of_policy} {of_request}");
+        assert_eq!(decision == PolicyDecision::Allow, expected, "{of_policy} {of_request}");
     }
 }
