@@ -17,6 +17,11 @@ export type ConfigState = {
   readonly later?: Pick<LaterKeys, 'hash' | 'ignored'> | undefined;
 };
 
+/** The data plane has not started yet. The admin API responds with `statusCode`. */
+export class NotStartedError extends Error {
+  readonly statusCode: number = 503;
+}
+
 export type NodeState = {
   readonly version: string;
   /** The configuration that was applied last. */

@@ -29,7 +29,7 @@ export function engineSamples(status: EngineStatus): Sample[] {
     ...status.peers.flatMap((peer) => [
       sample('peerConnected', { peer: String(peer.node) }, peer.connected ? 1 : 0),
       sample('peerEncrypted', { peer: String(peer.node) }, peer.encrypted ? 1 : 0),
-      sample('peerRoundTripSeconds', { peer: String(peer.node) }, peer.roundTripUs / 1e6),
+      ...(peer.connected ? [sample('peerRoundTripSeconds', { peer: String(peer.node) }, peer.roundTripUs / 1e6)] : []),
       sample('peerRdmaBytes', { peer: String(peer.node), direction: 'received' }, peer.rdmaReceivedBytes),
       sample('peerRdmaBytes', { peer: String(peer.node), direction: 'sent' }, peer.rdmaSentBytes),
       sample('peerRdmaBytes', { peer: String(peer.node), direction: 'delivered' }, peer.rdmaDeliveredBytes),

@@ -9,7 +9,7 @@
 import type { Server } from 'node:net';
 import { availableParallelism } from 'node:os';
 import type { FastifyInstance } from 'fastify';
-import type { ConfigState, NodeState } from '../admin/node-state.ts';
+import { type ConfigState, type NodeState, NotStartedError } from '../admin/node-state.ts';
 import { createAdminServer } from '../admin/server.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
@@ -350,11 +350,11 @@ export class StorageNode {
       isBootstrapped: () => this.#phase === 'serving' || this.#phase === 'draining',
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
       status: async () => {
-        if (this.#engine === undefined) throw new Error(waitingFor[this.#phase]);
+        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
         return await this.#engine.status();
       },
       usage: async () => {
-        if (this.#engine === undefined) throw new Error(waitingFor[this.#phase]);
+        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
         return await this.#engine.primitives.usage();
       },
       samples: () => [

@@ -157,7 +157,7 @@ export const metricDefinitions = {
   scrubPasses: counter('openlake_scrub_passes_total', ['drive'], 'Completed scrub passes over a drive.'),
   peerConnected: gauge('openlake_peer_connected', ['peer'], '1 if the connection to the peer is up.'),
   peerEncrypted: gauge('openlake_peer_encrypted', ['peer'], '1 if the connection to the peer uses mTLS.'),
-  peerRoundTripSeconds: gauge('openlake_peer_round_trip_seconds', ['peer'], 'Round-trip time to the peer.'),
+  peerRoundTripSeconds: gauge('openlake_peer_round_trip_seconds', ['peer'], 'Round-trip time to the peer, while it is connected.'),
   receiveWindow: gauge('openlake_peer_receive_window_bytes', [], 'Receive window: bytes that peers may have in flight to this node.'),
   inFlightBytes: gauge('openlake_peer_in_flight_bytes', [], 'Granted bytes in flight to this node.'),
   grantedBytes: counter('openlake_peer_granted_bytes_total', ['urgency'], 'Bytes granted to peers, by urgency: read, upload, healing.'),

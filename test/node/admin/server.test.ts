@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Value } from 'typebox/value';
+import { NotStartedError } from '../../../node/admin/node-state.ts';
 import { BucketsView, ConfigView, HealView, InfoView, SetsView } from '../../../node/admin/schemas.ts';
 import { createAdminServer } from '../../../node/admin/server.ts';
 import { addIamRoutes } from '../../../node/iam/admin-routes.ts';
@@ -243,12 +244,21 @@ test('metrics hold samples of node, engine and control plane, the same on every 
   }
 });
 
-test('metrics answer while the engine does not', async () => {
+test('before the data plane has started, metrics are served and /v1/info returns 503', async () => {
   const server = await createAdminServer(
-    nodeState({ status: () => Promise.reject(new Error('starting')), readiness: () => ({ ready: false, reason: 'starting' }) }),
+    nodeState({ status: () => Promise.reject(new NotStartedError('starting')), readiness: () => ({ ready: false, reason: 'starting' }) }),
   );
   const { statusCode, body } = await server.inject('/metrics');
   assert.deepEqual([statusCode, body.includes('openlake_ready 0')], [200, true]);
+  const info = await server.inject({ url: '/v1/info', headers: authorized });
+  assert.deepEqual([info.statusCode, info.json()], [503, { error: 'starting' }]);
+});
+
+test('only connected peers have a round-trip time', async () => {
+  const status = healthyStatus();
+  const peers = status.peers.map((peer) => ({ ...peer, connected: peer.node === 2 }));
+  const { body } = await (await createAdminServer(nodeState({ status: async () => ({ ...status, peers }) }))).inject('/metrics');
+  assert.deepEqual(body.match(/^openlake_peer_round_trip_seconds.*/gm), ['openlake_peer_round_trip_seconds{peer="2"} 0.00015']);
 });
 
 test('what lifecycle rules removed is told by set, and by metrics', async () => {
