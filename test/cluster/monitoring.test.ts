@@ -11,7 +11,7 @@ import { parse } from 'yaml';
 import { reasons } from '../../operator/api/reasons.ts';
 import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource, isDone, startOperator } from '../operator/main/running-operator.ts';
-import { eventually } from '../support/wait.ts';
+import { eventually, waitForValue } from '../support/wait.ts';
 import { startCluster } from './cluster.ts';
 import { fourNodes } from './four-nodes.ts';
 import { rawClient } from './signed-request.ts';
@@ -41,7 +41,7 @@ function readMetrics(text: string): Exported {
   return metrics;
 }
 
-/** What an expression asks for and nobody exports. */
+/** The series and labels that an expression queries and no process exports. */
 function findMissing(expr: string, exported: Exported): string[] {
   const selectors = [...expr.matchAll(/\b(openlake_(?!cluster\b)[a-z_0-9]+|up\b)(?:\{([^}]*)\})?/g)];
   assert.notEqual(selectors.length, 0, expr);
@@ -59,7 +59,7 @@ function findMissing(expr: string, exported: Exported): string[] {
   return [...missing, ...grouped.filter((label) => !labels.has(label)).map((label) => `label ${label} in ${expr}`)];
 }
 
-/** What the whole operator exports after passes that went well and one that did not. */
+/** The operator's metrics after successful reconciliations and a failed one. */
 async function operatorMetrics(): Promise<string> {
   await using kube = await startFakeKube();
   createResource(kube);
@@ -75,18 +75,19 @@ async function operatorMetrics(): Promise<string> {
 test('every metric and label that alerts and dashboard name is exported', async () => {
   await using cluster = await startCluster();
   const { nodes } = await cluster.waitHealthy();
-  const texts = await Promise.all(nodes.map(async ({ endpoints }) => (await fetch(`${endpoints.admin}/metrics`)).text()));
   const ofOperator = await operatorMetrics();
   const page = readFileSync(join(import.meta.dirname, '../../docs/reference/metrics.md'), 'utf8');
   for (const [, name = ''] of ofOperator.matchAll(/^# TYPE (\w+)/gm)) assert.match(page, new RegExp(`\\b${name}\\b`));
-  const exported = readMetrics([...texts, ofOperator].join('\n'));
   const rules = (read('alerts.yaml') as Alerts).groups.flatMap((group) => group.rules);
   const queries = (read('dashboard.yaml') as Dashboard).panels.flatMap((panel) => panel.queries);
   assert.ok(rules.length > 10 && queries.length > 10);
-  assert.deepEqual(
-    [...rules, ...queries].flatMap(({ expr }) => findMissing(expr, exported)),
-    [],
-  );
+  const missing = async (): Promise<string[]> => {
+    const texts = await Promise.all(nodes.map(async ({ endpoints }) => (await fetch(`${endpoints.admin}/metrics`)).text()));
+    const exported = readMetrics([...texts, ofOperator].join('\n'));
+    return [...rules, ...queries].flatMap(({ expr }) => findMissing(expr, exported));
+  };
+  // A drive of a Healthy set reports `healing` until its first comparison with the other drives has ended.
+  await waitForValue('no series to be missing', missing, (names) => names.length === 0);
   for (const { expr, legend } of queries) {
     const shown = [...legend.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label);
     assert.deepEqual(
