@@ -6,14 +6,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { waitUntil } from '../support/wait.ts';
 import { run } from './torture.ts';
 
 export const cache = process.env['OPENLAKE_TEST_CACHE'] ?? path.join(homedir(), '.cache', 'openlake-test');
 /** Where the provisioning puts the kernel. */
 const kernelFolder = path.join(cache, 'kernel');
-
-/** An emulated machine on a busy host takes its time. */
-const START_TIMEOUT_MS = 180_000;
 
 /** Runs with the words of the kernel's command line behind `--`; its lines go to the second serial port. */
 const INIT = `#!/bin/busybox sh
@@ -97,11 +95,9 @@ export function boot(options: { readonly initial: string; readonly image: string
 }
 
 async function waitForStart(child: ChildProcess, options: { readonly lines: string; readonly run: number; said(): string }): Promise<void> {
-  const deadlineMs = performance.now() + START_TIMEOUT_MS;
-  for (;;) {
-    if (performance.now() > deadlineMs) throw new Error(`the program did not begin: ${options.said()}`);
+  const hasStarted = (): boolean => {
     if (child.exitCode !== null || child.signalCode !== null) throw new Error(`the machine ended early: ${options.said()}`);
-    if (existsSync(options.lines) && readFileSync(options.lines, 'utf8').includes(`O ${options.run}\n`)) return;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+    return existsSync(options.lines) && readFileSync(options.lines, 'utf8').includes(`O ${options.run}\n`);
+  };
+  await waitUntil('the program to start', hasStarted, () => options.said());
 }

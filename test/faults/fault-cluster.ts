@@ -107,7 +107,7 @@ export async function startFaultCluster(
       }
     }
   };
-  return {
+  const started: FaultCluster = {
     shape,
     cluster,
     names,
@@ -131,6 +131,9 @@ export async function startFaultCluster(
     inflict,
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
+  // `openlake up` returns once two nodes see the set Healthy. The others may still be connecting.
+  await started.waitHealthy();
+  return started;
 }
 
 /** A route of a node's admin API, as JSON. */

@@ -9,7 +9,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
-import type { HealView } from '../../node/admin/schemas.ts';
+import type { HealView, SetsView } from '../../node/admin/schemas.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { copyDrive } from '../cluster/drive-damage.ts';
 import { loopDevice, run } from '../drive/torture.ts';
@@ -34,6 +34,14 @@ function start(node: number, config = configs[node] as NodeConfig): NodeProcess 
   const started = new NodeProcess(folder.path, config);
   running.set(node, started);
   return started;
+}
+
+/** Starts the missing nodes, and waits until node 0, which serves the client, is connected to all. Readiness does not imply that. */
+async function startAndJoin(...nodes: readonly number[]): Promise<void> {
+  await Promise.all(nodes.map((node) => start(node).ready()));
+  const isHealthy = async (): Promise<boolean> =>
+    ((await running.get(0)?.admin('/v1/sets')) as SetsView | undefined)?.sets[0]?.state === 'Healthy';
+  await until(isHealthy, 'node 0 to see its set Healthy');
 }
 
 async function stop(node: number): Promise<void> {
@@ -74,8 +82,7 @@ before(async () => {
   configs = configs.map((config, node) =>
     node === 1 ? { ...config, drives: config.drives.map((drive) => ({ ...drive, mount_check: 'strict' as const })) } : config,
   );
-  for (const node of configs.keys()) start(node);
-  await Promise.all([...running.values()].map((node) => node.ready()));
+  await startAndJoin(...configs.keys());
   client = (running.get(0) as NodeProcess).client();
   await client.send(new CreateBucketCommand({ Bucket }));
   await put('first');
@@ -99,7 +106,7 @@ test('a mount that is missing at the start is never mistaken for a blank drive, 
   } finally {
     execFileSync('mount', ['--move', away, driveOf(1)]);
   }
-  await start(1).ready();
+  await startAndJoin(1);
   await readAll();
 });
 
@@ -113,7 +120,7 @@ test('a mount that vanishes under a running node leaves nothing in its place, an
   } finally {
     execFileSync('mount', ['--move', away, driveOf(1)]);
   }
-  await start(1).ready();
+  await startAndJoin(1);
   await readAll();
 });
 
@@ -137,7 +144,7 @@ test('two nodes whose drives were swapped refuse both, each naming what it found
   await stop(2);
   await stop(3);
   swap();
-  await Promise.all([2, 3].map((node) => start(node).ready()));
+  await startAndJoin(2, 3);
   await readAll();
 });
 
@@ -161,7 +168,7 @@ test("another cluster's drive is refused with the names of both clusters", async
     rmSync(driveOf(2), { recursive: true });
     renameSync(own, driveOf(2));
   }
-  await start(2).ready();
+  await startAndJoin(2);
   await readAll();
 });
 
@@ -197,7 +204,7 @@ test('a drive restored from an older copy is healed, and then covers for the oth
   const copy = join(folder.path, 'older');
   await stop(3);
   copyDrive(driveOf(3), copy);
-  await start(3).ready();
+  await startAndJoin(3);
   for (const round of ['first', 'second']) {
     for (let number = 0; number < 20; number += 1) await put(`overwritten/${number}`);
     await put(`only/${round}`);
@@ -205,7 +212,7 @@ test('a drive restored from an older copy is healed, and then covers for the oth
   await stop(3);
   rmSync(driveOf(3), { recursive: true });
   renameSync(copy, driveOf(3));
-  await start(3).ready();
+  await startAndJoin(3);
   await readAll();
   // Nobody told it what it lacks: only the comparison that follows a start can find it.
   await until(async () => ((await running.get(3)?.admin('/v1/heal')) as HealView | undefined)?.whole === true, 'the copy to be whole');

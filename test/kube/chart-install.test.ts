@@ -80,11 +80,15 @@ describe('the charts on a real API server', () => {
     ];
     await plane.kubectlMust('create', 'namespace', 'plain').catch(() => '');
     await plane.kubectlMust(...plain);
-    const read = async (): Promise<string> =>
-      (await plane.admin.must('GET', '/apis/apps/v1/namespaces/openlake/deployments/openlake-operator'))['metadata'].resourceVersion;
+    // Not the resourceVersion, which also changes whenever the Deployment controller writes the status.
+    const read = async (): Promise<unknown> => {
+      const { metadata, spec } = await plane.admin.must('GET', '/apis/apps/v1/namespaces/openlake/deployments/openlake-operator');
+      const applied = (metadata.managedFields as readonly Json[]).filter((entry) => entry['manager'] === 'plain');
+      return { generation: metadata.generation, labels: metadata.labels, applied, spec };
+    };
     const first = await read();
     await plane.kubectlMust(...plain);
-    assert.equal(await read(), first);
+    assert.deepEqual(await read(), first);
   });
 
   test('everything that the charts render is valid by the API server’s own schemas', async () => {

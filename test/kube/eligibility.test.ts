@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';
+import { waitForValue } from '../support/wait.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
 import { sharedControlPlane } from './shared.ts';
@@ -129,8 +130,12 @@ describe('nodes that are not eligible', () => {
     assert.match(eligible.message, /^pool p0 needs 4 nodes, 0 are eligible\n/);
     assert.equal(condition(status, 'Ready').status, 'False');
     assert.equal(condition(status, 'Reconciling').message, eligible.message);
-    const events = await cluster.plane.kubectlMust('get', 'events', '-n', cluster.namespace, '-o', 'jsonpath={.items[*].message}');
-    assert.match(events, /pool p0 needs 4 nodes, 0 are eligible/);
+    // The operator records Events after it has written the status.
+    await waitForValue(
+      'the Event about the missing nodes',
+      () => cluster.plane.kubectlMust('get', 'events', '-n', cluster.namespace, '-o', 'jsonpath={.items[*].message}'),
+      (events) => events.includes('pool p0 needs 4 nodes, 0 are eligible'),
+    );
     assert.deepEqual(podsOf('minimal'), []);
   });
 

@@ -3,8 +3,8 @@
  *
  * Its Lease is renewed, or the node controller would mark the Node and its pods as not ready within a minute.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { V1Node } from '@kubernetes/client-node';
+import { waitForValue } from '../support/wait.ts';
 import type { ControlPlane } from './control-plane.ts';
 
 export type FakeNode = AsyncDisposable & {
@@ -52,7 +52,7 @@ export async function createNode(plane: ControlPlane, options: NodeOptions): Pro
     },
   });
   await admin.must('PATCH', `${path}/status`, { type: 'merge-patch', body: { status: nodeStatus(options) } });
-  await removeStartupTaints(plane, name);
+  await waitForStartupTaints(plane, name);
   const timer = setInterval(() => {
     const renewal = { spec: { renewTime: microTime() } };
     // The API server may be restarting. The next renewal follows soon.
@@ -72,16 +72,13 @@ export async function createNode(plane: ControlPlane, options: NodeOptions): Pro
   };
 }
 
-/** Removes the not-ready taint. The node controller would do it later. */
-async function removeStartupTaints(plane: ControlPlane, name: string): Promise<void> {
-  const endMs = performance.now() + 30_000;
-  for (;;) {
-    const node = await plane.admin.must<V1Node>('GET', `/api/v1/nodes/${name}`);
-    const taints = node.spec?.taints ?? [];
-    if (!taints.some((taint) => taint.key.startsWith('node.kubernetes.io/'))) return;
-    if (performance.now() > endMs) throw new Error(`node ${name} keeps its taints: ${JSON.stringify(taints)}`);
-    await sleep(100);
-  }
+/** Waits until the node controller has removed the not-ready taint. */
+async function waitForStartupTaints(plane: ControlPlane, name: string): Promise<void> {
+  await waitForValue(
+    `the startup taints of node ${name} to be removed`,
+    async () => (await plane.admin.must<V1Node>('GET', `/api/v1/nodes/${name}`)).spec?.taints ?? [],
+    (taints) => !taints.some((taint) => taint.key.startsWith('node.kubernetes.io/')),
+  );
 }
 
 function nodeStatus(options: NodeOptions): object {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { helmMust, objectsOf, operatorChart, root } from './helm.ts';
-import { condition, startKubeCluster } from './kube-cluster.ts';
+import { allMembersServe, condition, startKubeCluster } from './kube-cluster.ts';
 import { sharedControlPlane } from './shared.ts';
 
 const Bucket = 'helm';
@@ -31,7 +31,7 @@ test('Helm installs the operator, its pods run a cluster; upgrade and uninstall 
   // The trial of docs/start.md, on nodes without any preparation.
   const [trial] = objectsOf(readFileSync(join(root, 'helm/examples/trial.yaml'), 'utf8'));
   await cluster.apply(trial?.['spec'] as object);
-  await cluster.waitFor('the cluster to be Ready', (status) => condition(status, 'Ready').status === 'True');
+  await cluster.waitFor('all members to serve', allMembersServe);
 
   // The resource names no keys, so they were generated.
   const keys = await cluster.secret('minimal-root');

@@ -58,6 +58,11 @@ export function condition(
   return (status.conditions ?? []).find((candidate) => candidate.type === type) ?? { status: 'absent', reason: '', message: '' };
 }
 
+/** Whether the cluster is Ready and every member serves. Ready alone holds before the last node has opened its S3 port. */
+export function allMembersServe(status: ClusterStatus): boolean {
+  return condition(status, 'Ready').status === 'True' && condition(status, 'Degraded').status === 'False';
+}
+
 /**
  * Makes a namespace with nodes, and an account with the operator's permissions. `drives` are folders that exist on each node from the
  * start. Dispose of it with `await using`.

@@ -13,7 +13,7 @@ import type { SetsView } from '../../node/admin/schemas.ts';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { defineCertificates, forgetCertificates, renewCertificate, startCertManager } from './cert-manager.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
-import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
+import { allMembersServe, type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 import type { Service } from './service.ts';
 import { root } from './shared.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
@@ -88,7 +88,7 @@ describe('TLS between nodes', () => {
     cluster = await startFourNodes();
     await cluster.startOperator();
     await cluster.apply(spec('Disabled'));
-    const status = await cluster.waitFor('the cluster to be Ready', isSteady);
+    const status = await cluster.waitFor('all members to serve', (seen) => isSteady(seen) && allMembersServe(seen));
     assert.equal(condition(status, 'PeersEncrypted').reason, 'TlsDisabled');
     token = (await cluster.secret('minimal-identity'))['adminToken'] ?? '';
     const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');

@@ -7,7 +7,7 @@ import { awsShell, commandsOf } from '../cluster/users-page.ts';
 import { temporaryFolder } from '../node/engine/node-process.ts';
 import { toolPath } from '../provision/go-tools.mjs';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
-import { condition } from './kube-cluster.ts';
+import { allMembersServe } from './kube-cluster.ts';
 
 const KEYS = { access_key: 'AKIAFIRSTFIRSTFIRST1', secret_key: 'first-secret-first-secret-first-secret-1' };
 
@@ -30,7 +30,7 @@ test('a pod reads by the token of its ServiceAccount', async () => {
   await cluster.startOperator();
   const credentials = { root: [{ secretRef: { name: 'root-keys' } }] };
   await cluster.apply({ version: '0.1.0', pools: FOUR_NODE_POOLS, io: { memory: '128Mi', cores: 1 }, credentials });
-  await cluster.waitFor('the cluster to be Ready', (status) => condition(status, 'Ready').status === 'True');
+  await cluster.waitFor('all members to serve', allMembersServe);
 
   const node = { listen: { s3: `${cluster.nodes[0]?.address}:9000` }, cluster: { region: 'us-east-1' }, credentials: [KEYS] };
   const shell = awsShell(folder.path, node);

@@ -56,8 +56,11 @@ describe('a rolling restart that goes wrong', () => {
 
   test('the correction replaces the broken pod first, and then the others', async () => {
     await cluster.apply(spec([{ name: 'CORRECTED', value: 'yes' }]));
-    const status = await cluster.waitFor('the cluster to be whole', (seen) => isWhole(seen) && seen.rollout?.done === 4);
-    assert.equal(condition(status, 'Stalled').status, 'False');
+    // If the last pod misses the short progress deadline, the cluster is Stalled and not Reconciling until that pod has healed.
+    const status = await cluster.waitFor(
+      'the rollout to complete',
+      (seen) => isWhole(seen) && seen.rollout?.done === 4 && condition(seen, 'Stalled').status === 'False',
+    );
     assert.equal(status.rollout?.first, 3);
   });
 });

@@ -12,7 +12,7 @@ import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { defineCertificates, forgetCertificates, listCertificates, renewCertificate, startCertManager } from './cert-manager.ts';
-import { type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import { allMembersServe, type Credentials, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
 import type { Service } from './service.ts';
 import type { ServiceProxy } from './service-proxy.ts';
 import { sharedControlPlane } from './shared.ts';
@@ -64,7 +64,7 @@ describe('TLS with S3 clients by default', () => {
     cluster = await startKubeCluster(await sharedControlPlane(), { nodes: [{}, {}, {}], drives: ['/mnt/openlake/d0', '/mnt/openlake/d1'] });
     await cluster.startOperator();
     await cluster.apply(spec(0), 'earlier');
-    earlier = await cluster.waitFor('the first cluster to be Ready', isReady, 'earlier');
+    earlier = await cluster.waitFor('the first cluster to be Ready', (seen) => isReady(seen) && allMembersServe(seen), 'earlier');
     await defineCertificates(cluster.plane);
   });
   after(async () => {
@@ -98,6 +98,7 @@ describe('TLS with S3 clients by default', () => {
     writeFileSync(ca, made['ca.crt'] ?? '');
     const credentials = await keysOf('later');
     service = await cluster.proxy('later');
+    await cluster.waitUntil('a ready endpoint', () => service.endpoints().length === 1);
     secured = { endpoint: service.url.replace('http:', 'https:'), credentials, ca };
     const created = await cluster.aws(secured, 's3', 'mb', 's3://bucket');
     assert.equal(created.code, 0, created.stderr);

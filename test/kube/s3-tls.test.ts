@@ -12,7 +12,7 @@ import tls from 'node:tls';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import { CertificateAuthority, type CertificateWish } from '../certificates.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
-import { condition, type KubeCluster } from './kube-cluster.ts';
+import { allMembersServe, condition, type KubeCluster } from './kube-cluster.ts';
 import type { ServiceProxy } from './service-proxy.ts';
 import { createLoad, type VerifiedLoad } from './verified-load.ts';
 
@@ -87,7 +87,7 @@ describe('TLS with S3 clients', () => {
     assert.equal(condition(waiting, 'CertificatesValid').message, `Secret ${cluster.namespace}/lake-s3 does not exist`);
     assert.deepEqual(podUids(), []);
     const certificate = await certify();
-    const status = await cluster.waitFor('the cluster to be Ready', (seen) => condition(seen, 'Ready').status === 'True');
+    const status = await cluster.waitFor('all members to serve', allMembersServe);
     await cluster.waitUntil('the certificate to be shown', () => isShown(certificate));
     assert.deepEqual(status.certificates, [{ name: 'lake-s3', notAfter: '2099-01-01T00:00:00Z' }]);
     uids = podUids();
@@ -98,6 +98,7 @@ describe('TLS with S3 clients', () => {
     const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
     const credentials = { accessKey, secretKey };
     service = await cluster.proxy('minimal');
+    await cluster.waitUntil('four ready endpoints', () => service.endpoints().length === 4);
     const endpoint = service.url.replace('http:', 'https:');
     const made = await cluster.aws({ endpoint, credentials, ca: ca.file }, 's3', 'mb', 's3://bucket');
     assert.equal(made.code, 0, made.stderr);
@@ -137,6 +138,7 @@ describe('TLS with S3 clients', () => {
   });
 
   test('in all of this no request failed, and no pod was restarted', async () => {
+    await cluster.waitUntil('over 100 requests', () => load.requests() > 100 || load.failures.length > 0);
     await load.pause();
     assert.deepEqual(load.failures, []);
     assert.ok(load.requests() > 100, `${load.requests()} requests`);

@@ -1,7 +1,7 @@
 /** Runs a server process for a test, with a log file. It is stopped by its process id. */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { waitUntil } from '../support/wait.ts';
 
 export type Service = {
   readonly name: string;
@@ -61,15 +61,13 @@ export function logTail(service: Service, lines = 20): string {
   return readFileSync(service.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
 }
 
-/** Repeats `wanted` until it returns something. Throws with the log if the service ended first, or after `patienceMs`. */
-export async function waitForService<T>(service: Service, wanted: () => Promise<T | undefined>, patienceMs = 120_000): Promise<T> {
-  const endMs = performance.now() + patienceMs;
-  for (;;) {
+/** Polls `wanted` until it returns a value. Throws with the log if the service exits first, or on a timeout. */
+export function waitForService<T>(service: Service, wanted: () => Promise<T | undefined>): Promise<T> {
+  const probe = async (): Promise<T | undefined> => {
     const found = await wanted();
-    if (found !== undefined) return found;
     const ended = service.ended();
-    if (ended !== undefined) throw new Error(`${service.name} ${ended}:\n${logTail(service)}`);
-    if (performance.now() > endMs) throw new Error(`${service.name} is not ready after ${patienceMs / 1000} s:\n${logTail(service)}`);
-    await sleep(100);
-  }
+    if (found === undefined && ended !== undefined) throw new Error(`${service.name} ${ended}:\n${logTail(service)}`);
+    return found;
+  };
+  return waitUntil<T>(`${service.name} to be ready`, probe, () => logTail(service));
 }

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
 import { assertRight, startLoad } from '../cluster/steady-load.ts';
+import { waitForValue } from '../support/wait.ts';
 
 let folder: string;
 let cluster: TestCluster;
@@ -47,16 +48,23 @@ test('uploads and downloads use RDMA, also after a node was killed and came back
   const load = startLoad(cluster, endpoints, words);
   try {
     await load.oneRun();
-    const first = await moved(killed);
-    assert.ok(first.sent > 1e6 && first.received > 1e6, JSON.stringify(first));
+    // Blocks go over the TCP link until the RDMA endpoints are connected, which can take longer than a run.
+    await waitForValue(
+      'RDMA in both directions',
+      () => moved(killed),
+      ({ sent, received }) => sent > 1e6 && received > 1e6,
+    );
     await cluster.stopNode(killed, 'KILL');
     await load.oneRun();
     await cluster.startNode(killed);
     await cluster.waitHealthy();
     const between = await moved(killed);
     await load.oneRun();
-    const last = await moved(killed);
-    assert.ok(last.sent > between.sent && last.received > between.received, JSON.stringify([between, last]));
+    await waitForValue(
+      'RDMA to resume',
+      () => moved(killed),
+      ({ sent, received }) => sent > between.sent && received > between.received,
+    );
   } finally {
     assertRight(await load.end(), 24);
   }
