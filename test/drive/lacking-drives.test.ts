@@ -27,7 +27,7 @@ import { run } from './torture.ts';
 
 const program = join(import.meta.dirname, '../../operator/cli/main.ts');
 const DISK_BYTES = 160 * 2 ** 20;
-/** The disk that will fail: its image lies on a filesystem that can be filled. */
+/** The disk that will fail: its image is on a filesystem that can be filled. */
 const FAILING = 2;
 const MOUNTED = 3;
 const folder = temporaryFolder();

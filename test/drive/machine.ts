@@ -56,7 +56,7 @@ export function copyLibraries(program: string, root: string): void {
 export type Machine = {
   /** Resolves when the program has opened its drive and begun. */
   readonly loaded: Promise<void>;
-  /** Takes the power away; resolves when the machine is gone. */
+  /** Cuts the power; resolves when QEMU has exited. */
   cutPower(): Promise<void>;
 };
 

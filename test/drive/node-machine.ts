@@ -96,10 +96,10 @@ function insideMachine(config: NodeConfig): NodeConfig {
   };
 }
 
-/** A running machine. Disposing it takes its power away. */
+/** A running machine. Disposing it cuts its power. */
 export type NodeMachine = AsyncDisposable & { readonly said: () => string; readonly ended: Promise<void> };
 
-/** A machine whose node serves. Emulated, V8 itself may crash before the node has said a word; then another one is booted. */
+/** A machine whose node serves. Emulated, V8 itself may crash before the node logs anything; then another one is booted. */
 export async function bootServingNode(folder: string, config: NodeConfig, equipment: Equipment): Promise<NodeMachine> {
   for (let boot = 1; ; boot++) {
     const machine = bootNode(folder, config, equipment);

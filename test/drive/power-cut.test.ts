@@ -36,9 +36,9 @@ test('a drive survives power cuts under load', async (context) => {
     }
     const device = run('losetup', '--find', '--show', '--direct-io=on', image).trim();
     try {
-      const judged = check(program, { place: device, lines, linesMayLag: true });
-      assert.match(judged, /drive Healthy/);
-      context.diagnostic(`cut ${round}: ${judged}`);
+      const report = check(program, { place: device, lines, linesMayLag: true });
+      assert.match(report, /drive Healthy/);
+      context.diagnostic(`cut ${round}: ${report}`);
     } finally {
       run('losetup', '--detach', device);
     }

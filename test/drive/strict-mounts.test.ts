@@ -54,7 +54,7 @@ before(async () => {
   undo.push(() => run('losetup', '--detach', device));
   let sector = 0;
   for (const [index, bytes] of PARTITION_BYTES.entries()) {
-    // Told to the kernel alone, which then needs to understand no partition table.
+    // Registered directly with the kernel, which then needs no partition table support.
     run('addpart', device, String(index + 1), String(sector), String(bytes / SECTOR_BYTES));
     sector += bytes / SECTOR_BYTES;
     run('mkfs.ext4', '-q', `${device}p${index + 1}`);

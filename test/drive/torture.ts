@@ -22,7 +22,7 @@ export function buildTorture(): string {
   return made.executable;
 }
 
-/** A scratch folder that goes away with `remove`. */
+/** A scratch folder that `remove` deletes. */
 export function scratchFolder(): { readonly folder: string; readonly remove: () => void } {
   const folder = mkdtempSync(path.join(tmpdir(), 'openlake-torture-'));
   return { folder, remove: () => rmSync(folder, { recursive: true, force: true }) };
@@ -77,7 +77,7 @@ export async function loadAndKill(
   const timer = setTimeout(() => child.kill('SIGKILL'), options.killAfterMs);
   const signal = await ended;
   clearTimeout(timer);
-  if (signal !== 'SIGKILL') throw new Error(`the load ended by itself: ${said}`);
+  if (signal !== 'SIGKILL') throw new Error(`the load exited before it was killed: ${said}`);
 }
 
 /**

@@ -79,7 +79,7 @@ for (const [name, command] of labels) {
     assert.notEqual(id, '');
     // The kernel may not take the new table for itself, which some tools call a failure.
     spawnSync('sh', ['-c', command.replace('DEVICE', device)], { encoding: 'utf8' });
-    assert.equal(identityOf(device), id, 'whose drive it is can be told before anything is repaired');
+    assert.equal(identityOf(device), id, 'the drive can be identified before any repair');
     context.diagnostic(check(program, { place: device, lines }));
     assert.match(paste(`openlake drive identify ${device}`).said, /both ends are intact/);
     assert.equal(run('wipefs', device), '', 'nothing of the table is left');
@@ -110,7 +110,7 @@ for (const [name, command] of uses) {
   });
 }
 
-test('a drive whose last MiB was written over opens, and is spared anew', (context) => {
+test('a drive whose last MiB was overwritten opens, and its spare superblock is restored', (context) => {
   const device = loadedDevice(context);
   writeAt(device, DRIVE_BYTES - MIB, new Uint8Array(MIB).fill(0x5a));
   check(program, { place: device, lines });

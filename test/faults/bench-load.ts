@@ -2,7 +2,7 @@
 import { type BenchReport, bench as benchAt, type OperationFigures } from '../cluster/steady-load.ts';
 import type { FaultCluster } from './fault-cluster.ts';
 
-/** Runs `openlake bench WORDS` against nodes of a cluster (all, unless told); resolves when it has ended. */
+/** Runs `openlake bench WORDS` against nodes of a cluster (all by default); resolves when it has ended. */
 export function bench(
   on: FaultCluster,
   options: { readonly words: readonly string[]; readonly nodes?: readonly number[] },

@@ -37,14 +37,14 @@ export type FaultCluster = AsyncDisposable & {
   readonly waitFor: (what: string, wanted: (status: StatusReport) => boolean) => Promise<StatusReport>;
   /** Until all nodes are ready, and each of them sees all others. */
   readonly waitHealthy: () => Promise<void>;
-  /** What every node says of its healing; all must answer. */
+  /** The healing status of every node; all must answer. */
   readonly heal: () => Promise<readonly HealView[]>;
   readonly end: (node: number, signal: NodeJS.Signals) => Promise<void>;
   readonly start: (node: number) => Promise<void>;
   /** Sends a signal that does not end it. */
   readonly signal: (node: number, signal: 'SIGSTOP' | 'SIGCONT') => void;
   readonly drive: (node: number) => string;
-  /** Brings a fault upon the cluster; resolves with what undoes it. Undoing waits for nothing. */
+  /** Injects a fault; resolves with a function that undoes it. Undoing waits for nothing. */
   readonly inflict: (fault: Fault) => Promise<() => Promise<void>>;
 };
 
@@ -152,7 +152,7 @@ async function ownView(admin: string, token: string): Promise<string> {
   }
 }
 
-/** From one address to another; undefined stands for all. */
+/** From one address to another; undefined means any. */
 type BlockedPath = { readonly from: string | undefined; readonly to: string | undefined };
 
 function blockedPaths(fault: Pick<Fault, 'kind' | 'nodes'>, addresses: readonly string[]): BlockedPath[] {

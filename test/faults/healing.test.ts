@@ -49,7 +49,7 @@ async function readAll(node: number): Promise<void> {
   }
 }
 
-/** With each pair of nodes away in turn, the other two give everything back: all slots hold what they should. */
+/** With each pair of nodes down in turn, the other two return every object: all slots hold what they should. */
 async function assertWhole(pairs: readonly (readonly [number, number])[]): Promise<void> {
   for (const pair of pairs) {
     await Promise.all(pair.map((node) => on.end(node, 'SIGKILL')));
@@ -70,7 +70,7 @@ test('writes and deletes that a node missed while it was down are healed automat
   await on.waitHealthy();
   const views = await waitWhole(on);
   assert.ok(healed(views) >= SIZES.length * 4, `only ${healed(views)} objects were healed`);
-  assert.ok((views[1]?.drives[0]?.objectsTotal ?? 0) > 0, 'the node that was away healed nothing');
+  assert.ok((views[1]?.drives[0]?.objectsTotal ?? 0) > 0, 'the node that was down healed nothing');
   await assertWhole([
     [0, 2],
     [2, 3],

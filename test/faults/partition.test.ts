@@ -15,7 +15,7 @@ import { clientOf } from './node-client.ts';
 
 const Bucket = 'partitions';
 const stored = new Map<string, Buffer>();
-/** Keys of which nobody was told whether they took effect. */
+/** Keys whose writes have an unknown outcome. */
 const unknown = new Set<string>();
 let on: FaultCluster;
 let clients: readonly S3Client[] = [];
@@ -103,7 +103,7 @@ test('with the cluster partitioned in half, no node writes and all read what all
       await putRefused(node, `half-${node}`);
     }
   } finally {
-    for (const mend of undo) await mend();
+    for (const reconnect of undo) await reconnect();
   }
   await allAgree();
 });

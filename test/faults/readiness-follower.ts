@@ -7,7 +7,7 @@ import type { FaultCluster } from './fault-cluster.ts';
 
 /** How often a node is asked whether it is ready; shorter than the delay between unready and closed. */
 const PERIOD_MS = 250;
-/** Nobody trusts an older answer than this: on a busy machine the next one may be late. Shorter than that delay too. */
+/** Older probe results are ignored: on a busy machine the next one may be late. Shorter than that delay too. */
 const FRESH_MS = 1000;
 /** So often all are asked once more before it counts that none is ready. */
 const LOOKS = 3;
@@ -42,7 +42,7 @@ export async function followReadiness(on: FaultCluster): Promise<ReadinessFollow
     else ready.delete(node);
   };
   let looking: Promise<unknown> | undefined;
-  /** Asks all nodes, unless that is under way. */
+  /** Probes all nodes, unless a round is in progress. */
   const look = (): Promise<unknown> => {
     looking ??= Promise.all(admins.map(ask)).finally(() => {
       looking = undefined;

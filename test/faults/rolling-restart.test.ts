@@ -13,7 +13,7 @@ import { followReadiness, type ReadinessFollower } from './readiness-follower.ts
 const Bucket = 'rolling';
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** Writes and reads back until told to stop; each request goes where readiness says. Returns requests done and what went wrong. */
+/** Writes and reads back until aborted; each request goes to a ready node. Returns requests done and what went wrong. */
 async function work(
   follower: ReadinessFollower,
   options: { readonly worker: number; readonly stop: AbortSignal },

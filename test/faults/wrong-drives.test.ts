@@ -39,9 +39,10 @@ function start(node: number, config = configs[node] as NodeConfig): NodeProcess 
 /** Starts the missing nodes, and waits until node 0, which serves the client, is connected to all. Readiness does not imply that. */
 async function startAndJoin(...nodes: readonly number[]): Promise<void> {
   await Promise.all(nodes.map((node) => start(node).ready()));
-  const isHealthy = async (): Promise<boolean> =>
-    ((await running.get(0)?.admin('/v1/sets')) as SetsView | undefined)?.sets[0]?.state === 'Healthy';
-  await until(isHealthy, 'node 0 to see its set Healthy');
+  await until(
+    async () => ((await running.get(0)?.admin('/v1/sets')) as SetsView | undefined)?.sets[0]?.state === 'Healthy',
+    'node 0 to see its set Healthy',
+  );
 }
 
 async function stop(node: number): Promise<void> {
@@ -63,7 +64,7 @@ async function readAll(prefix = ''): Promise<void> {
   }
 }
 
-/** A node that must not serve: it ends by itself or is unready, and its log says why. The others write and read meanwhile. */
+/** A node that must not serve: it exits or is unready, and its log says why. The others write and read meanwhile. */
 async function assertRefused(node: number, options: { readonly says: RegExp; readonly config?: NodeConfig }): Promise<void> {
   const refused = start(node, options.config ?? (configs[node] as NodeConfig));
   await until(async () => options.says.test(refused.log), `${options.says} in the log:\n${refused.log}`);
@@ -214,7 +215,7 @@ test('a drive restored from an older copy is healed, and then covers for the oth
   renameSync(copy, driveOf(3));
   await startAndJoin(3);
   await readAll();
-  // Nobody told it what it lacks: only the comparison that follows a start can find it.
+  // No hints exist for what it lacks: only the comparison at startup can find it.
   await until(async () => ((await running.get(3)?.admin('/v1/heal')) as HealView | undefined)?.whole === true, 'the copy to be whole');
   await stop(1);
   await stop(2);

@@ -93,14 +93,14 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     samples: { [setsIn('degraded')]: steady(2), [condition('Reconciling', 'True', 'RollingRestart')]: steady(1) },
     fires: [],
   },
-  { name: 'sets of which nobody knows', samples: { [setsIn('unknown')]: steady(8) }, fires: ['OpenLakeSetsUnknown'] },
+  { name: 'sets in an unknown state', samples: { [setsIn('unknown')]: steady(8) }, fires: ['OpenLakeSetsUnknown'] },
   {
     name: 'a rollout that is stuck',
     samples: { [condition('Stalled', 'True', 'RolloutStuck')]: steady(1) },
     fires: ['OpenLakeClusterStalled'],
   },
   {
-    name: 'a certificate that nobody renews',
+    name: 'a certificate that is not renewed',
     samples: { [condition('CertificatesValid', 'True', 'CertificateExpiresSoon')]: steady(1) },
     fires: ['OpenLakeCertificateExpiresSoon'],
   },
@@ -117,7 +117,7 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeDriveFailed'],
   },
   {
-    name: 'a drive that makes its index anew',
+    name: 'a drive that rebuilds its index',
     samples: {
       [`openlake_drive_healthy{${drive(2)},set="0",slot="2"}`]: steady(0),
       [`openlake_drive_rebuild_segments_left{${drive(2)}}`]: growing(-1, 500),
@@ -135,7 +135,7 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeDriveNearlyFull'],
   },
   { name: 'a full drive', samples: { [`openlake_drive_full{${drive(2)}}`]: steady(1) }, fires: ['OpenLakeDriveFull'] },
-  { name: 'healing that stands still', samples: healing, fires: ['OpenLakeHealingStuck'] },
+  { name: 'stalled healing', samples: healing, fires: ['OpenLakeHealingStuck'] },
   { name: 'healing that writes', samples: { ...healing, [`openlake_heal_objects_total{${drive(2)}}`]: growing(5) }, fires: [] },
   {
     name: 'healing that looks and finds nothing amiss',
@@ -143,7 +143,7 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: [],
   },
   {
-    name: 'an object beyond repair',
+    name: 'an unrecoverable object',
     samples: { [`openlake_heal_irreparable_objects{${drive(2)}}`]: steady(1) },
     fires: ['OpenLakeObjectsBeyondRepair'],
   },
@@ -158,7 +158,7 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeS3CertificateExpired'],
   },
   {
-    name: 'no TLS, told by an older node',
+    name: 'no TLS, reported by an older node',
     samples: { [`openlake_peer_certificate_not_after_seconds{${node(2)}}`]: steady(0) },
     fires: [],
   },
@@ -199,8 +199,8 @@ test('each alert fires in its case, and no other does', async () => {
     ],
   }));
   writeFileSync(join(folder, 'tests.yaml'), stringify({ rule_files: ['rules.yaml'], evaluation_interval: '5m', tests }, { lineWidth: 0 }));
-  const judged = await runProgram(promtoolPath, { args: ['test', 'rules', join(folder, 'tests.yaml')] });
-  assert.equal(judged.code, 0, `${judged.stdout}${judged.stderr}`);
+  const result = await runProgram(promtoolPath, { args: ['test', 'rules', join(folder, 'tests.yaml')] });
+  assert.equal(result.code, 0, `${result.stdout}${result.stderr}`);
   const alerts = groups.flatMap(({ rules }) => rules.map(({ alert }) => alert));
   assert.deepEqual([...new Set(cases.flatMap(({ fires }) => fires))].toSorted(), alerts.toSorted(), 'alerts without a case');
 });

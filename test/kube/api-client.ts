@@ -115,7 +115,7 @@ export function follow<T extends KubernetesObject>(
           },
         });
       } catch {
-        // The server is away or refuses the request. The next round tries again.
+        // The server is unavailable or refuses the request. The next round tries again.
       }
       await sleep(200, undefined, { signal: stop.signal }).catch(() => undefined);
     }

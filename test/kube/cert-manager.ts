@@ -34,7 +34,7 @@ export async function listCertificates(plane: ControlPlane, namespace: string): 
   return (await plane.admin.must<{ items: Certificate[] }>('GET', pathOf(namespace))).items;
 }
 
-/** Has a certificate issued anew before its time, as `cmctl renew` does. Resolves when that is done. */
+/** Triggers an early renewal of a certificate, as `cmctl renew` does. Resolves when that is done. */
 export async function renewCertificate(plane: ControlPlane, at: { readonly namespace: string; readonly name: string }): Promise<void> {
   const path = pathOf(at.namespace, at.name);
   const { status = {} } = await plane.admin.must<Certificate>('GET', path);

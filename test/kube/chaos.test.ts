@@ -119,7 +119,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
   async function killOperators(times: number): Promise<void> {
     for (let count = 0; count < times; count += 1) {
       await sleep(300 + next() * 2500);
-      assert.equal(operator.ended(), undefined, 'an operator ended by itself');
+      assert.equal(operator.ended(), undefined, 'an operator exited unexpectedly');
       await operator.stop('SIGKILL');
       operator = await cluster.startOperator('operator-0');
     }
@@ -240,9 +240,9 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
   });
 
   test('it rolls to another image, with the API server restarted on the way', async () => {
-    let mostAway = 0;
+    let maxUnavailable = 0;
     const watch = setInterval(() => {
-      mostAway = Math.max(mostAway, 4 - podsOfStorage().filter((pod) => pod.ready).length);
+      maxUnavailable = Math.max(maxUnavailable, 4 - podsOfStorage().filter((pod) => pod.ready).length);
     }, 30);
     try {
       await cluster.apply(spec({ roots: ['new'], repository: 'openlake/node-later', tls: true }));
@@ -256,7 +256,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     } finally {
       clearInterval(watch);
     }
-    assert.ok(mostAway <= 1, `${mostAway} pods were away at the same time`);
+    assert.ok(maxUnavailable <= 1, `${maxUnavailable} pods were unavailable at the same time`);
   });
 
   test('an operator that is not disturbed finds nothing to do', async () => {
@@ -269,7 +269,7 @@ describe(`the life of a cluster whose operator is killed again and again (seed $
     const made = await children();
     await operator.stop('SIGTERM');
     operator = await cluster.startOperator('operator-0');
-    await cluster.waitUntil('its first pass, which writes everything anew', async () => (await passesOf(operator)) >= 2);
+    await cluster.waitUntil('its first pass, which rewrites every child', async () => (await passesOf(operator)) >= 2);
     assert.deepEqual(await children(), made);
     assert.deepEqual((await cluster.get()).status, status);
   });

@@ -126,14 +126,14 @@ describe('the charts on a real API server', () => {
     const objects = objectsOf(rendered).filter((object) => `${object['apiVersion']}`.startsWith('monitoring.coreos.com/'));
     assert.deepEqual(objects.map((object) => `${object['kind']}`).toSorted(), ['PodMonitor', 'PodMonitor', 'PrometheusRule']);
     const file = join(folder, 'monitoring.json');
-    const judge = (items: readonly Json[]): ReturnType<typeof plane.kubectl> => {
+    const validate = (items: readonly Json[]): ReturnType<typeof plane.kubectl> => {
       writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
       return plane.kubectl('apply', '--dry-run=server', '--validate=strict', '-f', file);
     };
-    const judged = await judge(objects);
-    assert.equal(judged.code, 0, judged.stderr);
+    const validated = await validate(objects);
+    assert.equal(validated.code, 0, validated.stderr);
     const misspelt = objects.map((object) => ({ ...object, spec: { ...object['spec'], podMetricsEndpoint: [] } }));
-    assert.match((await judge(misspelt)).stderr, /unknown field "podMetricsEndpoint"/);
+    assert.match((await validate(misspelt)).stderr, /unknown field "podMetricsEndpoint"/);
   });
 
   test('the role reaches the namespaces that are watched and no others', async () => {

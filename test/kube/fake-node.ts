@@ -18,7 +18,7 @@ export type NodeOptions = {
   readonly name: string;
   readonly address: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** Further resources, besides processors, memory and pods. */
+  /** Further resources, besides CPU, memory and pods. */
   readonly allocatable?: Readonly<Record<string, string>>;
 };
 

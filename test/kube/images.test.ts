@@ -93,7 +93,7 @@ describe('images', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test('both images describe themselves and run as nobody', () => {
+  test('both images describe themselves and run as a non-root user', () => {
     for (const [image, title, program] of [
       [node, 'OpenLake storage node', '/app/node/main.ts'],
       [operator, 'OpenLake operator', '/app/operator/main.ts'],

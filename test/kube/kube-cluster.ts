@@ -41,7 +41,7 @@ export type KubeCluster = AsyncDisposable & {
   ) => Promise<ClusterStatus>;
   readonly waitUntil: (what: string, wanted: () => Promise<boolean> | boolean) => Promise<void>;
   readonly secret: (name: string) => Promise<Readonly<Record<string, string>>>;
-  /** `ca` is the file with the one to believe over TLS. */
+  /** `ca` is the path of the CA bundle to trust. */
   readonly aws: (
     access: { readonly endpoint: string; readonly credentials: Credentials; readonly ca?: string },
     ...args: readonly string[]

@@ -108,9 +108,9 @@ describe('odd orders', () => {
   });
 
   test('an edit in the middle of a rollout retargets it, one node at a time and without approval', async () => {
-    let mostAway = 0;
+    let maxUnavailable = 0;
     const watch = setInterval(() => {
-      mostAway = Math.max(mostAway, 4 - pods().filter((pod) => pod.ready).length);
+      maxUnavailable = Math.max(maxUnavailable, 4 - pods().filter((pod) => pod.ready).length);
     }, 30);
     try {
       await cluster.apply(spec('openlake/node-first'));
@@ -125,7 +125,7 @@ describe('odd orders', () => {
     } finally {
       clearInterval(watch);
     }
-    assert.equal(mostAway, 1, 'pods away at the same time');
+    assert.equal(maxUnavailable, 1, 'pods unavailable at the same time');
     assert.deepEqual(load.failures, []);
   });
 

@@ -20,7 +20,7 @@ const CLUSTER = '/apis/openlake.dev/v1alpha1/namespaces/openlake/openlakecluster
 const eventually = <T>(what: string, logFile: string, probe: () => Promise<T | undefined>): Promise<T> =>
   waitUntil(what, probe, () => readFileSync(logFile, 'utf8'));
 
-test('the operator of the image reconciles with the chart’s permissions, read-only and as nobody', async () => {
+test('the operator of the image reconciles with the chart’s permissions, read-only and as a non-root user', async () => {
   await using plane = await startControlPlane();
   await using image = await buildImage('operator');
   const folder = mkdtempSync(join(tmpdir(), 'openlake-operator-image-'));

@@ -46,7 +46,7 @@ function spec(mode: Mode): object {
   };
 }
 
-/** Asks cert-manager for what the page shows, by an ca of this name. */
+/** Asks cert-manager for what the page shows, from a CA of this name. */
 async function request(ca: string): Promise<void> {
   const names = [
     ['lake-nodes.openlake.svc', `minimal-nodes.${cluster.namespace}.svc`],
@@ -75,7 +75,7 @@ const requires = (status: ClusterStatus): boolean =>
   condition(status, 'PeersEncrypted').status === 'True' &&
   condition(status, 'PeersEncrypted').message === 'nodes require TLS';
 
-/** How many cas the nodes trust, and the mode, by their configuration. */
+/** How many CAs the nodes trust, and the mode, by their configuration. */
 async function applied(): Promise<{ readonly cas: number; readonly mode: string | undefined }> {
   const files = await cluster.secret('minimal-config');
   const [, ca = ''] = Object.entries(files).find(([name]) => name.endsWith('-ca.crt')) ?? [];
@@ -117,7 +117,7 @@ describe('TLS between nodes', () => {
   test('without its Secret nothing changes, and the condition reports what is missing', async () => {
     await cluster.apply(spec('Require'));
     const status = await cluster.waitFor(
-      'the missing Secret to be told',
+      'the missing Secret to be reported',
       (seen) => condition(seen, 'CertificatesValid').status === 'False',
     );
     assert.equal(condition(status, 'CertificatesValid').message, `Secret ${cluster.namespace}/${SECRET} does not exist`);
@@ -150,22 +150,22 @@ describe('TLS between nodes', () => {
 
   test('a certificate from another CA replaces the old one in steps', async () => {
     await request('lake-other-ca');
-    await cluster.waitUntil('both cas to be trusted', async () => (await applied()).cas === 2);
-    await cluster.waitUntil('the old ca to be gone', async () => (await applied()).cas === 1);
+    await cluster.waitUntil('both CAs to be trusted', async () => (await applied()).cas === 2);
+    await cluster.waitUntil('the old CA to be removed', async () => (await applied()).cas === 1);
     await cluster.waitFor('all nodes to use the new one', requires);
     assert.deepEqual(new Set(await links()), new Set([true]));
   });
 
   test('an unusable Secret is reported and not distributed; a restarted node uses the last valid one', async () => {
     const good = await cluster.secret('minimal-config');
-    // It would mend the Secret at once.
+    // It would repair the Secret immediately.
     await certManager?.stop();
     const { privateKey } = generateKeyPairSync('ed25519');
     await cluster.plane.admin.must('PATCH', `/api/v1/namespaces/${cluster.namespace}/secrets/${SECRET}`, {
       type: 'merge-patch',
       body: { stringData: { 'tls.key': privateKey.export({ format: 'pem', type: 'pkcs8' }) } },
     });
-    const status = await cluster.waitFor('the wrong key to be told', (seen) => condition(seen, 'CertificatesValid').status === 'False');
+    const status = await cluster.waitFor('the wrong key to be reported', (seen) => condition(seen, 'CertificatesValid').status === 'False');
     assert.match(
       condition(status, 'CertificatesValid').message,
       /lake-peer-tls: key tls\.key: expected the key of the first certificate in tls\.crt/,
@@ -183,7 +183,7 @@ describe('TLS between nodes', () => {
     load.start(endpoint(1));
     certManager = startCertManager(cluster.plane, cluster.namespace);
     await cluster.waitFor(
-      'the mended Secret to be used',
+      'the repaired Secret to be used',
       (seen) => condition(seen, 'CertificatesValid').status === 'True' && requires(seen),
     );
     assert.notDeepEqual(await cluster.secret('minimal-config'), good);

@@ -115,7 +115,7 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
         else return;
       }
     } catch (error) {
-      // The API server is away, and the next round tries again. A refused status would be a mistake in this file.
+      // The API server is unavailable, and the next round tries again. A refused status would be a mistake in this file.
       if (String(error).includes('refused:')) console.error(error);
     } finally {
       entry.reporting = false;
@@ -260,7 +260,7 @@ export function startPodRunner(plane: ControlPlane, options: RunnerOptions): Pod
   };
 
   const watch = follow<V1Pod>(admin, { path: '/api/v1/pods', onChange: onPods });
-  // Repeated, as a phase can change without an event, and the API server may have been away.
+  // Repeated, as a phase can change without an event, and the API server may have been unavailable.
   const timer = setInterval(() => {
     for (const entry of entries.values()) {
       if (entry.ending) continue;

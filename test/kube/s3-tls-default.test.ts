@@ -46,7 +46,7 @@ async function keysOf(name: string): Promise<Credentials> {
   return { accessKey, secretKey };
 }
 
-/** The certificate that a node shows to a client that knows the ca, and reaches it by the name of the cluster's Service. */
+/** The certificate that a node presents to a client that trusts the CA, and reaches it by the name of the cluster's Service. */
 async function shown(name = 'later', index = 1): Promise<Buffer> {
   const { 'ca.crt': ca = '' } = await cluster.secret(`${name}-s3-tls`);
   const socket = tls.connect({ host: cluster.nodes[index]?.address, port: 9000, servername: `${name}.${cluster.namespace}.svc`, ca });
@@ -142,7 +142,7 @@ describe('TLS with S3 clients by default', () => {
       make('Issuer', 'company', { ca: { secretName: 'company' } }),
     );
     await cluster.apply(spec(1, { tls: { s3: { mode: 'Require', issuerRef: { kind: 'Issuer', name: 'company' } } } }), 'later');
-    // While the Secret is new and the node's certificate is not, the client knows another ca.
+    // While the Secret is new and the node's certificate is not, the client trusts another CA.
     await cluster.waitUntil('its certificate', () =>
       shown().then(
         (certificate) => new X509Certificate(certificate).issuer === 'CN=company',

@@ -83,7 +83,7 @@ describe('TLS with S3 clients', () => {
       io: { memory: '128Mi', cores: 2 },
       tls: { s3: { mode: 'Require', secretRef: { name: 'lake-s3' } } },
     });
-    const waiting = await cluster.waitFor('the missing Secret to be told', (seen) => !isValid(seen) && seen.conditions !== undefined);
+    const waiting = await cluster.waitFor('the missing Secret to be reported', (seen) => !isValid(seen) && seen.conditions !== undefined);
     assert.equal(condition(waiting, 'CertificatesValid').message, `Secret ${cluster.namespace}/lake-s3 does not exist`);
     assert.deepEqual(podUids(), []);
     const certificate = await certify();
@@ -113,7 +113,7 @@ describe('TLS with S3 clients', () => {
       const renewed = await certify();
       await cluster.waitUntil('the renewed certificate to be shown', () => isShown(renewed));
       const served = load.requests();
-      await cluster.waitUntil('requests to go on', () => load.requests() > served + 20 || load.failures.length > 0);
+      await cluster.waitUntil('requests to continue', () => load.requests() > served + 20 || load.failures.length > 0);
     }
     await cluster.waitFor('the operator to reach its nodes', (seen) => condition(seen, 'ConfigApplied').status === 'True');
   });
@@ -127,14 +127,16 @@ describe('TLS with S3 clients', () => {
     ] as const;
     for (const [spoil, message] of cases) {
       await spoil();
-      const status = await cluster.waitFor('the mistake to be told', (seen) => message.test(condition(seen, 'CertificatesValid').message));
+      const status = await cluster.waitFor('the mistake to be reported', (seen) =>
+        message.test(condition(seen, 'CertificatesValid').message),
+      );
       assert.equal(condition(status, 'CertificatesValid').status, 'False');
       assert.equal(condition(status, 'Ready').status, 'True');
       assert.ok(await isShown(good));
     }
-    const mended = await certify();
-    await cluster.waitFor('the mended Secret to be used', isValid);
-    await cluster.waitUntil('the mended certificate to be shown', () => isShown(mended));
+    const repaired = await certify();
+    await cluster.waitFor('the repaired Secret to be used', isValid);
+    await cluster.waitUntil('the repaired certificate to be shown', () => isShown(repaired));
   });
 
   test('in all of this no request failed, and no pod was restarted', async () => {

@@ -223,13 +223,13 @@ describe('buckets and users as resources', () => {
           stringData: { 'tls.crt': certificate, 'tls.key': key, 'ca.crt': ca.pem },
         });
         await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Accept', secretRef: { name: 'lake-s3' } } } });
-        await cluster.waitUntil(`the ${name} ca`, async () => (await caOf()) === ca.pem);
+        await cluster.waitUntil(`the ${name} CA`, async () => (await caOf()) === ca.pem);
         writeFileSync(file, (await caOf()) ?? '');
         const secured = { endpoint: endpoint().replace('http:', 'https:'), credentials, ca: file };
         await cluster.waitUntil('a request over TLS', async () => (await cluster.aws(secured, 's3', 'ls', 's3://blue-data/')).code === 0);
       }
       await cluster.apply({ ...OPEN_SPEC, tls: { s3: { mode: 'Disabled' } } });
-      await cluster.waitUntil('the ca to be gone', async () => (await caOf()) === undefined);
+      await cluster.waitUntil('the CA to be removed', async () => (await caOf()) === undefined);
       assert.deepEqual(await keysOf(blue, 'job'), credentials);
     } finally {
       rmSync(folder, { recursive: true, force: true });

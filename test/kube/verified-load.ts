@@ -11,7 +11,7 @@ import type { Credentials } from './kube-cluster.ts';
 export type VerifiedLoad = {
   /** Sends requests until `pause`. */
   readonly start: (url: string) => void;
-  /** Waits for the requests under way, and sends no more. */
+  /** Waits for the requests in flight, and sends no more. */
   readonly pause: () => Promise<void>;
   /** Sets the keys that sign further requests. */
   readonly use: (credentials: Credentials) => void;
@@ -29,7 +29,7 @@ const ATTEMPTS = 10;
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-/** A load on an existing bucket. A request counts as failed after `attempts`. `ca` is the one to believe over TLS, as PEM. */
+/** A load on an existing bucket. A request counts as failed after `attempts`. `ca` is the CA certificate to trust, as PEM. */
 export function createLoad(
   bucket: string,
   keys: Credentials,

@@ -144,7 +144,7 @@ describe('a cluster on Kubernetes', () => {
     assert.match(`${status.sets?.[0]?.reason}`, new RegExp(`node ${member?.id}`));
     const degraded = await cluster.waitFor('the condition Degraded', (seen) => condition(seen, 'Degraded').status === 'True');
     assert.notEqual(condition(degraded, 'Degraded').message, '');
-    assert.equal(condition(degraded, 'Ready').status, 'True', 'one node away: still serving');
+    assert.equal(condition(degraded, 'Ready').status, 'True', 'one node down: still serving');
     await checkObjects(FIRST, [name]);
     pod.start();
     await cluster.waitFor('the set to be Healthy again', (seen) => isWhole(seen));
@@ -180,7 +180,7 @@ describe('a cluster on Kubernetes', () => {
       podsOfStorage().map(({ uid, pid }) => `${uid} ${pid}`),
       earlier,
     );
-    // Kubelets would have updated the files by themselves a minute later.
+    // Kubelets would have updated the files automatically a minute later.
     const pods = `/api/v1/namespaces/${cluster.namespace}/pods?labelSelector=app.kubernetes.io/name%3Dopenlake`;
     for (const { metadata } of (await cluster.plane.admin.must<V1PodList>('GET', pods)).items)
       assert.match(metadata?.annotations?.[CONFIG_NEWS] ?? '', /^[0-9a-f]{16} /, `pod ${metadata?.name}`);
@@ -190,7 +190,7 @@ describe('a cluster on Kubernetes', () => {
     const earlier = podsOfStorage().map(({ uid, pid, nodeName }) => `${uid} ${pid} ${nodeName}`);
     const members = (await cluster.get()).status;
     await cluster.nodes[0]?.label({ 'nvidia.com/gpu.present': null, 'feature.node.kubernetes.io/rdma.available': null });
-    const status = await cluster.waitFor('MembershipStable to tell', (seen) => condition(seen, 'MembershipStable').status === 'False');
+    const status = await cluster.waitFor('MembershipStable to be False', (seen) => condition(seen, 'MembershipStable').status === 'False');
     assert.match(condition(status, 'MembershipStable').message, new RegExp(cluster.nodes[0]?.name ?? ''));
     await cluster.nodes[0]?.label(GPU_AND_RDMA);
     const later = await cluster.waitFor(
@@ -213,8 +213,8 @@ describe('a cluster on Kubernetes', () => {
     const spare = async (): Promise<number> =>
       (await cluster.plane.admin.must<V1PodDisruptionBudget>('GET', budget)).status?.disruptionsAllowed ?? -1;
     await cluster.waitUntil('all guards to be ready and one to be spare', async () => (await ready()) === 4 && (await spare()) === 1);
-    const drain = (name: string | undefined, patience: string) =>
-      cluster.plane.kubectl('drain', name ?? '', '--ignore-daemonsets', `--timeout=${patience}`);
+    const drain = (name: string | undefined, timeout: string) =>
+      cluster.plane.kubectl('drain', name ?? '', '--ignore-daemonsets', `--timeout=${timeout}`);
     const drained = await drain(first, '60s');
     assert.equal(drained.code, 0, drained.stderr);
     const refused = await drain(second, '4s');
@@ -253,10 +253,10 @@ describe('a cluster on Kubernetes', () => {
       client.destroy();
     };
     const workers = [0, 1].map(work);
-    let mostAway = 0;
+    let maxUnavailable = 0;
     const watch = setInterval(() => {
       const ready = podsOfStorage().filter((pod) => pod.ready).length;
-      mostAway = Math.max(mostAway, 4 - ready);
+      maxUnavailable = Math.max(maxUnavailable, 4 - ready);
     }, 50);
     try {
       await cluster.apply(spec({ image: { repository: 'openlake/node-other' } }));
@@ -272,7 +272,7 @@ describe('a cluster on Kubernetes', () => {
     }
     assert.deepEqual(failed, []);
     assert.ok(done > 20, `only ${done} rounds were made`);
-    assert.equal(mostAway, 1, 'pods away at the same time');
+    assert.equal(maxUnavailable, 1, 'pods unavailable at the same time');
     await checkObjects(SECOND);
   });
 

@@ -16,7 +16,7 @@ const SECRET = 'lake-tls';
 const requiresTls = (status: ClusterStatus): boolean =>
   condition(status, 'ConfigApplied').status === 'True' && condition(status, 'PeersEncrypted').message === 'nodes require TLS';
 
-test('certificates between nodes come into force, and are renewed', async (context) => {
+test('certificates between nodes take effect, and are renewed', async (context) => {
   const lake = await sharedLake();
   const [first] = lake.nodes;
   assert.ok(first !== undefined);
@@ -28,7 +28,7 @@ test('certificates between nodes come into force, and are renewed', async (conte
     const metadata = { name: SECRET, namespace: 'openlake' };
     await lake.plane.apply({ apiVersion: 'v1', kind: 'Secret', type: 'kubernetes.io/tls', metadata, stringData });
   };
-  /** How many cas the nodes trust, by their configuration. */
+  /** The CA bundle that the nodes trust, from their configuration. */
   const trusted = async (): Promise<string> => {
     const { data = {} } = JSON.parse(await lake.kubectl('get', 'secret', 'trial-config', '-o', 'json')) as V1Secret;
     const [, text = ''] = Object.entries(data).find(([name]) => name.endsWith('-ca.crt')) ?? [];
@@ -44,12 +44,12 @@ test('certificates between nodes come into force, and are renewed', async (conte
   const second = new CertificateAuthority(folder, 'second');
   const renewedMs = performance.now();
   await certify(second);
-  await waitUntil('the old ca to be gone', async () => (await trusted()) === second.pem.trim());
+  await waitUntil('the old CA to be removed', async () => (await trusted()) === second.pem.trim());
   await lake.waitFor('all nodes to have the new certificate', requiresTls);
   const renewedS = Math.round((performance.now() - renewedMs) / 1000);
   await client.goOn(200);
   const requests = await client.end();
-  context.diagnostic(`in force after ${onS} s, renewed by another ca after ${renewedS} s, ${requests} requests`);
+  context.diagnostic(`applied after ${onS} s, renewed by another CA after ${renewedS} s, ${requests} requests`);
   assert.deepEqual([...client.said('failed'), ...client.said('wrong')], []);
   await lake.change({ tls: null });
   await lake.waitFor('TLS to be gone', isWhole);

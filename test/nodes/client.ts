@@ -80,8 +80,8 @@ async function work(worker: number, stop: AbortSignal): Promise<void> {
   client.destroy();
 }
 
-const patient = clientOf(10);
-await patient.send(new CreateBucketCommand({ Bucket: bucket }));
+const retrying = clientOf(10);
+await retrying.send(new CreateBucketCommand({ Bucket: bucket }));
 say({ kind: 'begun' });
 const stop = new AbortController();
 const workers = Array.from({ length: WORKERS }, (_, worker) => work(worker, stop.signal));
@@ -89,6 +89,6 @@ process.stdin.resume();
 await once(process.stdin, 'end');
 stop.abort();
 await Promise.all(workers);
-for (const key of held.keys()) await check(patient, key);
+for (const key of held.keys()) await check(retrying, key);
 say({ kind: 'done', requests });
 process.exit(0);

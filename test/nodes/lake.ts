@@ -42,7 +42,7 @@ export function memberOn({ members = [] }: ClusterStatus, node: RealNode): Parti
   return members.find(({ nodeName }) => nodeName === node.name) ?? {};
 }
 
-/** Whether all members serve, no drive lacks anything, and no work is under way. */
+/** Whether all members serve, no drive lacks anything, and no work is in progress. */
 export function isWhole(status: ClusterStatus, { metadata }: OpenLakeCluster): boolean {
   const { members = [] } = status;
   return (

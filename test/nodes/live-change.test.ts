@@ -23,11 +23,11 @@ test('a live change is applied everywhere, and no container was restarted', asyn
   const before = await hashes();
   await lake.change({ service: { domains: ['s3.example.com'] } });
   const { generation } = (await lake.get()).metadata;
-  const tookS = await lake.waitFor('the change to be in force', (status) => {
+  const tookS = await lake.waitFor('the change to be applied', (status) => {
     const { observedGeneration } = (status.conditions ?? []).find(({ type }) => type === 'ConfigApplied') ?? {};
     return observedGeneration === generation && condition(status, 'ConfigApplied').status === 'True';
   });
-  context.diagnostic(`in force after ${tookS} s`);
+  context.diagnostic(`applied after ${tookS} s`);
   const now = await hashes();
   assert.ok(now.length === 4 && now.every((hash) => !before.includes(hash)), `${before.join()} became ${now.join()}`);
   assert.equal(await containers(), earlier);

@@ -19,7 +19,7 @@ export type RealNode = {
   /** Ends all its processes and its network at once. */
   readonly cutPower: () => Promise<void>;
   readonly startKubelet: () => Promise<void>;
-  /** Pods go on. */
+  /** Pods keep running. */
   readonly stopKubelet: () => Promise<void>;
   /** The last lines of its logs. */
   readonly explain: () => string;

@@ -42,7 +42,7 @@ test('a drain, and a second one that waits until the first node has what it miss
   await client.goOn(200);
   assert.deepEqual(client.said('failed'), []);
 
-  // The machine is switched off for a repair, which breaks the requests under way on it.
+  // The machine is switched off for a repair, which breaks the requests in flight on it.
   await second.cutPower();
   await client.goOn(2000);
   await second.start();

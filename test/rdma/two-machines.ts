@@ -47,7 +47,7 @@ export function startMachines(): Machines {
     }
   }
   ip('-n', client, 'address', 'add', `${MEMORY_ADDRESS}/32`, 'dev', 'lo');
-  // The kernel's choice is the first card. Whoever comes from the second one's address goes over that.
+  // The kernel routes through the first NIC, except for traffic from the address of the second one.
   ip('-n', node, 'route', 'add', MEMORY_ADDRESS, 'via', '10.77.2.2', 'dev', 'card1');
   ip('-n', node, 'route', 'add', MEMORY_ADDRESS, 'via', '10.77.3.2', 'dev', 'card2', 'table', '102');
   ip('-n', node, 'rule', 'add', 'from', '10.77.3.1', 'lookup', '102');

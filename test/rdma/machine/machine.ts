@@ -15,7 +15,7 @@ import { clusterConfigs } from '../../node/engine/node-process.ts';
 
 const KERNEL = 'kernel-rdma';
 /** An emulated machine on a busy host takes its time. */
-const PATIENCE_MS = 480_000;
+const OUTPUT_TIMEOUT_MS = 480_000;
 
 /** Reads the disk, whose driver is a module of this kernel. */
 const FIRST = `#!/bin/busybox sh
@@ -86,7 +86,7 @@ function initialFileSystem(folder: string): string {
 async function loneNode(folder: string): Promise<NodeConfig> {
   const [config] = await clusterConfigs(folder, { nodes: 1, drivesPerNode: 4, engine: 'auto', cores: 2 });
   assert.ok(config !== undefined);
-  // Clients use the other one, so that their bytes go over the cable. TCP must not hide that the card is not used.
+  // Clients use the other one, so that their bytes go over the cable. TCP must not hide that the NIC is not used.
   return { ...config, network: { rdma: 'required', rdma_devices: ['rxa'] } };
 }
 
@@ -100,7 +100,7 @@ export type Extras = {
   readonly start?: string;
 };
 
-/** Boots a machine whose node serves. All files lie in `folder`. */
+/** Boots a machine whose node serves. All files are in `folder`. */
 export async function bootRdmaMachine(folder: string, programs: readonly Program[], extras: Extras = {}): Promise<RdmaMachine> {
   let text = '';
   let serialLine: Socket | undefined;
@@ -143,7 +143,7 @@ export async function bootRdmaMachine(folder: string, programs: readonly Program
     length: () => text.length,
     send: (line) => serialLine?.write(`${line}\n`),
     async printed(pattern, from = 0) {
-      const deadlineMs = performance.now() + PATIENCE_MS;
+      const deadlineMs = performance.now() + OUTPUT_TIMEOUT_MS;
       for (;;) {
         const found = pattern.exec(text.slice(from));
         if (found !== null) return found;

@@ -88,7 +88,7 @@ export class PairClient {
     });
     const header = (name: string): string => String(reply.headers[`x-amz-rdma-${name}`] ?? '');
     const session = { 'x-amz-rdma-session': header('session') };
-    // The token begins behind "200:"; 5 bytes of it stand before the GID.
+    // The token starts after "200:"; 5 bytes of it precede the GID.
     await this.#tell(`connect ${header('reply').slice(14, 46)} ${header('qpn')} ${header('psn')}`, /^connected$/m);
     return {
       reply,

@@ -25,7 +25,7 @@ before(async () => {
     {
       source: 'pair-program.c',
       libraries: ['ibverbs'],
-      // It is started anew when a test has killed it.
+      // It is restarted when a test has killed it.
       start: '(while /bin/pair-program rxb; do true; done) < /dev/ttyS1 > /dev/ttyS1 &',
     },
   ]);
@@ -112,7 +112,7 @@ test('client errors are distinguished, and affect no other transfer', async () =
   assert.equal((await silent.cancel()).status, 204);
   assert.equal((await waiting).code, 'RDMASessionConflict');
 
-  // Killed between the two requests, when the node still believes in it.
+  // Killed between the two requests, while the node still holds its session.
   const killed = await pairs.prepare('GET', { bytes: 1000 });
   pairs.kill();
   assert.equal((await killed.ready()).code, 'RDMATransferFailed');
