@@ -78,7 +78,8 @@ async function editFiles(folder: string, isOver: () => boolean): Promise<number>
   let edits = 0;
   for (; !isOver(); edits += 1) {
     const file = join(folder, `set ${below(FOLDERS)}`, `${below(FILES)}.txt`);
-    const text = `edit ${edits} `.repeat(1 + below(100));
+    // No size occurs twice: `aws s3 sync` misses an edit that keeps the size within the same second.
+    const text = `edit ${edits} `.padEnd(20 + edits, 'x');
     const kind = below(4);
     if (kind === 0) writeFileSync(file, text);
     if (kind === 1) rmSync(file, { force: true });

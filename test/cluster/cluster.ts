@@ -54,7 +54,10 @@ export type TestCluster = AsyncDisposable & {
   readonly status: () => Promise<StatusReport>;
   /** Polls the status until it is as wanted; the error shows the last one. */
   readonly waitFor: (what: string, wanted: (status: StatusReport) => boolean) => Promise<StatusReport>;
+  /** Every node is ready and connected to all others. Drives may still be healing. */
   readonly waitHealthy: () => Promise<StatusReport>;
+  /** Also, every drive has its shard of every object, so that reads survive the loss of as many drives as there is parity. */
+  readonly waitRedundant: () => Promise<StatusReport>;
   readonly stopNode: (name: string, signal?: 'KILL' | 'TERM') => Promise<void>;
   readonly startNode: (name: string) => Promise<void>;
   /** Ends all of it cleanly and keeps the data. */
@@ -72,8 +75,14 @@ function readEnv(dataFolder: string): Record<string, string> {
   return Object.fromEntries([...lines].map(([, name, value]) => [name as string, (value as string).replace(/^['"]|['"]$/g, '')]));
 }
 
-function isHealthy(status: StatusReport): boolean {
-  return status.sets.length > 0 && status.sets.every((set) => set.state === 'Healthy') && status.nodes.every((node) => node.ready);
+function isHealthy({ sets, nodes }: StatusReport): boolean {
+  // The state of a set is that of the majority: a single node may still lack a connection.
+  const isConnected = sets.every((set) => set.state === 'Healthy' && set.agreeing.length === nodes.length);
+  return sets.length > 0 && isConnected && nodes.every((node) => node.ready);
+}
+
+function isRedundant(status: StatusReport): boolean {
+  return isHealthy(status) && status.sets.every((set) => set.healing === '');
 }
 
 /** Starts a cluster from a resource file in a fresh folder; dispose of it with `await using`. */
@@ -115,6 +124,7 @@ export async function startClusterIn(dataFolder: string, resource?: string): Pro
     status,
     waitFor,
     waitHealthy: () => waitFor('all sets to be Healthy', isHealthy),
+    waitRedundant: () => waitFor('all sets to be fully redundant', isRedundant),
     stopNode: async (name, signal = 'KILL') => {
       must(await openlake(['local', 'stop-node', name, '--signal', signal, ...data]), `stopping ${name}`);
     },

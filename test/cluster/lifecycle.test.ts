@@ -55,10 +55,11 @@ test('objects whose time is over go, by one node and then by another', async () 
     (await ended(first)).map(({ objects, failed, reason }) => [objects, failed, reason]),
     [[2, 0, '']],
   );
-  assert.match(first.log, /removed 2 objects/);
+  await until(async () => first.log.includes('removed 2 objects'), 'the pass in the log');
 
-  await first.end('SIGKILL');
+  // Before the kill: the next leader may start its only pass of the day at once, and would miss later objects.
   await fill(client);
+  await first.end('SIGKILL');
   await until(async () => (await keysOf(client)).length === 1, 'another node removes objects');
   assert.deepEqual(await keysOf(client), ['kept/1']);
 });

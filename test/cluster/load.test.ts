@@ -43,6 +43,7 @@ test('the poll engine also works end to end', async () => {
   const only = ['--only', 'empty', 'one', 'small', 'block', 'multipart'];
   const written = await cluster.python('boto3_objects.py', 'write', 'poll', 'a/', ...only);
   assert.equal(written.code, 0, written.stderr);
+  await cluster.waitRedundant();
   await cluster.stopNode(nodes[1]?.name as string);
   await cluster.stopNode(nodes[2]?.name as string);
   const read = await cluster.python('boto3_objects.py', 'read', 'poll', 'a/', ...only);

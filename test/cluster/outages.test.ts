@@ -96,14 +96,19 @@ before(async () => {
   for (const name of names) clientOf(status, name);
   await via(0).send(new CreateBucketCommand({ Bucket }));
   for (const size of SIZES) await put(via(0), { key: `first/${size}`, size });
+  await cluster.waitRedundant();
 });
 after(async () => {
   for (const client of clients.values()) client.destroy();
   await cluster?.[Symbol.asyncDispose]();
 });
 
-function isReady(status: StatusReport, name: string): boolean {
-  return status.nodes.some((node) => node.name === name && node.ready);
+/** These nodes, the only running ones, are ready and reach each other. Readiness alone needs only a read quorum. */
+function areConnected({ nodes, sets }: StatusReport, indexes: readonly number[]): boolean {
+  const count = indexes.length;
+  return (
+    indexes.every((index) => nodes[index]?.ready === true) && sets.every((set) => set.voting === count && set.agreeing.length === count)
+  );
 }
 
 test('a write that cannot reach its quorum is refused and leaves nothing behind', async () => {
@@ -139,7 +144,7 @@ test('half a cluster starts, reads and refuses writes; a third node lets it writ
   for (const name of names) await cluster.stopNode(name);
   await cluster.startNode(names[3] as string);
   await cluster.startNode(names[0] as string);
-  const status = await cluster.waitFor('two ready nodes', (now) => isReady(now, names[0] as string) && isReady(now, names[3] as string));
+  const status = await cluster.waitFor('two connected nodes', (now) => areConnected(now, [0, 3]));
   assert.deepEqual(
     status.sets.map((set) => [set.state, set.voting]),
     [['ReadOnly', 2]],
@@ -147,7 +152,7 @@ test('half a cluster starts, reads and refuses writes; a third node lets it writ
   await assertAllThere(via(3));
   await assertWritesRefused(via(3), 'half');
   await cluster.startNode(names[2] as string);
-  await cluster.waitFor('a third ready node', (now) => isReady(now, names[2] as string));
+  await cluster.waitFor('three connected nodes', (now) => areConnected(now, [0, 2, 3]));
   for (const size of SIZES) await put(via(2), { key: `three/${size}`, size });
   await cluster.startNode(names[1] as string);
   await cluster.waitHealthy();
@@ -201,7 +206,7 @@ test('a drive whose files are deleted in use fails by name; the set keeps servin
   await assertAllThere(via(1));
   await cluster.stopNode(name);
   await cluster.startNode(name);
-  await cluster.waitFor('its place to be filled', (status) => status.sets.every((set) => set.state === 'Healthy' && set.healing === ''));
+  await cluster.waitRedundant();
   await assertAllThere(via(1));
 });
 
@@ -212,9 +217,7 @@ test('a drive replaced by an empty one is filled from the others, and two of the
   rmSync(drive, { recursive: true });
   mkdirSync(drive);
   await cluster.startNode(name);
-  await cluster.waitFor('the new drive to be filled', (status) =>
-    status.sets.every((set) => set.state === 'Healthy' && set.healing === ''),
-  );
+  await cluster.waitRedundant();
   for (const other of [0, 2]) await cluster.stopNode(names[other] as string);
   // Half of the shards are left, those of the new drive among them.
   await cluster.waitFor('the others to be missed', (status) => status.sets.every((set) => set.state !== 'Healthy'));

@@ -53,6 +53,16 @@ async function metric(node: number, line: RegExp): Promise<boolean> {
   return line.test(await reply.text());
 }
 
+/** Waits until the links of every node to all others are encrypted (1), or none is (0). */
+async function waitForLinks(encrypted: 0 | 1): Promise<void> {
+  for (const node of configs.keys()) {
+    for (const peer of configs.keys()) {
+      const line = new RegExp(`^openlake_peer_encrypted\\{peer="${peer}"\\} ${encrypted}$`, 'm');
+      if (peer !== node) await until(() => metric(node, line), `${line} in the metrics of node ${node}`);
+    }
+  }
+}
+
 /** What a node says of the others, in /v1/sets; nothing while it is starting. */
 async function setsOf(node: number): Promise<string> {
   return JSON.stringify(await (running.get(node) as NodeProcess).admin('/v1/sets').catch(() => ''));
@@ -103,6 +113,8 @@ test('a cluster serves over TLS, and what passes between its nodes cannot be rea
   start(0, { ...(configs[0] as NodeConfig), nodes });
   for (const node of [1, 2, 3]) start(node);
   await Promise.all([...running.values()].map((node) => node.ready()));
+  // A node is ready with a quorum, which need not include the link through the tap.
+  await waitForLinks(1);
   const { credentials, listen } = configs[0] as NodeConfig;
   const [credential] = credentials;
   client = new S3Client({
@@ -115,10 +127,10 @@ test('a cluster serves over TLS, and what passes between its nodes cannot be rea
   });
   await client.send(new CreateBucketCommand({ Bucket }));
   for (const repeats of [10, 10_000]) await roundTrip(Buffer.from(WORDS.repeat(repeats)));
-  for (const peer of [1, 2, 3]) assert.ok(await metric(0, new RegExp(`^openlake_peer_encrypted\\{peer="${peer}"\\} 1$`, 'm')));
   assert.ok(await metric(0, /^openlake_peer_certificate_not_after_seconds 4070908800$/m));
+  // The PUT returns with a write quorum, so this shard may still be in flight.
+  await until(async () => between.seen().length > 200_000, 'a shard to pass through the tap');
   const seen = between.seen();
-  assert.ok(seen.length > 200_000, `only ${seen.length} bytes went by`);
   assert.ok(!seen.includes(WORDS.slice(0, 20)), 'an object');
   assert.ok(!seen.includes(Buffer.from(configs[0]?.cluster.id ?? '', 'hex')), 'a handshake');
 });
@@ -193,7 +205,7 @@ test('a certificate that cannot be used is not taken, by a running node and by o
   placeCertificate(folderOf(2), { certificate: 'nothing', key: ours.issue(HERE).key, ca: ours.pem });
   const bare = start(2);
   assert.equal(await bare.exit(), 2);
-  assert.match(bare.log, text);
+  await until(async () => text.test(bare.log), 'the reason in its log');
   certify(2);
   await start(2).ready();
 });
@@ -202,13 +214,14 @@ test('TLS comes to a running cluster node by node, and goes again', async () => 
   for (const mode of ['accept', undefined, 'accept', 'require'] as const) {
     for (const [node, process] of running) {
       const { peer_tls, ...plain } = configs[node] as NodeConfig;
+      const reloads = (): number => process.log.split('configuration changed').length;
+      const earlier = reloads();
       process.writeConfig(mode === undefined ? plain : { ...plain, peer_tls: { ...(peer_tls as PeerTlsConfig), mode } });
+      await until(async () => reloads() > earlier, `node ${node} to apply its configuration`);
       await sleep(300);
       await roundTrip(randomBytes(100_000));
     }
-    const wanted = mode === undefined ? 0 : 1;
-    const line = new RegExp(`^openlake_peer_encrypted\\{peer="2"\\} ${wanted}$`, 'm');
-    await until(() => metric(1, line), `links to be ${wanted === 1 ? '' : 'un'}encrypted`);
+    await waitForLinks(mode === undefined ? 0 : 1);
   }
   // One without TLS among those that require it: both sides say what to do.
   const { peer_tls: _none, ...plain } = configs[3] as NodeConfig;

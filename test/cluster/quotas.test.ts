@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import {
   CreateBucketCommand,
   CreateMultipartUploadCommand,
@@ -14,9 +15,9 @@ import {
   type S3ServiceException,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import type { BucketsView } from '../../node/admin/schemas.ts';
 import type { NodeConfig } from '../../node/config/schema.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
+import { waitForValue } from '../support/wait.ts';
 import { type Finished, runProgram } from './cluster.ts';
 
 const Bucket = 'photos';
@@ -46,6 +47,11 @@ async function uses(config: NodeConfig, objects: number, bytes: number): Promise
     const [seenObjects, seenBytes] = await used(config);
     return seenObjects === objects && seenBytes === bytes;
   }, `${config.node.name} to say that the bucket has ${objects} objects with ${bytes} bytes`);
+}
+
+async function exportedQuota({ listen }: NodeConfig): Promise<string | undefined> {
+  const text = await (await fetch(`http://${listen.admin}/metrics`)).text();
+  return /^openlake_bucket_quota_bytes\{bucket="photos"\} (\d+)$/m.exec(text)?.[1];
 }
 
 async function put(client: S3Client, Key: string, bytes: number): Promise<void> {
@@ -78,10 +84,15 @@ test('all interfaces report the same bucket usage, and no client exceeds the quo
   const { UploadId } = await first.send(new CreateMultipartUploadCommand({ Bucket, Key: 'film' }));
   await first.send(new UploadPartCommand({ Bucket, Key: 'film', UploadId, PartNumber: 1, Body: Buffer.alloc(5000) }));
   for (const config of configs) await uses(config, 19, 218_000);
-  const view = (await nodes[2]?.admin('/v1/buckets')) as BucketsView;
   const noncurrent = { noncurrentVersions: 0, noncurrentVersionBytes: 0, olderVersions: 0, olderVersionBytes: 0 };
   const expected = { objects: 19, bytes: 218_000, ...noncurrent, uploadParts: 1, uploadBytes: 5000 };
-  assert.deepEqual(view, { buckets: [{ name: Bucket, ...expected, maxObjects: null, maxBytes: null }], missingSets: 0 });
+  const view = { buckets: [{ name: Bucket, ...expected, maxObjects: null, maxBytes: null }], missingSets: 0 };
+  // Usage is cached, and the sample that has the objects may lack the part.
+  await waitForValue(
+    'the usage in the admin API',
+    async () => await nodes[2]?.admin('/v1/buckets'),
+    (seen) => isDeepStrictEqual(seen, view),
+  );
 
   const limited = await command(two, Bucket, '--max-bytes', '0.3MB', '--max-objects', '21');
   assert.match(limited.stdout, /photos +19 .* 21 +293.0 KiB/, limited.stderr);
@@ -91,11 +102,11 @@ test('all interfaces report the same bucket usage, and no client exceeds the quo
     isRefused,
   );
   await put(third, 'fits', 70_000);
-  const metrics = await Promise.all(configs.map(async ({ listen }) => await (await fetch(`http://${listen.admin}/metrics`)).text()));
-  assert.deepEqual(
-    metrics.map((text) => /^openlake_bucket_quota_bytes\{bucket="photos"\} (\d+)$/m.exec(text)?.[1]),
-    ['300000', undefined, undefined, undefined],
-    'one node speaks for all',
+  // A scrape omits bucket metrics if reading the usage takes more than a second.
+  await waitForValue(
+    'only the first node to export the quota',
+    () => Promise.all(configs.map(exportedQuota)),
+    (quotas) => isDeepStrictEqual(quotas, ['300000', undefined, undefined, undefined]),
   );
 
   await nodes[3]?.end('SIGKILL');

@@ -199,7 +199,7 @@ test('a node does not start with a certificate that it cannot use, and names it'
     const s3_tls = { mode: 'require', certificate_file: files.certificate_file, key_file: files.key_file } as const;
     await using broken = new NodeProcess(folder.path, { ...other, s3_tls });
     assert.equal(await broken.exit(), 2);
-    assert.match(broken.log, text);
+    await until(async () => text.test(broken.log), `${text} in the log:\n${broken.log}`);
     const key = readFileSync(files.key_file, 'utf8').split('\n')[1] ?? '';
     assert.ok(!broken.log.includes(key), 'the log shows a key');
   }

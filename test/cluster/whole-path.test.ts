@@ -100,6 +100,8 @@ test('boto3 stores 0 B to 200 MiB and reads the same bytes from another node', a
 });
 
 test('one killed node stops neither reads nor writes', async () => {
+  // A write may leave out a slow drive, and the next test reads with two drives only.
+  await cluster.waitRedundant();
   await cluster.stopNode(names[1] as string);
   await cluster.waitFor('a Degraded set', (status) => status.sets.some((set) => set.state === 'Degraded'));
   await boto3('read', 'first/', { via: names[0] as string });
