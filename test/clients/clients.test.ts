@@ -28,7 +28,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** The command that does a client's job; `own` is where its files lie. */
+/** The command that does a client's job; `own` is its installation folder. */
 function commandOf(client: Client, own: string): readonly [string, ...string[]] {
   const program = join(jobs, client.program);
   if (program.endsWith('.py')) return [join(own, 'bin', 'python'), program];

@@ -72,7 +72,7 @@ test('the admin API manages users, and the audit log records who changed what, w
   assert.deepEqual(told({ who: 'root', method: 'GET', operation: 'DeleteAccessKey' })?.['about'], key);
   assert.deepEqual(told({ who: 'admin', error: 'EntityAlreadyExists' })?.['about'], { UserName: 'alice' });
   assert.ok(told({ who: 'user alice', bucket: 'models', denied: 's3:DeleteBucketPolicy', status: 403 }), text);
-  assert.ok(text.includes(session.access_key), 'who got temporary keys');
+  assert.ok(text.includes(session.access_key), 'who got temporary credentials');
   assert.doesNotMatch(text, /"operation":"(List|GetUser)/);
   for (const secret of [alice.secret_key, session.secret_key, session.session_token ?? '', config.secrets.admin_token]) {
     assert.ok(!text.includes(secret));

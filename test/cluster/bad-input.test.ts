@@ -113,7 +113,7 @@ test('a node reports an unreadable drive, a drive in use or a wrong peer secret'
   await cluster.waitHealthy();
 });
 
-test("a drive of another slot is refused by the superblock's own words", async () => {
+test('a drive of another slot is rejected because of its superblock', async () => {
   const nodes = (await cluster.status()).nodes;
   const [one, other] = [nodes[2]?.name as string, nodes[3]?.name as string];
   await cluster.stopNode(other, 'TERM');

@@ -20,21 +20,21 @@ import { random, seed } from '../support/random.ts';
 
 const Bucket = 'under-load';
 const NAME = 'nodes.example.com';
-/** Of all changes, drawn anew for each run; more if nodes saw few. */
+/** The size of the random sample of changes; more follow if nodes detected few. */
 const CHANGES = 45;
 /** What a node logs then, and how often it has to. */
 const REFUSED = 'the changed configuration was rejected';
 const FEWEST_REFUSED = 10;
 /** Long enough for a node to see a change in its folder; it looks at certificates once a second. */
 const LOOK_MS = 150;
-/** Everything that the nodes read lies in one folder, as the operator's Secret does in a pod. */
+/** All files that the nodes read are in one folder, as the operator's Secret does in a pod. */
 const folder = temporaryFolder();
 const read = path.join(folder.path, 'read');
 const next = random(seed);
 const ca = makeKey('P-256');
 const caPem = pemOf(makeCertificate({ subject: 'ours', issuer: 'ours', key: ca, signer: ca, extensions: [basicConstraints(true)] }));
 const running: NodeProcess[] = [];
-/** What stands in the files when all is well. */
+/** The valid content of each file. */
 const good = new Map<string, string>();
 let configs: readonly NodeConfig[] = [];
 let clients: readonly S3Client[] = [];
@@ -185,7 +185,7 @@ test('a running cluster keeps serving with any malformed file, and loads the nex
     await sleep(LOOK_MS);
     restore();
   }
-  await until(async () => (await refusals()).every((reason) => reason === ''), `seed ${seed}: all nodes to use the mended files`);
+  await until(async () => (await refusals()).every((reason) => reason === ''), `seed ${seed}: all nodes to use the repaired files`);
   stopping.abort();
   await failed;
   assert.ok(requests > 100, `${requests} requests`);
@@ -209,10 +209,10 @@ test('restarted with unusable files, all nodes fall back to the last valid ones'
     await startAll();
     assert.ok(
       (await refusals()).every((reason) => reason.length > 20),
-      `${what}: every node says why its files are not used`,
+      `${what}: every node reports why its files are not used`,
     );
     await Promise.all(clients.map(roundTrip));
     restore();
-    await until(async () => (await refusals()).every((reason) => reason === ''), `${what}: all nodes to use the mended files`);
+    await until(async () => (await refusals()).every((reason) => reason === ''), `${what}: all nodes to use the repaired files`);
   }
 });

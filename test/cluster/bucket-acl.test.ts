@@ -22,7 +22,7 @@ const allow = (ObjectOwnership: 'BucketOwnerEnforced' | 'BucketOwnerPreferred'):
   new PutBucketOwnershipControlsCommand({ Bucket, OwnershipControls: { Rules: [{ ObjectOwnership }] } });
 const list = (ACL: 'private' | 'public-read'): PutBucketAclCommand => new PutBucketAclCommand({ Bucket, ACL });
 
-/** The permissions in the list, and the ownership or the error that stands for none. */
+/** The permissions in the list, and the ownership or the error code if there is none. */
 async function get(client: S3Client): Promise<readonly (string | undefined)[]> {
   const { Grants = [] } = await client.send(new GetBucketAclCommand({ Bucket }));
   const controls = client.send(new GetBucketOwnershipControlsCommand({ Bucket }));

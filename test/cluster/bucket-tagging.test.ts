@@ -17,7 +17,7 @@ async function put(client: S3Client, value: string): Promise<void> {
   await client.send(new PutBucketTaggingCommand({ Bucket, Tagging: { TagSet: [{ Key: 'written by', Value: value }] } }));
 }
 
-/** The tag's value, or the error that stands for none. */
+/** The tag's value, or the error code if there is none. */
 async function get(client: S3Client): Promise<string | undefined> {
   try {
     const { TagSet } = await client.send(new GetBucketTaggingCommand({ Bucket }));

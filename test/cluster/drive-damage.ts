@@ -21,7 +21,7 @@ export type DamagedDrives = {
   readonly flipSomewhere: (count: number, chance: () => number) => number;
 };
 
-/** Whether a sector looks like object content: random bytes throughout. Most sectors are empty, which the first bytes tell. */
+/** Whether a sector looks like object content: random bytes throughout. Most sectors are empty, which the first bytes show. */
 function isContent(sector: Buffer): boolean {
   let zeros = 0;
   for (let index = 0; index < SECTOR_BYTES && zeros < SECTOR_BYTES / 64; index += 1) if (sector[index] === 0) zeros += 1;
@@ -82,7 +82,7 @@ export function openDrives(folder: string): DamagedDrives {
   };
 }
 
-/** Copies a drive's folder. Its space is allocated in advance; what nobody wrote yet becomes a hole, not a gigabyte of zeros. */
+/** Copies a drive's folder. Its space is allocated in advance; unwritten space becomes a hole, not a gigabyte of zeros. */
 export function copyDrive(from: string, to: string): void {
   execFileSync('cp', [...(process.platform === 'linux' ? ['--sparse=always'] : []), '-R', from, to]);
 }

@@ -11,7 +11,7 @@ import { startCluster, type TestCluster } from './cluster.ts';
 const README = join(import.meta.dirname, '..', '..', 'README.md');
 const text = readFileSync(README, 'utf8');
 
-/** Changes the configurations of all running nodes, and waits until these say that they took them. */
+/** Changes the configurations of all running nodes, and waits until they log the reload. */
 async function configure(
   cluster: TestCluster,
   nodes: readonly { readonly name: string }[],

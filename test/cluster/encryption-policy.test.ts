@@ -91,7 +91,7 @@ test('uploads that do not ask for encryption are refused, and those that do are 
   await checkUploads('refused', '--sse', 'AES256');
 });
 
-test('keys of customers are refused, or nothing else is taken', async () => {
+test('a policy denies SSE-C, or requires it', async () => {
   const algorithm = `${HEADER}-customer-algorithm`;
   await deny({ Null: { [algorithm]: 'false' } });
   await checkUploads('refused', ...withCustomerKey);
@@ -112,7 +112,7 @@ test('no empty header passes for encryption, and no other request for a part of 
   assert.equal(await send('PUT', '', { [header]: 'AES256' }), 200);
   assert.equal(await send('PUT', '', { [header]: '' }), 403);
   assert.equal(await send('PUT', 'uploadId=1', {}), 405);
-  // Begins an upload, whatever else it says.
+  // This is CreateMultipartUpload, despite the upload ID.
   const query = 'uploadId=1&uploads=';
   const place = { host: config.listen.s3, method: 'POST', path: '/models/new', query, body: '', service: 's3', nowMs: Date.now() } as const;
   const { access_key: accessKey = '', secret_key: secretKey = '' } = config.credentials[0] ?? {};

@@ -24,7 +24,7 @@ import { openlake, runProgram } from './cluster.ts';
 const MIB = 1024 ** 2;
 const masterKey = (id: string): string => `${id}:${randomBytes(32).toString('base64')}`;
 const FIRST = masterKey('first');
-/** Stands every few bytes in the bodies, so that any piece of them shows it. */
+/** Repeats throughout the bodies, so that any plaintext fragment contains it. */
 const MARK = `in clear ${randomBytes(8).toString('hex')} `;
 const folder = temporaryFolder();
 let configs: readonly NodeConfig[];
@@ -64,7 +64,7 @@ async function read(place: Place, options: Partial<CustomerKey> & { readonly Ran
   return Buffer.from((await Body?.transformToByteArray()) ?? []);
 }
 
-/** What programs export to be the owner. */
+/** The environment of the root user. */
 function ownersEnv(): Readonly<Record<string, string>> {
   const [config] = configs;
   return {
@@ -129,7 +129,7 @@ test('drives hold no secret key of a user in clear', async () => {
   assert.equal(await isInClear(secret), false);
 });
 
-test("a customer's object is for those who bring its key", async () => {
+test('an SSE-C object is readable only with its key', async () => {
   const [key, other] = [customerKey(), customerKey()];
   const place = { Bucket: 'plain', Key: 'private' };
   await client.send(new PutObjectCommand({ ...place, Body: body(100_000), ...key }));

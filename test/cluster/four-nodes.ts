@@ -14,7 +14,7 @@ export type FourNodes = AsyncDisposable & {
   readonly root: Keys;
   /** What a program exports to use the first node with these keys. */
   readonly envOf: (keys: Keys) => Readonly<Record<string, string>>;
-  /** Exit code and output of `openlake WORDS`, run by the owner. */
+  /** Exit code and output of `openlake WORDS`, run as the root user. */
   readonly run: (...words: readonly string[]) => Promise<string>;
 };
 

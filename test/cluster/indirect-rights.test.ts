@@ -15,13 +15,13 @@ before(async () => {
 after(() => cluster?.[Symbol.asyncDispose]());
 
 for (const [name, promise] of [
-  ['new_buckets', 'the right to make buckets changes none that is there'],
+  ['new_buckets', 'the permission to create buckets changes no existing bucket'],
   ['urls_of_version_2', 'a presigned URL is good for its own operation alone'],
-  ['sessions_in_urls', 'temporary keys give no further ones, also where their token stands in the URL'],
+  ['sessions_in_urls', 'temporary credentials cannot get further ones, also with their token in the URL'],
   ['written_once', 'a policy that demands If-None-Match lets nothing be overwritten'],
-  ['kinds_of_signatures', 'policies can tell forms and old signatures from others'],
-  ['copied_tags', 'a copy gets the tags of its source only for whoever may read and write tags'],
-  ['expected_owner', 'the owner of a bucket is known by his account'],
+  ['kinds_of_signatures', 'policies can distinguish forms and Signature Version 2 from other requests'],
+  ['copied_tags', 'a copy gets the tags of its source only if the caller may read and write tags'],
+  ['expected_owner', 'the owner of a bucket is identified by the account ID'],
   ['encrypted_by_a_copy', 'a copy onto itself gives an object the encryption of its bucket'],
   ['reserved_names', 'a logging target or a copy source cannot name the record of an access key'],
   ['fields_of_forms', 'a form, a presigned URL and a copy are evaluated on what they store'],

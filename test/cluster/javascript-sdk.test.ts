@@ -28,7 +28,7 @@ const Bucket = 'sdk-bucket';
 let cluster: TestCluster;
 let client: S3Client;
 
-/** A client with the SDK's defaults, but for what tells it where the cluster is. */
+/** A client with the SDK's defaults, except for endpoint, region and credentials. */
 function clientOf(endpoint: string, more: { readonly maxAttempts?: number } = {}): S3Client {
   const { AWS_REGION, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY } = cluster.env;
   const credentials = { accessKeyId: AWS_ACCESS_KEY_ID as string, secretAccessKey: AWS_SECRET_ACCESS_KEY as string };
@@ -193,7 +193,7 @@ test('what is not built yet answers NotImplemented and changes nothing', async (
   assert.equal((await get('untouched')).toString(), 'still here');
 });
 
-test('deletes are idempotent, batches report every key, and a bucket goes only when it is empty', async () => {
+test('deletes are idempotent, batches report every key, and only an empty bucket can be deleted', async () => {
   assert.equal(await errorOf(client.send(new DeleteBucketCommand({ Bucket }))), 'BucketNotEmpty 409');
   await client.send(new DeleteObjectCommand({ Bucket, Key: 'never-was' }));
   for (;;) {

@@ -14,7 +14,7 @@ import type { LifecycleView } from '../../node/admin/schemas.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/engine/node-process.ts';
 
 const Bucket = 'training';
-/** Nobody waits for days here. */
+/** A date in the past expires objects without a wait of days. */
 const Rules: LifecycleRule[] = [
   { ID: 'scratch', Status: 'Enabled', Filter: { Prefix: 'runs/' }, Expiration: { Date: new Date('2020-01-01T00:00:00Z') } },
 ];
@@ -28,13 +28,13 @@ async function keysOf(client: S3Client): Promise<readonly (string | undefined)[]
   return Contents.map(({ Key }) => Key);
 }
 
-/** What a node says of the passes that it ended. */
+/** The completed passes that a node reports. */
 async function ended(node: NodeProcess): Promise<LifecycleView['sets']> {
   const { sets } = (await node.admin('/v1/lifecycle')) as LifecycleView;
   return sets.filter(({ endedAt }) => endedAt !== null);
 }
 
-test('objects whose time is over go, by one node and then by another', async () => {
+test('expired objects are deleted, by one node and then by another', async () => {
   using folder = temporaryFolder();
   const configs = await clusterConfigs(folder.path, { nodes: 4, drivesPerNode: 1 });
   await using stack = new AsyncDisposableStack();
@@ -50,7 +50,7 @@ test('objects whose time is over go, by one node and then by another', async () 
   assert.deepEqual((await client.send(new GetBucketLifecycleConfigurationCommand({ Bucket }))).Rules, Rules);
   await until(async () => (await keysOf(client)).length === 1, 'the objects are gone');
   assert.deepEqual(await keysOf(client), ['kept/1']);
-  await until(async () => (await ended(first)).length === 1, 'the first node tells of its pass');
+  await until(async () => (await ended(first)).length === 1, 'the first node reports its pass');
   assert.deepEqual(
     (await ended(first)).map(({ objects, failed, reason }) => [objects, failed, reason]),
     [[2, 0, '']],

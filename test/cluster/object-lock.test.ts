@@ -70,7 +70,7 @@ test('a protected version outlives everything that clients may do', async () => 
     assert.deepEqual(read.ObjectLockConfiguration, ObjectLockConfiguration);
   }
 
-  // By the bucket's default, by headers, and by the default again for an upload in parts.
+  // By the bucket's default, by headers, and by the default again for a multipart upload.
   const first = await s3().send(new PutObjectCommand({ Bucket, Key: 'step', Body: 'good' }));
   const VersionId = first.VersionId as string;
   assertDays((await head('step')).ObjectLockRetainUntilDate, 30);
@@ -84,7 +84,7 @@ test('a protected version outlives everything that clients may do', async () => 
   await s3().send(new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts: [{ PartNumber: 1, ETag }] } }));
   assertDays((await head('parts')).ObjectLockRetainUntilDate, 30);
 
-  // What would take a version away, or its lock.
+  // Requests that would remove a version or its lock.
   const remove = (Key: string, id: string | undefined, BypassGovernanceRetention = false): Promise<string> =>
     errorOf(s3().send(new DeleteObjectCommand({ Bucket, Key, VersionId: id, BypassGovernanceRetention })));
   assert.equal(await remove('step', VersionId), 'AccessDenied 403');
@@ -118,7 +118,7 @@ test('a protected version outlives everything that clients may do', async () => 
   assert.equal((await head('held', held.VersionId)).ObjectLockLegalHoldStatus, 'ON');
   assert.equal(await remove('step', VersionId), 'AccessDenied 403');
 
-  // What may go, goes.
+  // Governance mode can be bypassed; compliance mode cannot.
   assert.equal(await remove('step', VersionId, true), 'no error');
   const LegalHold = { Status: 'OFF' } as const;
   await s3().send(new PutObjectLegalHoldCommand({ Bucket, Key: 'held', VersionId: held.VersionId, LegalHold }));

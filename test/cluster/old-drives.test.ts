@@ -130,7 +130,7 @@ async function isCounted(client: S3Client, cluster: TestCluster, { buckets }: Wa
   }
 }
 
-/** An upload that was under way when the processes died can be finished. */
+/** An upload that was in progress when the processes died can be finished. */
 async function finishUploads(client: S3Client, wanted: Wanted): Promise<void> {
   for (const { bucket: Bucket, key: Key, id: UploadId, parts, sha256 } of wanted.uploads) {
     const { Parts = [] } = await client.send(new ListPartsCommand({ Bucket, Key, UploadId }));

@@ -22,11 +22,11 @@ const CLIENT = { id: 'openlake', secret: 'of the client' };
 
 type Provider = AsyncDisposable & {
   readonly url: string;
-  /** The token that somebody gets who logs in. */
+  /** Logs a user in, and returns the ID token. */
   readonly logIn: (email: string) => Promise<string>;
 };
 
-/** Dex with two people, at 127.0.0.1, with a certificate of this ca. */
+/** Dex with two users, at 127.0.0.1, with a certificate signed by this CA. */
 async function startDex(folder: string, ca: CertificateAuthority): Promise<Provider> {
   const port = await reservePort();
   const url = `https://127.0.0.1:${port}/dex`;
@@ -74,7 +74,7 @@ async function startDex(folder: string, ca: CertificateAuthority): Promise<Provi
   return { url, logIn, [Symbol.asyncDispose]: close };
 }
 
-test('who logs in to Dex gets keys of a role', { skip: dex === undefined && 'Dex is not built, as that takes Go' }, async () => {
+test('a Dex user gets the credentials of a role', { skip: dex === undefined && 'Dex is not built, as that takes Go' }, async () => {
   using folder = temporaryFolder();
   const ca = new CertificateAuthority(folder.path, 'own');
   await using provider = await startDex(folder.path, ca);

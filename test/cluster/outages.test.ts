@@ -25,7 +25,7 @@ const clients = new Map<string, S3Client>();
 let cluster: TestCluster;
 let names: readonly string[];
 
-/** A client of one node that never tries again by itself. */
+/** A client of one node that never retries. */
 function clientOf(status: StatusReport, name: string): S3Client {
   const known = clients.get(name);
   if (known !== undefined) return known;
@@ -112,7 +112,7 @@ function areConnected({ nodes, sets }: StatusReport, indexes: readonly number[])
 }
 
 test('a write that cannot reach its quorum is refused and leaves nothing behind', async () => {
-  // This coordinator never spoke to the two before: only its links can tell it.
+  // This coordinator never spoke to the two before: only its links show that they are down.
   await cluster.stopNode(names[1] as string);
   await cluster.stopNode(names[2] as string);
   await assertWritesRefused(via(3), 'refused');

@@ -15,7 +15,7 @@ import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../node/eng
 
 const Bucket = 'encrypted';
 const HERE: CertificateWish = { names: 'IP:127.0.0.1' };
-/** Stands in objects, and must not be seen between nodes. */
+/** The content of objects, which must not appear in traffic between nodes. */
 const WORDS = 'words that nobody on the network is to read ';
 const folder = temporaryFolder();
 const ours = new CertificateAuthority(folder.path, 'ours');
@@ -63,7 +63,7 @@ async function waitForLinks(encrypted: 0 | 1): Promise<void> {
   }
 }
 
-/** What a node says of the others, in /v1/sets; nothing while it is starting. */
+/** What a node reports about its peers, in /v1/sets; nothing while it is starting. */
 async function setsOf(node: number): Promise<string> {
   return JSON.stringify(await (running.get(node) as NodeProcess).admin('/v1/sets').catch(() => ''));
 }
@@ -145,7 +145,7 @@ test('certificates and their CA are rotated under load without a failed request'
     }
   });
   const both = ours.pem + other.pem;
-  // Renewed; then the other ca is trusted too, used, and back again.
+  // Renewed; then the other CA is trusted too, used, and back again.
   const steps = [{}, { trusted: both }, { by: other, trusted: both }, { trusted: both }, {}];
   for (const step of steps) {
     for (const node of configs.keys()) {
@@ -198,7 +198,7 @@ test('a certificate that cannot be used is not taken, by a running node and by o
   assert.match(again.log, /error the configuration is invalid: this node uses the last valid one/);
   assert.match(JSON.stringify(await again.admin('/v1/config')), text);
   certify(2);
-  await until(async () => !text.test(JSON.stringify(await again.admin('/v1/config'))), 'the mended certificate to be taken');
+  await until(async () => !text.test(JSON.stringify(await again.admin('/v1/config'))), 'the repaired certificate to be loaded');
   // Without the last one that could be used, nothing is left to start with.
   await stop(2);
   rmSync(lastGoodPath(again.file));
@@ -210,7 +210,7 @@ test('a certificate that cannot be used is not taken, by a running node and by o
   await start(2).ready();
 });
 
-test('TLS comes to a running cluster node by node, and goes again', async () => {
+test('TLS is disabled and enabled on a running cluster, node by node', async () => {
   for (const mode of ['accept', undefined, 'accept', 'require'] as const) {
     for (const [node, process] of running) {
       const { peer_tls, ...plain } = configs[node] as NodeConfig;
@@ -223,7 +223,7 @@ test('TLS comes to a running cluster node by node, and goes again', async () => 
     }
     await waitForLinks(mode === undefined ? 0 : 1);
   }
-  // One without TLS among those that require it: both sides say what to do.
+  // One without TLS among those that require it: both sides report what to do.
   const { peer_tls: _none, ...plain } = configs[3] as NodeConfig;
   await stop(3);
   start(3, plain);

@@ -37,7 +37,7 @@ export async function startService(nodes: readonly ServiceNode[]): Promise<Pinne
     ] as const) {
       sockets.add(from);
       from.pipe(to);
-      // A reset goes on as one.
+      // A reset is forwarded as a reset.
       from.on('error', () => to.resetAndDestroy());
       from.on('close', () => sockets.delete(from));
     }

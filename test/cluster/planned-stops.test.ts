@@ -16,7 +16,7 @@ const DRAIN_DELAY_MS = 2000;
 /** Each with connections of its own. */
 const CLIENTS = 6;
 const WORKERS = 5;
-/** Some ask all the time, others let their connections rest; all of them ask again before a leaving node closes what nobody uses. */
+/** Some workers send continuously, others leave their connections idle; all send again before a draining node closes idle connections. */
 const PAUSES_MS = [0, 20, 200, DRAIN_DELAY_MS / 2];
 
 test('planned stops break no request, though clients keep their connections and never try again', async (context) => {

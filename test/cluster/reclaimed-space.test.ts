@@ -23,7 +23,7 @@ const CAPACITY_BYTES = 256 * MIB;
 const PARTS = 3;
 const Body = randomBytes(5 * MIB);
 /** Far less than the hour after which a sweep takes parts for left behind. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 function isFull(error: unknown): boolean {
   return error instanceof S3ServiceException && error.$metadata.httpStatusCode === 507;
@@ -74,9 +74,9 @@ async function fill(client: S3Client): Promise<number> {
 
 /** The same, but what is full now may have room in a moment. */
 async function uploadWhole(client: S3Client, key: string): Promise<void> {
-  const endMs = performance.now() + PATIENCE_MS;
+  const endMs = performance.now() + TIMEOUT_MS;
   while ((await upload(client, key)) < PARTS) {
-    assert.ok(performance.now() < endMs, `${key}: still no room after ${PATIENCE_MS / 1000} s`);
+    assert.ok(performance.now() < endMs, `${key}: still no room after ${TIMEOUT_MS / 1000} s`);
     await sleep(500);
   }
 }

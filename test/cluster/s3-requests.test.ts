@@ -23,7 +23,7 @@ for (const [name, promise] of [
   ['customer_uploads', 'an SSE-C upload reveals no hash without its key'],
   ['initiators', 'an upload names its initiator, who may list and abort it unless that is denied'],
   ['refused_by_s3', 'what S3 refuses is refused, with a message that fits the bucket'],
-  ['expiration', 'replies say when lifecycle rules expire an object or abort an upload'],
+  ['expiration', 'responses report when lifecycle rules expire an object or abort an upload'],
   ['bucket_logs', "a bucket's log names each object that was read, written or deleted, and no secret"],
   ['access_log', "the cluster's access log reaches only the bucket that the root user created for it"],
 ] as const) {

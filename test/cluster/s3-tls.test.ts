@@ -31,7 +31,7 @@ function certify(wish: CertificateWish = HERE): NonNullable<NodeConfig['s3_tls']
   return { mode: 'require', certificate_file, key_file };
 }
 
-/** Believes only our ca, and repeats nothing. */
+/** Trusts only our CA, and never retries. */
 function client(options: { readonly keepAlive: boolean; readonly maxVersion?: SecureVersion }): S3Client {
   const httpsAgent = new https.Agent({ ca: ours.pem, ...options });
   const made = clientOf(config, { endpoint: `https://${config.listen.s3}`, maxAttempts: 1, requestHandler: { httpsAgent } });
@@ -106,7 +106,7 @@ test('the certificate is renewed under load without a failed request', async () 
     await until(async () => taken() > earlier, 'the node to take its new certificate');
     seen.add((await shakeHands()).fingerprint);
     const served = requests;
-    await until(async () => requests > served + 20 || stopping.signal.aborted, 'requests to go on');
+    await until(async () => requests > served + 20 || stopping.signal.aborted, 'requests to continue');
   }
   stopping.abort();
   await Promise.all(load);
@@ -151,7 +151,7 @@ test('requests without TLS are refused until they are accepted; probes need none
   assert.match(await refused.text(), /<Code>InvalidRequest<\/Code><Message>This server requires TLS/);
   for (const route of ['/-/live', '/-/ready']) assert.equal((await plain(route)).status, 200);
   node.writeConfig({ ...config, s3_tls: { ...(config.s3_tls as NonNullable<NodeConfig['s3_tls']>), mode: 'accept' } });
-  await until(async () => (await plain(`/${Bucket}/parts`)).status === 403, 'plain requests to be judged by their signature');
+  await until(async () => (await plain(`/${Bucket}/parts`)).status === 403, 'plain requests to reach authentication');
   await client({ keepAlive: false }).send(new GetObjectCommand({ Bucket, Key: 'whole', Range: 'bytes=0-9' }));
   const s3 = clientOf(config, { maxAttempts: 1 });
   clients.push(s3);

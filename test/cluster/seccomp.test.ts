@@ -10,7 +10,7 @@ import { type Finished, openlake, runProgram } from './cluster.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const profile = join(root, 'helm/operator/files/seccomp.json');
-/** 0: everybody may have it. */
+/** 0: all processes may use io_uring. */
 const SWITCH = '/proc/sys/kernel/io_uring_disabled';
 const hasIoUring = !existsSync(SWITCH) || readFileSync(SWITCH, 'utf8').trim() === '0';
 

@@ -16,7 +16,7 @@ function secretsOf(toml: string): readonly string[] {
   return [...list.matchAll(/"([0-9a-f]+)"/g)].map(([, secret]) => secret as string);
 }
 
-/** Puts other secrets into the file of a running node, as an update of a mounted Secret does, and waits until the node says that it took them. */
+/** Puts other secrets into the file of a running node, as an update of a mounted Secret does, and waits for the reload. */
 async function setSecrets(cluster: TestCluster, node: string, secrets: readonly string[]): Promise<void> {
   const file = configFile(cluster, node);
   const taken = (): number => cluster.log(node).split('live=secrets.peer_secrets').length;

@@ -10,7 +10,7 @@ import { runProgram } from './cluster.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** Starts it in a process group of its own, as a terminal does; resolves with its output once it says how to try it. */
+/** Starts it in a process group of its own, as a terminal does; resolves with its output once it prints the example commands. */
 async function start(dataFolder: string): Promise<{ readonly output: string; readonly interrupt: () => Promise<number | null> }> {
   const child = spawn('npm', ['start', '--', '--data', dataFolder], { cwd: root, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise<number | null>((resolve) => child.once('exit', (code) => resolve(code)));

@@ -46,7 +46,7 @@ export function awsSettings({ listen, cluster }: Omit<Reached, 'credentials'>): 
   };
 }
 
-/** Runs commands as in one shell: variables stay. Without other keys or settings it is the owner's. */
+/** Runs commands as in one shell: variables stay. Without other keys or settings it runs as the root user. */
 export function awsShell(
   folder: string,
   config: Reached,
@@ -69,7 +69,7 @@ export function awsShell(
   };
 }
 
-/** What all nodes answer to the owner of these keys: `done`, or the name of the error. */
+/** The response of all nodes to a request with these keys: `done`, or the name of the error. */
 export async function answersOf(configs: readonly NodeConfig[], keys: Keys, request: Request): Promise<string> {
   const credentials = { accessKeyId: keys.access_key, secretAccessKey: keys.secret_key };
   const session = keys.session_token === undefined ? {} : { sessionToken: keys.session_token };

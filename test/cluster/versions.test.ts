@@ -73,7 +73,7 @@ async function get(Key: string, VersionId?: string, more: { readonly Range?: str
   return (await reply.Body?.transformToString('latin1')) ?? '';
 }
 
-/** Name and status of the error that a call ends with, and what its headers say of a delete marker. */
+/** Name and status of the error that a call ends with, and whether its headers indicate a delete marker. */
 async function errorOf(call: Promise<unknown>): Promise<string> {
   try {
     await call;
@@ -248,7 +248,7 @@ test('versions stay readable while a node is dead, and after all have started ag
   assert.deepEqual(await list(Bucket, { Prefix: 'long' }), [`long ${ids[0]}`, `long ${third} *`].toSorted());
 });
 
-test('a bucket goes when all versions and markers are gone', async () => {
+test('a bucket can be deleted when all versions and markers are gone', async () => {
   for (const name of [Bucket, 'suspended']) {
     const { Contents = [] } = await s3().send(new ListObjectsV2Command({ Bucket: name }));
     for (const { Key } of Contents) await s3().send(new DeleteObjectCommand({ Bucket: name, Key }));

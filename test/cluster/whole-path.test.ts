@@ -151,7 +151,7 @@ test('flipped bytes in stored shards are never served', async () => {
   assert.ok(flipped > 0, 'no stored bytes were found to flip');
   await cluster.startNode(name);
   await cluster.waitFor('the node to serve again or to be reported', (status) => status.nodes.every((node) => node.pid !== null));
-  // Most of the damage lies in the largest object; whoever reads it first repairs it.
+  // Most of the damage is in the largest object; the first read repairs it.
   for (const [index, via] of names.filter((candidate) => candidate !== name).entries())
     await boto3('read', 'first/', { via, only: index === 0 ? ALL : ALL_BUT_LARGE });
 });

@@ -1,6 +1,6 @@
 /**
- * The S3 conformance suite of another store against four real nodes (suite.go). Tests that fail must stand in expected-failures.txt, and those
- * that stand there must fail. OPENLAKE_CONFORMANCE takes a regular expression, to run only some tests.
+ * The S3 conformance suite of another store against four real nodes (suite.go). Tests that fail must be listed in expected-failures.txt,
+ * and listed tests must fail. OPENLAKE_CONFORMANCE takes a regular expression, to run only some tests.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ test('S3 conformance tests fail only where the list says so', async () => {
   try {
     await using cluster = await startCluster(folder);
     await cluster.waitHealthy();
-    // The SDK in the suite has no use for cas, and fails over them.
+    // The SDK in the suite needs no CA bundle, and fails if one is set.
     const finished = await runProgram('env', { args: ['-u', 'AWS_CA_BUNDLE', conformanceSuite, wanted, WEBSITES], env: cluster.env });
     assert.equal(finished.code, 0, finished.stderr.slice(-5000));
     const results = finished.stdout
