@@ -1,6 +1,6 @@
 /**
  * Makes certificates and keys of any kind for tests, sound ones and odd ones, without another program: what an issuer's tools refuse to make
- * somebody else's tools may have made.
+ * other tools may have made.
  */
 import { constants, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

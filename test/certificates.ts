@@ -1,11 +1,11 @@
-/** A certificate ca of a test, made with the `openssl` command. */
+/** A certificate authority (CA) for tests, made with the `openssl` command. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const SETTINGS = `[ca]
-default_ca = ca
-[ca]
+default_ca = CA_default
+[CA_default]
 database = index.txt
 new_certs_dir = .
 rand_serial = yes
@@ -42,7 +42,7 @@ export class CertificateAuthority {
   readonly #folder: string;
   #count = 0;
 
-  /** Makes an ca whose files lie in a folder of its own below `parent`. */
+  /** Creates a CA whose files are in a folder of its own below `parent`. */
   constructor(parent: string, name: string) {
     this.#folder = path.join(parent, name);
     this.file = path.join(this.#folder, 'ca.pem');
@@ -54,7 +54,7 @@ export class CertificateAuthority {
     this.#openssl('req', '-x509', '-new', '-key', 'ca.key', '-days', '3650', ...subject, '-out', 'ca.pem');
   }
 
-  /** The ca's certificate. */
+  /** The CA certificate. */
   get pem(): string {
     return readFileSync(this.file, 'utf8');
   }
@@ -78,7 +78,7 @@ export class CertificateAuthority {
   }
 }
 
-/** Puts a node's certificate, key and cas into files of a folder, replacing each as a whole. */
+/** Puts a node's certificate, key and CAs into files of a folder, replacing each as a whole. */
 export function placeCertificate(
   folder: string,
   parts: { readonly certificate: string; readonly key: string; readonly ca: string },

@@ -1,4 +1,4 @@
-/** Which data plane the build script compiles: one that is ready soon for the first start, else the one that needs the least processor time. */
+/** Which data plane the build script compiles: one that is ready soon for the first start, else the one that needs the least CPU time. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { test } from 'node:test';
 
 const script = join(import.meta.dirname, '../../native/build.mjs');
 
-test('the first start compiles quickly, and whoever compiled the full data plane keeps that', (context) => {
+test('the first start compiles quickly, and an existing release build is kept', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'openlake-build-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   // Stands in for cargo: its library says which profile it was asked for.

@@ -36,7 +36,7 @@ function writeTree(t: TestContext, files: Readonly<Record<string, string>>): str
   return root;
 }
 
-test('a machine with a card for RoCE is read as it is', (t) => {
+test('a machine with a RoCE NIC is read as it is', (t) => {
   const at = 'sys/class/infiniband/mlx5_0/ports/1';
   const root = writeTree(t, {
     [`${at}/state`]: '4: ACTIVE\n',
@@ -61,7 +61,7 @@ test('a machine with a card for RoCE is read as it is', (t) => {
   assert.deepEqual(diagnoseHost(readMachine(root), tools), []);
 });
 
-test('a card whose module is missing is found by its network driver', (t) => {
+test('a NIC whose module is missing is found by its network driver', (t) => {
   const root = writeTree(t, {
     'sys/class/net/eth1/mtu': '1500\n',
     'sys/class/net/lo/mtu': '65536\n',
@@ -149,7 +149,7 @@ test('other nodes are asked for the size of their frames, and the one that diffe
   assert.equal(finding?.what, 'MTUs differ: 1500 bytes (eth5 of 127.0.0.1) and 9000 bytes (eth1 here)');
 });
 
-test('frames are read of cards and of RoCE without one', (t) => {
+test('frames are read for NICs and for software RoCE', (t) => {
   const root = writeTree(t, {
     'sys/class/infiniband/mlx5_0/device/net/eth1/mtu': '',
     'sys/class/infiniband/rxe0/parent': 'eth2\n',
@@ -164,7 +164,7 @@ test('frames are read of cards and of RoCE without one', (t) => {
   assert.deepEqual(readFrames(writeTree(t, {})), []);
 });
 
-test('a missing library, and one that finds no driver of the card', () => {
+test('a missing library, and one that finds no driver for the NIC', () => {
   const [missing] = diagnoseHost(sound, { reason: 'libfabric.so.1 is not installed', interfaces: [] });
   assert.match(missing?.remedy ?? '', /install libfabric1/);
   const [driver] = diagnoseHost(sound, { release: '1.17', interfaces: [{ provider: 'tcp;ofi_rxm', domain: 'eth1' }] });

@@ -8,7 +8,7 @@ import { bucketOf, readServeOptions } from '../../../node/cli/serve/options.ts';
 import { servingText } from '../../../node/cli/serve/text.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
 
-test('a folder is served under its own name, wherever a link to it lies', () => {
+test('a folder is served under its own name, wherever a link to it is', () => {
   using folder = temporaryFolder();
   const root = folder.path;
   mkdirSync(join(root, 'My Data'));

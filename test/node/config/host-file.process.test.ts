@@ -143,7 +143,7 @@ test('TLS with clients is kept', () => {
   assert.deepEqual(parsed.hostWarnings, ['s3_tls.client_ca is ignored: clients authenticate with request signatures']);
 });
 
-test('files that [rpc_tls] names are read and judged; a key in place of its file is not shown', () => {
+test('files that [rpc_tls] names are read and validated; a key in place of its file is not shown', () => {
   const ca = new CertificateAuthority(folder, 'ca');
   const place = path.join(folder, 'tls');
   const { certificate_file, key_file, ca_file } = placeCertificate(place, {
@@ -283,7 +283,7 @@ test('a host may move, and credentials be renewed, while the cluster runs', () =
   assert.equal(both.secrets.peer_secrets[1], before.secrets.peer_secrets[0]);
 });
 
-test('what a host remembers lies beside its file, and a damaged record is named', () => {
+test('the record of a host is stored next to its file, and a damaged record is reported', () => {
   const file = path.join(folder, 'node0.toml');
   writeFileSync(file, hostText());
   const config = loadNodeConfig(file);

@@ -1,4 +1,4 @@
-/** Short files of hosts for tests: what somebody writes by hand for a cluster without an operator. */
+/** Short files of hosts for tests: what an administrator writes by hand for a cluster without an operator. */
 
 export type HostText = {
   readonly self?: number;

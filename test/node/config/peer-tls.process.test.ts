@@ -111,7 +111,7 @@ test('every mistake that shows from here names its file, and what to do', () => 
   assert.match(describeProblem(missing.problems[0] as never), /^peer_tls\.certificate_file = "\/none": expected a readable file \(ENOENT/);
 });
 
-test('names with the node id, wildcards, several cas and both usages are taken', () => {
+test('names with the node id, wildcards, several CAs and both usages are accepted', () => {
   assert.deepEqual(problemsOf({ names: 'DNS:node-0.example' }, { name: 'node-{id}.example' }), []);
   assert.deepEqual(problemsOf({ names: 'DNS:*.store.example' }, { name: 'node-{id}.store.example' }), []);
   assert.deepEqual(problemsOf(HERE, { parts: { ca: other.pem + ours.pem } }), []);

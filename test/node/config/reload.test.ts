@@ -1,4 +1,4 @@
-/** What is said to change live does change, and nothing else: the configuration in force never differs from what is told of it. */
+/** A reload changes exactly the keys that are reported as live: the configuration in effect never differs from the reported one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeMasterKey } from '../../../node/config/master-keys.ts';
@@ -29,7 +29,7 @@ const changes: readonly ((config: NodeConfig) => NodeConfig)[] = [
   (config) => ({ ...config, io: { ...config.io, cores: 7 } }),
 ];
 
-test('after a change every live key is in force and every other one as before', () => {
+test('after a change every live key is in effect and every other one is unchanged', () => {
   const next = random(seed);
   let current = base;
   for (let step = 0; step < 300; step += 1) {

@@ -55,7 +55,7 @@ function hostFile({ token, keys, master }: Secrets): string {
   });
 }
 
-/** What goes wrong in one place of a text when somebody edits it by hand; `at` chooses the place. */
+/** What goes wrong in one place of a text when it is edited by hand; `at` chooses the place. */
 const mistakes: Readonly<Record<string, (text: string, at: number) => string>> = {
   'a character is missing': (text, at) => text.slice(0, at) + text.slice(at + 1),
   'a character is typed twice': (text, at) => text.slice(0, at) + text.charAt(at) + text.slice(at),
@@ -113,7 +113,7 @@ function assertNothingShown(messages: string, secrets: readonly string[]): void 
   }
 }
 
-/** Whoever accepts a short file derives secrets from its credentials, slowly by design, so these are few. */
+/** Parsing a valid short file derives secrets from its credentials, slowly by design, so these are few. */
 const fewSecrets = fc.constantFrom(...fc.sample(anySecrets, { seed: 1, numRuns: 3 }));
 
 const forms = {

@@ -1,7 +1,7 @@
 /**
- * Who judges certificates without the data plane and the data plane itself say the same of every certificate, key and chain.
+ * The control plane's validation and the data plane agree on every certificate, key and chain.
  *
- * The data plane's word is a whole TLS handshake of the node with itself.
+ * The data plane's result is that of a complete TLS handshake of the node with itself.
  */
 import assert from 'node:assert/strict';
 import { createPrivateKey, type KeyObject } from 'node:crypto';
@@ -43,7 +43,7 @@ const unknown = '1.2.3.4';
 const nothing = Buffer.from('0500', 'hex');
 
 type Wish = Partial<CertificateWish>;
-/** Changes to the certificate of the node, those between and the ca's. */
+/** Changes to the certificates of the node, the intermediate CAs and the root CA. */
 type Oddity = { readonly own?: Wish; readonly between?: Wish; readonly ca?: Wish };
 
 const ownNames = names(address(HERE), dnsName('a.example.com'));
@@ -51,10 +51,10 @@ const odd: Readonly<Record<string, Oddity>> = {
   nothing: {},
   'version 1': { own: { version: 0, extensions: undefined as never } },
   'version 2': { own: { version: 1 } },
-  'ca of version 1': { ca: { version: 0, extensions: undefined as never } },
+  'CA of version 1': { ca: { version: 0, extensions: undefined as never } },
   'unknown extension': { own: { extensions: [ownNames, extension(unknown, nothing)] } },
   'unknown critical extension': { own: { extensions: [ownNames, extension(unknown, nothing, { critical: true })] } },
-  'unknown critical extension of the ca': {
+  'unknown critical extension of the CA': {
     ca: { extensions: [basicConstraints(true), extension(unknown, nothing, { critical: true })] },
   },
   'unknown critical extension between': {
@@ -63,12 +63,12 @@ const odd: Readonly<Record<string, Oddity>> = {
   'an extension twice': { own: { extensions: [ownNames, ownNames] } },
   'another address': { own: { extensions: [names(address('10.0.0.2'))] } },
   'no names': { own: { extensions: [] } },
-  'an ca as a node': { own: { extensions: [ownNames, basicConstraints(true)] } },
+  'a CA as a node': { own: { extensions: [ownNames, basicConstraints(true)] } },
   'for servers only': { own: { extensions: [ownNames, purposes(SERVER)] } },
   'for both': { own: { extensions: [ownNames, purposes(CLIENT, SERVER)] } },
   'for no purpose': { own: { extensions: [ownNames, purposes()] } },
   'between: for servers only': { between: { extensions: [basicConstraints(true), purposes(SERVER)] } },
-  'between: no ca': { between: { extensions: [basicConstraints(false)] } },
+  'between: no CA': { between: { extensions: [basicConstraints(false)] } },
   'between: none below': { between: { extensions: [basicConstraints(true, 0)] } },
   'between: years before': { between: { from: '200101', until: '210101' }, own: { from: '220101' } },
   'another algorithm inside': { own: { toldAlgorithm: der(0x30, identifier('1.2.840.113549.1.1.11')) } },
@@ -157,8 +157,8 @@ function compare(choice: Choice): boolean {
   const mistakes = judge(parts);
   const reason = ask(mistakes.length === 0 ? rewriteCertificates(parts) : parts);
   const said = `seed ${seed}, ${JSON.stringify(choice)}: ${JSON.stringify(mistakes)}, and the data plane: ${reason ?? 'good'}`;
-  // The data plane would trust any certificate as an ca's.
-  const isStricter = choice.oddity === 'ca of version 1' && mistakes.some(({ expected }) => expected.endsWith('is not a CA'));
+  // The data plane would trust any certificate as a CA certificate.
+  const isStricter = choice.oddity === 'CA of version 1' && mistakes.some(({ expected }) => expected.endsWith('is not a CA'));
   assert.equal(mistakes.length === 0, reason === undefined && !isStricter, said);
   assert.ok(
     mistakes.every(({ part, expected }) => part in parts && expected.length > 20),

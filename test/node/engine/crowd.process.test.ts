@@ -16,7 +16,7 @@ const BODY_BYTES = 300 * 1024;
 const KEYS = 1000;
 const LISTS = 256;
 
-test('idle connections, slow uploads and a crowd of lists keep nobody out', async () => {
+test('idle connections, slow uploads and many lists do not block other clients', async () => {
   using folder = temporaryFolder();
   using clients = new DisposableStack();
   const [base] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });

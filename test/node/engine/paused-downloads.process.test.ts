@@ -1,4 +1,4 @@
-/** A real node with little memory and many clients that stopped reading: others are served as always, and the paused ones go on. */
+/** A real node with little memory and many clients that stopped reading: others are served as always, and the paused ones resume. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ const READ_ON = 20;
 
 const hashOf = (bytes: Uint8Array): string => createHash('sha1').update(bytes).digest('hex');
 
-test('paused downloads keep nobody out, and go on where they stopped', async () => {
+test('paused downloads do not block other clients, and resume where they stopped', async () => {
   using folder = temporaryFolder();
   using clients = new DisposableStack();
   const [base] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
@@ -43,7 +43,7 @@ test('paused downloads keep nobody out, and go on where they stopped', async () 
     clients.defer(() => download.destroy());
     download.end();
     const [reply] = (await once(download, 'response')) as [IncomingMessage];
-    // Whoever is closed at the end fails.
+    // Downloads that are closed at the end fail.
     reply.on('error', () => undefined);
     assert.equal(reply.statusCode, 200);
     return reply;

@@ -10,6 +10,8 @@ import { clusterConfigs, temporaryFolder, until } from './node-process.ts';
 /** native/node/src/control/port.rs: waiting requests of one core. */
 const WAITING_PER_CORE = 256;
 const EXCESS = 20;
+/** The clients share the control plane's thread. Signing all requests at once could delay its heartbeat until the core rejects them. */
+const BATCH = 16;
 
 test('a core lets 256 control requests wait and answers SlowDown to more', async () => {
   using folder = temporaryFolder();
@@ -46,8 +48,12 @@ test('a core lets 256 control requests wait and answers SlowDown to more', async
       return error instanceof Error ? error.name : String(error);
     }
   };
-  const waiting = Array.from({ length: WAITING_PER_CORE }, send);
-  await until(async () => arrived === WAITING_PER_CORE, 'all requests that fit to arrive');
+  const waiting: Promise<string>[] = [];
+  const haveArrived = async (): Promise<boolean> => arrived === waiting.length;
+  while (waiting.length < WAITING_PER_CORE) {
+    waiting.push(...Array.from({ length: BATCH }, send));
+    await until(haveArrived, `${waiting.length} requests to arrive`);
+  }
   assert.equal((await engine.status()).controlWaiting, WAITING_PER_CORE);
   const refused = await Promise.all(Array.from({ length: EXCESS }, send));
   assert.deepEqual(new Set(refused), new Set(['SlowDown']));

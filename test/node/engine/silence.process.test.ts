@@ -1,7 +1,7 @@
 /**
- * While the control plane does not turn, hot requests go on, control requests are refused, and nobody hangs.
+ * While the control plane is unresponsive, data plane requests are served, control requests are rejected, and no request hangs.
  *
- * The engine runs in this process, clients in workers; the main thread then sleeps without turning its event loop.
+ * The engine runs in this process, clients in workers; the main thread then blocks its event loop.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -12,21 +12,29 @@ import { startEngine } from '../../../node/engine/engine.ts';
 import { engineConfig } from '../../../node/engine/engine-config.ts';
 import { nodeTables } from '../../../node/main/node-tables.ts';
 import { s3Router } from '../../../node/s3/router.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/wait.ts';
 import { clusterConfigs, temporaryFolder } from './node-process.ts';
 import type { SilentOrder, SilentResult } from './silent-client.ts';
-
-/** The silence ends with the last reply; whoever hangs is not waited for longer than this. */
-const PATIENCE_MS = 60_000;
 
 test('a silent control plane stops control requests only', async () => {
   using folder = temporaryFolder();
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(config !== undefined);
+  const [listArrived, silenceEnded] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   await using engine = await startEngine({
     config: engineConfig(config),
     // What is slow here is meant to be.
     tables: nodeTables({ ...config, log: { ...config.log, slow_request_ms: 0 } }),
-    handler: (primitives) => s3Router({ primitives, region: 'us-east-1', owner: { id: 'o', displayName: 'o' } }, () => undefined),
+    handler: (primitives) => {
+      const route = s3Router({ primitives, region: 'us-east-1', owner: { id: 'o', displayName: 'o' } }, () => undefined);
+      return async (request) => {
+        if (request.method === 'GET' && request.bucket === undefined) {
+          listArrived.resolve();
+          await silenceEnded.promise;
+        }
+        return await route(request);
+      };
+    },
     onNotice: (notice) => assert.fail(notice.message),
     onFault: (_request, error) => assert.fail(String(error)),
   });
@@ -39,22 +47,24 @@ test('a silent control plane stops control requests only', async () => {
   await client.send(new PutObjectCommand({ Bucket: 'bucket', Key: 'key', Body: 'x'.repeat(4096) }));
 
   const shared = new Int32Array(new SharedArrayBuffer(8));
-  const order = (operation: SilentOrder['operation'], delayMs: number): Worker => {
-    const workerData: SilentOrder = { endpoint, credentials, operation, delayMs, shared: shared.buffer };
+  const order = (operation: SilentOrder['operation'], { isLate }: Pick<SilentOrder, 'isLate'>): Worker => {
+    const workerData: SilentOrder = { endpoint, credentials, operation, isLate, shared: shared.buffer };
     return new Worker(new URL('./silent-client.ts', import.meta.url), { workerData });
   };
-  const workers = [order('list', 0), order('list', 4000), order('get', 4000), order('ready', 4000)];
+  const workers = [order('list', { isLate: false }), ...(['list', 'get', 'ready'] as const).map((name) => order(name, { isLate: true }))];
   await Promise.all(workers.map((worker) => once(worker, 'message')));
+  const results = workers.map(async (worker) => (await once(worker, 'message'))[0] as SilentResult);
   Atomics.store(shared, 0, 1);
   Atomics.notify(shared, 0);
+  // The silence begins when the first request waits for its reply. The others are sent when the data plane has given up on that one.
+  await Promise.race([listArrived.promise, ...results]);
   for (let count = 0; count < workers.length; count = Atomics.load(shared, 1))
-    assert.notEqual(Atomics.wait(shared, 1, count, PATIENCE_MS), 'timed-out', `only ${count} requests ended`);
-  const [waiting, late, hot, ready] = (await Promise.all(
-    workers.map(async (worker) => (await once(worker, 'message'))[0]),
-  )) as SilentResult[];
-  assert.deepEqual([waiting?.status, waiting?.retryAfter], [503, '1'], 'a request that waits is refused at its deadline');
-  assert.deepEqual([late?.status, late?.retryAfter], [503, '1'], 'a request in the silence is refused');
-  assert.ok((late?.elapsedMs ?? 0) < (waiting?.elapsedMs ?? 0), 'the later one did not wait');
+    assert.notEqual(Atomics.wait(shared, 1, count, WAIT_TIMEOUT_MS), 'timed-out', `only ${count} requests ended`);
+  silenceEnded.resolve();
+  const [waiting, late, hot, ready] = await Promise.all(results);
+  assert.deepEqual(waiting, { status: 503, code: 'ServiceUnavailable', retryAfter: '1' }, 'a waiting request is rejected at its deadline');
+  // Only a request that was never forwarded to the control plane gets SlowDown.
+  assert.deepEqual(late, { status: 503, code: 'SlowDown', retryAfter: '1' }, 'a later request is rejected without waiting');
   assert.equal(hot?.status, 200, 'a hot request is served');
   assert.equal(ready?.status, 200, 'the node stays in its Service');
 

@@ -5,13 +5,14 @@ import { GetObjectCommand, ListBucketsCommand, S3Client } from '@aws-sdk/client-
 export type SilentOrder = {
   readonly endpoint: string;
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string };
-  readonly delayMs: number;
+  /** Whether it sends only after another request has ended. */
+  readonly isLate: boolean;
   /** ready: as a kubelet asks. */
   readonly operation: 'list' | 'get' | 'ready';
-  /** Two numbers: 1 once the silence begins, and how many requests have ended, for a main thread that waits without turning its loop. */
+  /** Two numbers: 1 once all workers are ready, and how many requests have ended, for a main thread that blocks its event loop. */
   readonly shared: SharedArrayBuffer;
 };
-export type SilentResult = { readonly status: number; readonly retryAfter: string | undefined; readonly elapsedMs: number };
+export type SilentResult = { readonly status: number; readonly code: string | undefined; readonly retryAfter: string | undefined };
 
 const order = workerData as SilentOrder;
 const client = new S3Client({
@@ -25,12 +26,10 @@ const shared = new Int32Array(order.shared);
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's port has no origin
 parentPort?.postMessage('ready');
 Atomics.wait(shared, 0, 0);
-await new Promise((resolve) => {
-  setTimeout(resolve, order.delayMs);
-});
-const startMs = performance.now();
+if (order.isLate) Atomics.wait(shared, 1, 0);
 const command = order.operation === 'list' ? new ListBucketsCommand({}) : new GetObjectCommand({ Bucket: 'bucket', Key: 'key' });
 let status: number;
+let code: string | undefined;
 let retryAfter: string | undefined;
 try {
   if (order.operation === 'ready') status = (await fetch(`${order.endpoint}/-/ready`)).status;
@@ -40,14 +39,16 @@ try {
     status = reply.$metadata.httpStatusCode ?? 0;
   }
 } catch (error) {
-  const { $response, $metadata } = error as {
+  const { name, $response, $metadata } = error as {
+    readonly name: string;
     readonly $response?: { readonly headers: Record<string, string> };
     readonly $metadata?: { readonly httpStatusCode?: number };
   };
   status = $metadata?.httpStatusCode ?? 0;
+  code = name;
   retryAfter = $response?.headers['retry-after'];
 }
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a worker's port has no origin
-parentPort?.postMessage({ status, retryAfter, elapsedMs: performance.now() - startMs } satisfies SilentResult);
+parentPort?.postMessage({ status, code, retryAfter } satisfies SilentResult);
 Atomics.add(shared, 1, 1);
 Atomics.notify(shared, 1);

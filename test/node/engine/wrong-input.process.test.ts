@@ -38,7 +38,7 @@ test('a wrong configuration ends with 2 and names every problem', async () => {
   assert.deepEqual([missing.status, missing.text.includes('/nowhere/node.toml')], [2, true]);
 });
 
-test('a changed file that cannot be used is refused with its reason, and the node goes on', async () => {
+test('a changed file that cannot be used is refused with its reason, and the node keeps running', async () => {
   using folder = temporaryFolder();
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(config !== undefined);
@@ -74,7 +74,7 @@ test('a node with another peer secret is refused by all others, and every side s
   await until(async () => /secret|authenticat|proof/i.test(await reasonOf(stranger, 1)), 'a reason at the stranger');
 });
 
-/** Why `node` thinks that the slot of another one is away; empty while it is not. */
+/** Why `node` reports the slot of another node as unavailable; empty while it is available. */
 async function reasonOf(node: NodeProcess | undefined, other: number): Promise<string> {
   const view = (await node?.admin('/v1/sets')) as SetsView | undefined;
   return view?.sets[0]?.slots.find((slot) => slot.nodeId === other)?.reason ?? '';

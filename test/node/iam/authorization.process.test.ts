@@ -1,4 +1,4 @@
-/** Who may call which operation, judged by the data plane's own rules: nobody but the owner may anything that no policy allows. */
+/** Authorization of IAM operations by the data plane's evaluator: only the root user may do what no policy allows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apis } from '../../../node/iam/operations.ts';
@@ -38,7 +38,7 @@ const sender = (name: string, rules: string): Sender => {
 const arn = (path: string): string => `arn:aws:iam::${ACCOUNT}:user${path}`;
 const allow = (action: string, resource: string): string => `allow\naction iam:${action.toLowerCase()}\nresource ${resource}\n`;
 
-test('without a policy a user may call no operation but those that are about himself', async () => {
+test('without a policy a user may call only the operations on their own identity', async () => {
   const { call, refusal } = memoryIam();
   await call('CreateUser', { UserName: 'bob' });
   let refused = 0;

@@ -14,7 +14,7 @@ import { controlRequest } from '../s3/s3-fixture.ts';
 export const ACCOUNT = '123456789012';
 
 type Words = Readonly<Record<string, string>>;
-/** Who sends a request, and by which rules he is judged. */
+/** The principal of a request, and the policies that authorize it. */
 export type Sender = { readonly principal: string; readonly terms?: AccessTerms; readonly session?: string; readonly accessKey?: string };
 
 export type MemoryIam = {

@@ -45,7 +45,7 @@ async function newAlice({ call }: MemoryIam): Promise<string> {
   return `key.${(key as Result)['AccessKeyId']}`;
 }
 
-test('a key has the policies of its user, and of the groups that he is in', async () => {
+test('a key has the policies of its user, and of the groups of that user', async () => {
   const iam = iamWithRights();
   const { call, refusal, rights } = iam;
   const key = await newAlice(iam);

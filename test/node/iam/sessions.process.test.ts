@@ -1,4 +1,4 @@
-/** Who can take a role, what his temporary keys say, and what they may do at most. Judged by the data plane's own rules. */
+/** Who can assume a role, and the content and limits of temporary credentials. The data plane evaluates the policies. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findRole } from '../../../node/iam/find.ts';
@@ -73,7 +73,7 @@ test('trust in the account lets those in whose own policies allow it', async () 
   }
   await trusting(iam, trust({ AWS: '*' }));
   assert.ok(await may(sender('user bob')));
-  assert.ok(!(await may(sender('user bob', OWN_POLICY.replace('allow', 'deny')))), 'his own policy denies it');
+  assert.ok(!(await may(sender('user bob', OWN_POLICY.replace('allow', 'deny')))), 'their own policy denies it');
   const limited = sender('user bob');
   assert.ok(!(await may({ ...limited, terms: { ...limited.terms, session: 'allow\naction s3:*\nresource *\n' } as never })));
   await trusting(iam, trust({ AWS: '*' }), trust({ AWS: arn('root') }, { Effect: 'Deny' }));
@@ -163,7 +163,7 @@ test('a session is as long and as mighty as it was asked for, within what the ro
   assert.match(await take({ 'Tags.member.1.Key': 'a' }), /^400 InvalidInput: .* Tags.member.1.Key is not implemented here/);
 });
 
-test('the owner gets temporary keys too, for an hour at most', async () => {
+test('the root user gets temporary credentials too, for an hour at most', async () => {
   const { call } = await iamWithRole();
   for (const [DurationSeconds, minutes] of [
     ['900', 15],
@@ -174,7 +174,7 @@ test('the owner gets temporary keys too, for an hour at most', async () => {
   }
 });
 
-test('a user gets temporary keys with his own rights', async () => {
+test('a user gets temporary credentials with their own permissions', async () => {
   const { call, refusal } = await iamWithRole();
   const { Credentials: keys } = await call('GetSessionToken', {}, sender('user alice'));
   assert.equal(textOf(keys as Result), 'record key.AKIAALICE\n\nfor 720 minutes\n');
@@ -182,7 +182,7 @@ test('a user gets temporary keys with his own rights', async () => {
   assert.equal(again, '403 AccessDenied: Cannot call GetSessionToken with session credentials');
 });
 
-test('temporary keys make no lasting ones, unless they are of a role', async () => {
+test('only temporary credentials of a role can create access keys', async () => {
   const { call, refusal } = await iamWithRole();
   const [all, words] = ['allow\naction iam:*\nresource *\n', { UserName: 'alice' }];
   for (const principal of ['root', 'user alice']) {

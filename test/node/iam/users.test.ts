@@ -123,7 +123,7 @@ test('lists come in pages, whatever happens to their members in between', async 
   assert.deepEqual([first, second, third], ['ab', 'cD', 'e']);
 });
 
-test('tools find that somebody has none of what only AWS has, before they delete him', async () => {
+test('tools that are about to delete a user find none of the resources that only AWS has', async () => {
   const { call, refusal } = memoryIam();
   await call('CreateUser', ALICE);
   for (const list of ['ListMFADevices', 'ListSSHPublicKeys', 'ListSigningCertificates', 'ListServiceSpecificCredentials']) {

@@ -124,7 +124,7 @@ test('a write of the root with an unknown outcome is applied exactly once, wheth
   }
 });
 
-test('a change of a large group stalls nobody, and another node resumes it where its node crashed', async () => {
+test('a change of a large group stalls no other change, and another node resumes it where its node crashed', async () => {
   const { buckets, memory } = await company(5000);
   const { promise: crash, reject } = Promise.withResolvers<void>();
   let written = 0;

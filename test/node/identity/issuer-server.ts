@@ -1,4 +1,4 @@
-/** An OpenID provider of a test: over HTTPS at 127.0.0.1, with a certificate of the test's own ca. */
+/** An OpenID provider of a test: over HTTPS at 127.0.0.1, with a certificate of the test's own CA. */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -8,9 +8,9 @@ import { type TokenMaker, tokenMaker } from './web-token-maker.ts';
 export type IssuerServer = TokenMaker &
   AsyncDisposable & {
     readonly url: string;
-    /** Its own; it sends that of the ca, too. */
+    /** Its own; it sends that of the CA, too. */
     readonly certificate: string;
-    /** The file with the ca's certificate. */
+    /** The file with the CA certificate. */
     readonly ca: string;
     /** Paths that were asked for. */
     readonly asked: readonly string[];

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { Primitives } from '../../../node/engine/primitives.ts';
 
-/** Until a node dies it makes so many calls. The last one may take effect, but nobody hears of it. */
+/** The number of calls that a node makes before it crashes. The last one may take effect, but its reply is lost. */
 export type Life = { readonly calls: number; readonly isLastDone: boolean };
 
 export const anyLife: fc.Arbitrary<Life> = fc.record({
@@ -46,7 +46,7 @@ export class NodesByTurns {
     return new Promise((resolve) => this.#waiting.set(node, [...(this.#waiting.get(node) ?? []), resolve]));
   }
 
-  /** Lets the nodes go on by these bursts, and then one after the other, until none waits. */
+  /** Runs the nodes in these bursts, and then one after the other, until none waits. */
   async run(bursts: readonly Burst[]): Promise<void> {
     for (const { node, calls } of bursts) await this.#letCall(node, calls);
     for (let node = 0; node < 3; node += 1) await this.#letCall(node, Number.POSITIVE_INFINITY);

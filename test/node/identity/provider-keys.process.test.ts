@@ -20,7 +20,7 @@ const soon = (): AbortSignal => AbortSignal.timeout(20_000);
 test('keys come from where the provider says', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
-  await assert.rejects(fetchProviderKeys(issuer.url, soon(), []), /certificate/, 'nobody knows the ca');
+  await assert.rejects(fetchProviderKeys(issuer.url, soon(), []), /certificate/, 'the CA is not trusted');
   assert.deepEqual(issuer.asked, []);
   setDefaultCACertificates([...getCACertificates('default'), readFileSync(issuer.ca, 'utf8')]);
   assert.equal(await fetchProviderKeys(issuer.url, soon(), []), issuer.keys);
@@ -31,7 +31,7 @@ test('keys come from where the provider says', async () => {
   );
 });
 
-test('a provider with an own ca is trusted by a thumbprint, and only under its name', async () => {
+test('a provider with a private CA is trusted by a thumbprint, and only under its name', async () => {
   using folder = temporaryFolder();
   await using issuer = await issuerServer(folder.path);
   await assert.rejects(fetchProviderKeys(issuer.url, soon(), ['a'.repeat(40)]), /has a certificate from an unknown CA/);

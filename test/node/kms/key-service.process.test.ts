@@ -172,7 +172,7 @@ test('nodes get keys from Vault, and know why they get none', { skip: noVault ??
     await assert.rejects(ask('unknown'), fails('AccessDenied', /cannot log in/));
   });
 
-  await context.test('while Vault is sealed, only the keys that a node has go on serving, until their time is over', async () => {
+  await context.test('while Vault is sealed, only cached keys can be used, until they expire', async () => {
     const last = await service.newKey('models');
     await vault.call('PUT', 'sys/seal');
     assert.deepEqual(await service.newKey('models'), last);

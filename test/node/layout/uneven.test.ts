@@ -48,7 +48,7 @@ test('the order of nodes makes no difference', () => {
   );
 });
 
-// Clusters hold data by these: whoever has to change one of the hashes moves their disks.
+// Existing clusters store data in these layouts: a change of any hash would reassign their disks.
 const lasting: readonly (readonly [readonly number[], number, number, string])[] = [
   [[2, 2, 2, 2], 2, 2, '7a76c0ec509649c523249f79f0271a373f264a6c9a9fe1eb6a6b77c4a4673a69'],
   [[4, 4, 4], 4, 2, '95124a581e908ab96266822461b364832c9f482eed39a116fbf8efa2137308f6'],
@@ -64,7 +64,7 @@ test('what was laid out once is laid out the same for ever', () => {
   }
 });
 
-test('a set lies on one node only where that cannot be avoided', () => {
+test('a set is placed on one node only where that cannot be avoided', () => {
   const spread = layoutNodes({ pool: 'p', nodes: [4, 3, 1].map((drives, id) => ({ id, drives })), data: 2, parity: 2, weight: 1 });
   assert.deepEqual(
     spread.map((set) => maximumPerNode(set.slots)),
@@ -78,7 +78,7 @@ function describeCluster(drives: readonly number[], coding: Coding): readonly st
   return [...summary, ...warnings];
 }
 
-test('what may be away is said in words', () => {
+test('the tolerated failures are described in words', () => {
   assert.deepEqual(describeCluster([2, 2, 2, 2], { data: 2, parity: 2 }), [
     '8 disks of 4 nodes in 2 sets of 2 data + 2 parity shards',
     '50 % of the raw capacity is usable, the rest holds parity',

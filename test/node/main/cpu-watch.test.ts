@@ -1,10 +1,10 @@
-/** A change of the processors is told once, and as a warning where the data cores have to share. */
+/** A change of the CPU count is logged once, and as a warning if data cores have to share CPUs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cpuWatch } from '../../../node/main/cpu-watch.ts';
 import { createLog } from '../../../node/main/log.ts';
 
-test('each change is told once, and as a warning when there are fewer processors than data cores', () => {
+test('each change is logged once, and as a warning when there are fewer CPUs than data cores', () => {
   const lines: string[] = [];
   const log = createLog({ level: 'info', wallMs: () => 0, write: (line) => lines.push(line) });
   const counts = [8, 8, 5, 5, 7, 16, 16];

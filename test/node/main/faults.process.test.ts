@@ -1,4 +1,4 @@
-/** Errors that nobody caught, a log that nobody reads and one that cannot be written: a node outlives them. */
+/** A node survives uncaught errors, a log without a reader, and a log that cannot be written. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,7 +28,7 @@ test('what a timer or a forgotten promise throws is a line in the log, with its 
   assert.match(stdout, /alive\n$/);
 });
 
-test('a node serves on when its log cannot be written, and when whoever read it has gone', async () => {
+test('a node keeps serving when its log cannot be written, and when its reader has exited', async () => {
   using folder = temporaryFolder();
   const [config] = await clusterConfigs(folder.path, { nodes: 1, drivesPerNode: 4 });
   assert.ok(config !== undefined);

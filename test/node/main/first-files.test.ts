@@ -54,7 +54,7 @@ test('in the place of a broken one stands the last good one, with the credential
     assert.deepEqual(readFirstFiles(file).config, good);
   }));
 
-test('a broken file of another node or cluster is no reason to go on as the old one', () =>
+test('a broken file of another node or cluster is no reason to continue as the old one', () =>
   withKept((file) => {
     write(file, { ...good, cluster: { ...good.cluster, id: 'e'.repeat(32) } }, spoil);
     assert.throws(() => readFirstFiles(file), /io\.memory_bytes[\s\S]*cluster\.id = "e+": expected .*, as in the last valid configuration/);

@@ -3,16 +3,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { S3Client } from '@aws-sdk/client-s3';
+import { waitUntil } from '../../support/wait.ts';
 import { hostText } from '../config/host-text.ts';
 
 const MAIN = fileURLToPath(new URL('../../../node/main.ts', import.meta.url));
 const NETWORK = `127.${100 + (process.pid % 100)}.${(process.pid >> 8) % 256}`;
-/** Four processes start at once, beside other tests. */
-const PATIENCE_MS = 120_000;
-const POLL_MS = 50;
 
 export type Credential = readonly [access: string, secret: string];
 export const FIRST_CREDENTIAL: Credential = ['openlake', 'secret-of-the-hosts'];
@@ -73,11 +70,11 @@ export class Host implements AsyncDisposable {
 
   /** Waits until the log holds this. */
   async says(pattern: RegExp): Promise<void> {
-    const endMs = performance.now() + PATIENCE_MS;
-    while (!pattern.test(this.#log)) {
-      if (performance.now() > endMs) throw new Error(`host ${this.id} never said ${pattern}:\n${this.#log}`);
-      await sleep(POLL_MS);
-    }
+    await waitUntil(
+      `host ${this.id} to log ${pattern}`,
+      () => pattern.test(this.#log),
+      () => this.#log,
+    );
   }
 
   /** Sends a signal; resolves with the exit code, null where the signal ended it. */

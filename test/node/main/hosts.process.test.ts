@@ -94,7 +94,7 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
       }
     }
     await assert.rejects(read(second, FIRST_CREDENTIAL), /InvalidAccessKeyId|does not exist/);
-    // A connection by the old secret is gone as well: whoever starts now has to know the new one.
+    // The old peer secret is revoked as well: a host that starts now needs the new one.
     await second.end('SIGKILL');
     second.start();
     await second.says(READY);

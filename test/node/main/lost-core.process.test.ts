@@ -11,7 +11,7 @@ import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sd
 import { dataPlaneFile } from '../../../node/runtime/installation.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../engine/node-process.ts';
 
-/** Tells at each SIGUSR2 that a core died. The second time the process believes to have run for an hour. */
+/** Reports a dead core at each SIGUSR2. The second time, the uptime of the process advances by an hour. */
 const TELLING = `
   const addon = require(${JSON.stringify(dataPlaneFile())});
   const now = performance.now.bind(performance);

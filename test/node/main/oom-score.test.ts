@@ -1,4 +1,4 @@
-/** A node is not the first that the kernel ends; where that cannot be changed, it says so and goes on. */
+/** A node is not the first that the kernel ends; where that cannot be changed, it logs that and continues. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

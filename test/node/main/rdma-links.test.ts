@@ -1,4 +1,4 @@
-/** When nodes use RDMA between them, and over which cards. */
+/** When nodes use RDMA between them, and over which NICs. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ function links(network: NonNullable<NodeConfig['network']>, cards = CARDS, other
   return rdmaLinks({ ...sampleConfig(), network, ...others }, cards);
 }
 
-test('nodes use all cards, or those that are named', () => {
+test('nodes use all NICs, or those that are named', () => {
   assert.deepEqual(links({}).links, { addresses: ['10.1.0.7', '10.2.0.7'], always: false });
   assert.deepEqual(links({ rdma_devices: ['mlx5_1'] }).links?.addresses, ['10.2.0.7']);
   assert.deepEqual(links({ rdma_devices: ['eth1'] }).links?.addresses, ['10.1.0.7']);
@@ -35,7 +35,7 @@ test('nothing that TLS would protect goes by RDMA unasked', () => {
   assert.equal(links({ rdma_links: 'always' }, CARDS, { peer_tls }).links?.always, true);
 });
 
-test('it can be switched off, and tried without a card', () => {
+test('it can be switched off, and tried without a NIC', () => {
   assert.equal(links({ rdma: 'off' }).links, undefined);
   assert.equal(links({ rdma_links: 'off' }).links, undefined);
   assert.equal(links({}, []).links, undefined);
@@ -43,7 +43,7 @@ test('it can be switched off, and tried without a card', () => {
   assert.deepEqual(links({ rdma_links: 'always' }, [], { listen }).links?.addresses, ['10.0.0.5']);
 });
 
-test('cards are found by the IPv4 addresses in their tables', (context) => {
+test('NICs are found by the IPv4 addresses in their tables', (context) => {
   const root = mkdtempSync(path.join(tmpdir(), 'openlake-cards-'));
   context.after(() => rmSync(root, { recursive: true }));
   const write = (file: string, text: string, folder = 'sys/class/infiniband'): void => {

@@ -1,7 +1,7 @@
 /**
  * Policy documents as users write them, evaluated by the data plane. What is expected follows AWS's "Policy evaluation logic"
- * for one account: an explicit deny ends it; a user needs leave from a policy of his own or from a bucket's policy that names him or everyone;
- * leave for the account is none for its users.
+ * for one account: an explicit deny ends it; a user needs an allow in an identity-based policy, or in a bucket policy for them or everyone;
+ * an allow for the account does not extend to its users.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -10,7 +10,7 @@ test('an interface stands for the device behind it', (context) => {
   const root = mkdtempSync(path.join(tmpdir(), 'openlake-names-'));
   context.after(() => rmSync(root, { recursive: true }));
   const devices = path.join(root, 'sys/class/infiniband');
-  // A card with a VLAN, a card of InfiniBand, and RoCE in the kernel.
+  // A NIC with a VLAN, an InfiniBand NIC, and RoCE in the kernel.
   for (const folder of ['mlx5_0/device/net/eth1', 'mlx5_0/ports/1/gid_attrs/ndevs', 'mlx5_1/device/net/ib0', 'rxe0'])
     mkdirSync(path.join(devices, folder), { recursive: true });
   writeFileSync(path.join(devices, 'mlx5_0/ports/1/gid_attrs/ndevs/3'), 'eth1.100\n');

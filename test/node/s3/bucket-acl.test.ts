@@ -1,4 +1,4 @@
-/** ACLs and ownership of buckets: what a list grants comes back as it was put, and stands in the words that the data plane judges by. */
+/** ACLs and ownership of buckets: grants come back as they were put, and are stored in the format that the data plane evaluates. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';

@@ -1,4 +1,4 @@
-/** Which Kubernetes namespace a bucket belongs to: nobody gets a bucket that is another's, or that was there before. */
+/** Which Kubernetes namespace a bucket belongs to: no namespace gets the bucket of another one, or one that existed before. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
@@ -44,7 +44,7 @@ for (const [body, named] of [
   });
 }
 
-test('nobody but the owner may ask for it or change it, whatever a policy allows', async () => {
+test('only the root user may read or change it, whatever a policy allows', async () => {
   const bucket = emptyBucket();
   const { send } = memoryRouter(new Map([['old', bucket]]));
   for (const method of ['GET', 'PUT', 'DELETE'] as const) {

@@ -1,4 +1,4 @@
-/** DeleteObjects judges each key by the rules of the bucket, with what the request says of that key. The data plane's own code judges. */
+/** DeleteObjects authorizes each key against the bucket policy, with the condition keys of that key. The data plane evaluates it. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';

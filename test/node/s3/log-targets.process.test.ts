@@ -1,4 +1,4 @@
-/** Into which buckets somebody may have a log delivered. The data plane's own code judges. */
+/** Which buckets a caller may choose as the target of access logs. The data plane evaluates the policies. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeStatements } from '../../../node/policy/statement.ts';

@@ -178,7 +178,7 @@ test('a key that XML cannot hold does not hide the other uploads of its bucket',
   assert.deepEqual(await keys('&encoding-type=url'), ['esc%1B', 'plain']);
 });
 
-test('uploads under way are listed by key and id, in pages, with common prefixes', async () => {
+test('uploads in progress are listed by key and id, in pages, with common prefixes', async () => {
   const bucket = emptyBucket();
   const { send } = memoryRouter(new Map([['bucket', bucket]]));
   const ids = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** Settings that nobody made: read as S3 answers for a new bucket or object, and replaced only by what holds anyway. */
+/** Settings that were never configured: read as S3 answers for a new bucket or object, and replaced only by what holds anyway. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyBucket, storedObject } from './memory-primitives.ts';
@@ -44,7 +44,7 @@ const answers: readonly (readonly [target: string, answer: string | Readonly<Rec
 ];
 
 for (const [target, answer] of answers) {
-  test(`GET ${target} answers as for one that nobody set`, async () => {
+  test(`GET ${target} answers as for a setting that was never configured`, async () => {
     const { send } = routerWithObject();
     const reply = await send(controlRequest('GET', target));
     const document = documentOf(reply);

@@ -118,7 +118,7 @@ const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
   PutObjectTagging: [controlRequest('PUT', '/bucket/key?tagging', { body: '<Tagging><TagSet/></Tagging>' })],
 };
 
-/** They change nothing: what they are asked for is refused, or holds already, or only judged here. */
+/** They change nothing: what they are asked for is refused, or holds already, or is only validated here. */
 const changesNothing: ReadonlySet<string> = new Set<OperationName>([
   'PutObjectAcl',
   'DeleteBucketReplication',

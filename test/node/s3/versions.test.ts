@@ -57,7 +57,7 @@ test('an id that can be none is refused, and one of another store names no versi
   }
 });
 
-test('whoever asks for a delete marker is told of it', async () => {
+test('a request for a delete marker reports it as one', async () => {
   for (const [code, status, more] of [
     ['NoSuchKey', 404, {}],
     ['MethodNotAllowed', 405, { allow: 'DELETE', 'last-modified': 'Tue, 14 Nov 2023 22:13:20 GMT' }],
@@ -103,7 +103,7 @@ test('a deletion says which delete marker it made or removed', async () => {
   ]);
 });
 
-test('a list of versions shows delete markers, and goes on where the page before ended', async () => {
+test('a list of versions shows delete markers, and continues where the previous page ended', async () => {
   const row = { key: 'a b', size: 1, etag: 'e', lastModifiedMs: 0 };
   const asked: unknown[] = [];
   const send = routerWith({

@@ -62,7 +62,7 @@ test('a field that a later release adds below the drives of a pool counts only i
   assert.deepEqual(changedFields(fieldsOf({ pools: pools(true) }), fieldsOf({ pools: pools(false) })), ['pools.drives']);
 });
 
-test('the revision stays while the fields stay, whoever chose it', () => {
+test('the revision stays while the fields stay, regardless of who chose it', () => {
   const fields = fieldsOf();
   const fresh = chooseRevision(fields, undefined);
   assert.match(fresh, /^[0-9a-f]{16}$/);

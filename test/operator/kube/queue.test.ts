@@ -91,13 +91,15 @@ test('whatever is added in whatever order, no key runs twice at once and the las
       fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: 0, max: 3 })), { maxLength: 40 }),
       async (additions) => {
         const running = new Set<string>();
+        // The queue would catch a failed assertion in `work`, and retry.
+        const overlapping: string[] = [];
         const wanted = new Map<string, number>();
         const seen = new Map<string, number>();
         const queue = createQueue({
           workers: 2,
           firstRetryMs: 1,
           work: async (key) => {
-            assert.ok(!running.has(key));
+            if (running.has(key)) overlapping.push(key);
             running.add(key);
             const version = wanted.get(key) ?? 0;
             await new Promise((resolve) => setImmediate(resolve));
@@ -113,6 +115,7 @@ test('whatever is added in whatever order, no key runs twice at once and the las
         }
         await eventually(() => [...wanted].every(([key, version]) => seen.get(key) === version));
         await queue.stop();
+        assert.deepEqual(overlapping, []);
       },
     ),
     { numRuns: 30 },

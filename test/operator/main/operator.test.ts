@@ -23,8 +23,9 @@ test('a resource becomes children; members are recorded in status before there i
   assert.deepEqual(children(kube).toSorted(), EXPECTED.toSorted());
   assert.equal(early, false);
   assert.equal(status(kube)?.observedGeneration, 1);
-  const events = kube.store.list('/api/v1/namespaces/ns/events') as { reason?: string }[];
-  assert.ok(events.some((event) => event.reason === 'MembersChosen'));
+  // A pass does not wait for its Events to be written.
+  const events = () => kube.store.list('/api/v1/namespaces/ns/events') as { reason?: string }[];
+  await eventually(() => events().some((event) => event.reason === 'MembersChosen'));
 });
 
 test('a deleted resource is gone at once, and an Event reports what is retained and how to adopt it', async () => {

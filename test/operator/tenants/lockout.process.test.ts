@@ -40,13 +40,16 @@ test('a user whose resource went without its finalizer is locked out, and a late
 test('users of namespaces that are not watched are locked out when these are deleted or closed', async () => {
   await using tenants = await runTenants([]);
   const { kube, storage } = tenants;
-  for (const namespace of ['deleted', 'open', 'closed']) await createUser(storage, { name: `${namespace}.job`, namespace });
+  // First, as a sweep may run at any time and locks out users without a resource.
   for (const name of ['open', 'closed']) {
     kube.store.put({ collection: '/api/v1/namespaces', name }, { metadata: { name, labels: { state: name } } });
     kube.store.put(user(name, 'job'), { metadata: { name: 'job' }, spec: { clusterRef: { name: 'lake', namespace: HOME } } });
   }
+  for (const namespace of ['deleted', 'open', 'closed']) await createUser(storage, { name: `${namespace}.job`, namespace });
   tenants.allow('Selector', { selector: { matchLabels: { state: 'open' } } });
   await waitForEvent(tenants, 'UserLockedOut: user deleted.job');
+  // The Event may be from a sweep before the selector was set.
+  await eventually(async () => (await lockedOut(tenants)).includes('closed.job'));
   assert.deepEqual(await lockedOut(tenants), ['closed.job', 'deleted.job']);
 });
 

@@ -49,7 +49,7 @@ const MOST_BUCKETS = Array.from({ length: 32 }, (_, index) => ({
   access: ['WriteOnly', 'ReadOnly'][index] ?? 'ReadWrite',
 }));
 
-/** A policy of exactly this size that lets him list a bucket. */
+/** A policy of exactly this size that allows listing a bucket. */
 function policyOf(name: string, bytes: number): string {
   const text = (Sid: string): string =>
     JSON.stringify({ Statement: [{ Sid, Effect: 'Allow', Action: 's3:ListBucket', Resource: `arn:aws:s3:::${name}` }] });
@@ -66,7 +66,7 @@ test('a user gets all the buckets and policies that a resource can have', async 
   const client = tenants.clientOf(job);
   for (const [index, name] of names.entries()) assert.equal(await mayList(client, name), index > 0, name);
 
-  // One that is too long costs him nothing else.
+  // A policy that is too long does not affect the other permissions.
   const policies = [policyOf('other-0', 20_481), policyOf('other-1', 200)];
   const { conditions } = await tenants.apply(job, { buckets: MOST_BUCKETS, policies }, 'PolicyRefused');
   assert.match(conditions?.[0]?.message ?? '', /^spec\.policies\[0\]: LimitExceeded: Maximum policy size of 20480 bytes/);
@@ -78,7 +78,7 @@ test('if the cluster has no room for more buckets, a user keeps the existing gra
   await using tenants = await runTenants([]);
   const { storage } = tenants;
   const buckets = MOST_BUCKETS.slice(2, 16).map(({ name }) => ({ name, access: 'ReadWrite' as const }));
-  // Without the tag of a namespace he has AWS's limit, as every user has on older nodes.
+  // Without the tag of a namespace the user has AWS's limit, as every user has on older nodes.
   const [name, PolicyName] = ['job', 'openlake.buckets'];
   await storage.iam('CreateUser', { UserName: name });
   assert.deepEqual(await writeGrants(storage, { name, grants: grantsOf(buckets.slice(0, 3), []) }), []);

@@ -40,11 +40,10 @@ function listen(endpoint: string, answer: (url: string) => Promise<object> | obj
 
 function isAlive(address: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const request = http.get({ host: address, port, path: '/-/live', agent: false, timeout: 500 }, (response) => {
+    const request = http.get({ host: address, port, path: '/-/live', agent: false }, (response) => {
       response.resume();
       resolve(response.statusCode === 200);
     });
-    request.on('timeout', () => request.destroy());
     request.on('error', () => resolve(false));
   });
 }

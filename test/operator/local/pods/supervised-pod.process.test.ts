@@ -24,6 +24,9 @@ process.on('SIGTERM', () => { if (process.env.STUBBORN === undefined) process.ex
 console.log('run');
 `;
 
+/** No probe and no grace period times out unless a test shortens it. */
+const HOUR_MS = 3_600_000;
+
 type Supervised = { readonly pod: SupervisedPod; readonly events: PodEvent[]; readonly port: number; readonly logFile: string };
 
 async function supervise(context: TestContext, change: Partial<LocalPod> = {}): Promise<Supervised> {
@@ -34,7 +37,7 @@ async function supervise(context: TestContext, change: Partial<LocalPod> = {}): 
     port,
     path: `/${name}`,
     periodMs: 50,
-    timeoutMs: 1000,
+    timeoutMs: HOUR_MS,
     failureThreshold: 2,
   });
   const logFile = path.join(folder, 'log');
@@ -47,8 +50,8 @@ async function supervise(context: TestContext, change: Partial<LocalPod> = {}): 
       args: ['-e', program],
       env: { PORT: String(port), ...env },
       logFile,
-      graceMs: 300,
-      startupProbe: { ...probe('ready'), failureThreshold: 200 },
+      graceMs: HOUR_MS,
+      startupProbe: { ...probe('ready'), failureThreshold: HOUR_MS / 50 },
       livenessProbe: probe('live'),
       readinessProbe: probe('ready'),
       mounts: [],
@@ -111,7 +114,7 @@ test('a pod whose liveness fails is ended and started again', async (context) =>
 });
 
 test('a pod that ignores SIGTERM is killed when its grace is over', async (context) => {
-  const { pod } = await supervise(context, { env: { STUBBORN: '1' } });
+  const { pod } = await supervise(context, { env: { STUBBORN: '1' }, graceMs: 300 });
   pod.start();
   await eventually(() => pod.state.ready);
   await pod.stop();

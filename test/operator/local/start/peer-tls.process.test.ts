@@ -40,15 +40,15 @@ test('without the folder the error names its path; with it, nodes get their cert
   const first = peerTls();
   assert.ok(first.kind === 'ok' && first.tls?.required, JSON.stringify(first));
   // The operator may be replacing one of them.
-  const names = readdirSync(folder).filter((name) => !name.endsWith('.new'));
-  for (const name of names) assert.equal(statSync(path.join(folder, name)).mode & 0o777, 0o600, name);
+  const names = (): readonly string[] => readdirSync(folder).filter((name) => !name.endsWith('.new'));
+  for (const name of names()) assert.equal(statSync(path.join(folder, name)).mode & 0o777, 0o600, name);
   await openlake('down', '--data', data);
 
   place();
   assert.equal((await openlake('up', '--data', data, '--detach')).code, 0);
   const second = peerTls();
   assert.ok(second.kind === 'ok' && second.tls?.key !== first.tls.key, 'the next start takes the renewed one');
-  assert.equal(readdirSync(folder).length, 4, 'and keeps no old one');
+  assert.equal(names().length, 4, 'and keeps no old one');
   await openlake('down', '--data', data);
 
   writeFileSync(path.join(secret, 'tls.crt'), 'nothing');
@@ -58,5 +58,5 @@ test('without the folder the error names its path; with it, nodes get their cert
     third.output + third.errors,
     /the nodes keep the certificates of the last start.*key tls\.crt: expected a certificate in PEM/,
   );
-  assert.deepEqual(peerTls(), second, 'one of no use leaves the last one in force');
+  assert.deepEqual(peerTls(), second, 'an invalid one leaves the last one in effect');
 });

@@ -15,7 +15,7 @@ const codings = [
   { setSize: 8, parity: 4 },
 ];
 
-/** Fails when a set has more slots away than its write quorum can do without. */
+/** Fails when a set has more unavailable slots than its write quorum tolerates. */
 function assertSpared(fleet: LargeFleet, away: ReadonlySet<number>, doing: string): void {
   for (const set of fleet.layout.sets) {
     const left = set.slots.filter((slot) => !away.has(Number(slot.split('/')[0]))).length;

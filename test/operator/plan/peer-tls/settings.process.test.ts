@@ -35,7 +35,7 @@ const issue = (ca: CertificateAuthority, names: readonly string[], trusted = ca.
   ca: trusted,
   name: names[0] ?? '',
 });
-/** Certificates: renewed ones, by other cas, by several at once, for other names. */
+/** Certificates: renewed ones, by other CAs, by several at once, for other names. */
 const materials: readonly Material[] = [
   issue(first, ['a.example']),
   issue(first, ['a.example', 'b.example']),
@@ -223,7 +223,7 @@ test('a new cluster requires TLS from its first start, a running one in steps', 
   );
 });
 
-test('a renewed certificate is shown at once, whoever is away', () => {
+test('a renewed certificate is presented at once, even while a node is down', () => {
   const world = new World();
   world.mode = 'Require';
   settle(world);
@@ -234,7 +234,7 @@ test('a renewed certificate is shown at once, whoever is away', () => {
   assert.equal(world.pass().progress, undefined);
 });
 
-test('another ca is trusted first, then used, then the old one goes', () => {
+test('another CA is trusted first, then used, then the old one is removed', () => {
   const world = new World();
   world.mode = 'Require';
   settle(world);
@@ -274,7 +274,7 @@ test('each step says what it waits for', () => {
   );
 });
 
-test('a certificate that cannot be used changes nothing, and is used when it is mended', () => {
+test('a certificate that cannot be used changes nothing, and is used when it is repaired', () => {
   const world = new World();
   world.mode = 'Require';
   settle(world);
@@ -305,7 +305,7 @@ const action = fc.oneof(
   fc.record({ kind: fc.constant('settle' as const) }),
 );
 
-test('whatever is asked for and whoever is late, every two nodes go together, and in the end all is as asked', () => {
+test('with any changes of the spec and any lagging nodes, every two nodes can link, and all converge to the spec', () => {
   fc.assert(
     fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
       const world = new World();

@@ -280,7 +280,7 @@ test('in any world: one deletion a pass, never a second member, no set below its
             if (pod !== undefined) {
               restarts += 1;
               const target = Number(pod.nodeName.slice(5));
-              // A member that does not serve takes nothing away.
+              // Restarting a member that does not serve reduces no quorum.
               for (const set of away.has(target) ? [] : (snapshot.cluster.status.layout?.sets ?? [])) {
                 const left = set.slots.filter(
                   (slot) => !away.has(Number(slot.split('/')[0])) && Number(slot.split('/')[0]) !== target,

@@ -25,7 +25,7 @@ const certify = (): ObservedSecret => {
   return { name: 'lake-s3', labels: {}, data: { 'tls.crt': certificate, 'tls.key': key } };
 };
 
-/** `ca`: what stands where its certificate should. */
+/** `ca`: the content of the key for the CA certificate. */
 function certifyWith(ca: string): ObservedSecret {
   const secret = certify();
   return { ...secret, data: { ...secret.data, 'ca.crt': ca } };
@@ -166,7 +166,7 @@ test('the CA bundle is copied to the configuration with the certificate, without
   };
   const { key } = ours.issue({ names: 'DNS:a' });
   assert.equal(caAfter(certifyWith(`${key}${ours.pem}`)), ours.pem);
-  // Nodes keep the certificate that this ca issued.
+  // Nodes keep the certificate that this CA issued.
   const broken = { ...certifyWith('another'), data: { 'tls.crt': 'broken', 'tls.key': key, 'ca.crt': 'another' } };
   assert.equal(caAfter(broken), ours.pem);
   for (const nothing of ['', 'no certificate']) assert.equal(caAfter(certifyWith(nothing)), undefined);
