@@ -79,28 +79,49 @@ async function applyUser(user: User, context: Context): Promise<Outcome<UserStat
 }
 
 /** Grants the permissions in the spec, as far as the namespace may. Returns what could not be granted. */
-async function applyPermissions(user: User, { cluster, findBucket }: Context): Promise<Finding | undefined> {
-  const { storage, isHome } = cluster;
-  const { buckets, policies = [], clusterRef } = user.spec;
-  const usable: BucketAccess[] = [];
-  const missing: string[] = [];
-  for (const { name, access } of buckets) {
-    const bucket = findBucket(user.namespace, name);
-    const isHere = (bucket?.spec.clusterRef.namespace ?? user.namespace) === (clusterRef.namespace ?? user.namespace);
-    const isSame = bucket !== undefined && isHere && bucket.spec.clusterRef.name === clusterRef.name;
-    const bucketName = bucket === undefined ? name : bucketNameOf(bucket);
-    // The resource's status is not trusted: the cluster must confirm that the namespace owns the bucket.
-    const owner = isSame ? await findOwner(storage, bucketName) : undefined;
-    if (owner?.kind === 'present' && owner.namespace === user.namespace) usable.push({ name: bucketName, access });
-    else missing.push(name);
-  }
+async function applyPermissions(user: User, context: Context): Promise<Finding | undefined> {
+  const { storage, isHome } = context.cluster;
+  const { buckets, policies = [] } = user.spec;
   const own = isHome ? policies.map(policyText) : [];
-  const refused = await writeGrants(storage, { name: userNameOf(user), grants: grantsOf(usable, own) });
+  let owned = await ownedBuckets(user, context, buckets);
+  let granted: readonly OwnedBucket[];
+  let refused: readonly string[];
+  // Moving a bucket changes its namespace, and then revokes the grants. This write can land after that revocation, so check again.
+  do {
+    granted = owned;
+    refused = await writeGrants(storage, { name: userNameOf(user), grants: grantsOf(granted, own) });
+    const entries = granted.map(({ entry }) => entry);
+    owned = await ownedBuckets(user, context, entries);
+  } while (owned.length < granted.length);
   if (refused.length > 0) return no('PolicyRefused', refused.join('; '));
   if (!isHome && policies.length > 0)
     return no('PolicyRefused', 'spec.policies: expected none, because they are allowed only in the namespace of the cluster');
+  const missing = buckets.filter((wanted) => !granted.some(({ entry }) => entry === wanted)).map(({ name }) => name);
   if (missing.length === 0) return undefined;
   return no('BucketsMissing', `spec.buckets: this namespace has no ready OpenLakeBucket named ${missing.join(', ')}`);
+}
+
+/** `entry` is from `spec.buckets`, and names the resource instead of the bucket. */
+type OwnedBucket = BucketAccess & { readonly entry: BucketAccess };
+
+/** The buckets among `entries` that the user's namespace owns. */
+async function ownedBuckets(
+  user: User,
+  { cluster, findBucket }: Context,
+  entries: readonly BucketAccess[],
+): Promise<readonly OwnedBucket[]> {
+  const { clusterRef } = user.spec;
+  const owned: OwnedBucket[] = [];
+  for (const entry of entries) {
+    const bucket = findBucket(user.namespace, entry.name);
+    const isHere = (bucket?.spec.clusterRef.namespace ?? user.namespace) === (clusterRef.namespace ?? user.namespace);
+    if (bucket === undefined || !isHere || bucket.spec.clusterRef.name !== clusterRef.name) continue;
+    const name = bucketNameOf(bucket);
+    // The resource's status is not trusted: the cluster must confirm that the namespace owns the bucket.
+    const owner = await findOwner(cluster.storage, name);
+    if (owner.kind === 'present' && owner.namespace === user.namespace) owned.push({ name, access: entry.access, entry });
+  }
+  return owned;
 }
 
 type KeysResult = {
