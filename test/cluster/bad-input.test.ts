@@ -1,10 +1,13 @@
 /** Bad input to a whole cluster: each is refused with a message that names field, value and expectation, and nothing changes. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { WAIT_TIMEOUT_MS, waitUntil } from '../support/wait.ts';
 import { type Finished, openlake, runProgram, startCluster, type TestCluster } from './cluster.ts';
 import { copyDrive } from './drive-damage.ts';
 
@@ -35,11 +38,33 @@ async function raw(bytes: string): Promise<string> {
   });
 }
 
-/** Runs a node with a TOML text until it ends. */
-async function runNode(toml: string): Promise<Finished> {
+function nodeArguments(toml: string): readonly string[] {
   const file = join(folder, 'node.toml');
   writeFileSync(file, toml);
-  return runProgram('timeout', { args: ['20', process.execPath, join(root, 'node/main.ts'), '--config', file] });
+  return [join(root, 'node/main.ts'), '--config', file];
+}
+
+/** Runs a node with a TOML text until it exits. */
+function runNode(toml: string): Promise<Finished> {
+  return runProgram('timeout', { args: [String(WAIT_TIMEOUT_MS / 1000), process.execPath, ...nodeArguments(toml)] });
+}
+
+/** Runs a node that keeps retrying instead of exiting, until it logs the reason. */
+async function runNodeUntil(toml: string, reason: RegExp): Promise<void> {
+  const node = spawn(process.execPath, nodeArguments(toml), { stdio: ['ignore', 'ignore', 'pipe'] });
+  const closed = once(node, 'close');
+  let log = '';
+  node.stderr.on('data', (chunk) => (log += String(chunk)));
+  try {
+    await waitUntil(
+      `${reason} in the log`,
+      () => reason.test(log),
+      () => log,
+    );
+  } finally {
+    node.kill('SIGKILL');
+    await closed;
+  }
 }
 
 /** The TOML of a stopped node of the cluster. */
@@ -106,9 +131,7 @@ test('a node reports an unreadable drive, a drive in use or a wrong peer secret'
   assert.match(missing.stderr, /-missing/);
 
   const secret = /"([0-9a-f]{32,})"/.exec(toml.slice(toml.indexOf('peer_secrets')))?.[1] as string;
-  const ended = await runNode(toml.replaceAll(secret, 'f'.repeat(secret.length)));
-  assert.notEqual(ended.code, 0, 'a node with a wrong secret ended well');
-  assert.match(ended.stderr, /secret/i, ended.stderr.slice(-2000));
+  await runNodeUntil(toml.replaceAll(secret, 'f'.repeat(secret.length)), /wrong secret/);
   await cluster.startNode(name);
   await cluster.waitHealthy();
 });

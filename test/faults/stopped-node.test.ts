@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { OperationFigures } from '../cluster/steady-load.ts';
+import { waitUntil } from '../support/wait.ts';
 import { bench, figuresOf, totalsOf } from './bench-load.ts';
 import { startFaultCluster } from './fault-cluster.ts';
 
@@ -18,10 +18,11 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
   await using on = await startFaultCluster({ data: 2, parity: 2 });
   // Slot 0 of the only set, so one of the two data shards of everything.
   const [stopped, ...others] = on.names.keys();
-  const hedgedReads = async (): Promise<number> => {
+  const total = async (name: string): Promise<number> => {
     const { nodes } = await on.status();
     const pages = await Promise.all(others.map(async (node) => (await fetch(`${nodes[node]?.endpoints.admin}/metrics`)).text()));
-    return pages.reduce((sum, page) => sum + Number(/^openlake_hedged_reads_total\S* (\d+)$/m.exec(page)?.[1]), 0);
+    const series = pages.join('\n').matchAll(new RegExp(`^openlake_${name}_total\\S* (\\d+)$`, 'gm'));
+    return [...series].reduce((sum, [, value]) => sum + Number(value), 0);
   };
   for (const size of ['4096', '1MiB']) {
     const same = ['--size', size, '--concurrency', '4', '--objects', '48', '--prefix', `${size}/`, '--seed', '1', '--keep'];
@@ -30,9 +31,10 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
       bench(on, { words: ['get', '--prepared', '--verify', ...same, '--duration', duration], nodes: others });
     await measure();
     const healthy = await measure();
-    const hedgedBefore = await hedgedReads();
+    const [hedgedBefore, requestsBefore] = [await total('hedged_reads'), await total('s3_requests')];
     const load = measure();
-    await sleep(1000);
+    // Reads that start after the link to the stopped node is down are not hedged.
+    await waitUntil('the load to start', async () => (await total('s3_requests')) > requestsBefore + 100);
     on.signal(stopped as number, 'SIGSTOP');
     const without = await load.finally(() => on.signal(stopped as number, 'SIGCONT'));
     await on.waitHealthy();
@@ -40,6 +42,6 @@ test('a stopped node costs a GET a hedge, not a timeout', async (context) => {
     const [well, degraded] = [figuresOf(healthy, 'get'), figuresOf(without, 'get')];
     context.diagnostic(`${size}, all nodes: ${milliseconds(well)}`);
     context.diagnostic(`${size}, one stopped: ${milliseconds(degraded)}`);
-    assert.ok((await hedgedReads()) > hedgedBefore, 'no read was hedged');
+    assert.ok((await total('hedged_reads')) > hedgedBefore, 'no read was hedged');
   }
 });
