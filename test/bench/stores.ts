@@ -16,7 +16,7 @@ import { pin } from './processor-time.ts';
 export const SERVER_PROCESSOR = 0;
 const DRIVES = 4;
 /** How long MinIO may take to answer. */
-const PATIENCE_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 
 /** A store under load. */
 export type Store = AsyncDisposable & {
@@ -99,11 +99,11 @@ export async function startMinio({ sha }: Instructions): Promise<Store> {
     }
     rmSync(folder, { recursive: true, force: true });
   };
-  const endMs = performance.now() + PATIENCE_MS;
+  const endMs = performance.now() + START_TIMEOUT_MS;
   while (!(await answers(`${endpoint}/minio/health/ready`))) {
     if (ended !== undefined || performance.now() > endMs) {
       await stop();
-      throw new Error(`MinIO did not start: ${ended ?? `no response within ${PATIENCE_MS} ms`}`);
+      throw new Error(`MinIO did not start: ${ended ?? `no response within ${START_TIMEOUT_MS} ms`}`);
     }
     await new Promise((resolve) => setTimeout(resolve, 200));
   }

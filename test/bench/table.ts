@@ -17,7 +17,7 @@ function time(microseconds: number | undefined): string {
   return microseconds < 1000 ? `${microseconds.toFixed(1)} us` : `${(microseconds / 1000).toFixed(2)} ms`;
 }
 
-function judged(text: string, met: boolean | undefined): string {
+function marked(text: string, met: boolean | undefined): string {
   if (met === undefined) return text;
   return met ? `${text} ✓` : `${text} ✗`;
 }
@@ -25,7 +25,7 @@ function judged(text: string, met: boolean | undefined): string {
 function most(figures: Figures | undefined, bar: number | undefined): string {
   if (figures === undefined) return '-';
   if (bar === undefined) return time(figures.processorUs);
-  return judged(`${time(figures.processorUs)} (${time(bar).replace('.0 ', ' ').replace('.00 ', ' ')})`, figures.processorUs <= bar);
+  return marked(`${time(figures.processorUs)} (${time(bar).replace('.0 ', ' ').replace('.00 ', ' ')})`, figures.processorUs <= bar);
 }
 
 function ratio(row: Row): string {
@@ -33,7 +33,7 @@ function ratio(row: Row): string {
   const value = row.peer.processorUs / row.ours.processorUs;
   const bar = row.load.leastRatio;
   const text = `${value.toFixed(1)} x`;
-  return bar === undefined ? text : judged(`${text} (${bar})`, value >= bar);
+  return bar === undefined ? text : marked(`${text} (${bar})`, value >= bar);
 }
 
 function markdown(header: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -124,13 +124,13 @@ test('a port without a cable, and devices that a pod did not get, stop nothing w
 
 test('names that the configuration allows are compared with what is there', () => {
   const broken = { ...device, name: 'mlx5_1', ports: [{ ...port, state: 'DOWN' }] };
-  const judge = (...devices: readonly string[]): readonly string[] =>
+  const findings = (...devices: readonly string[]): readonly string[] =>
     diagnoseHost({ ...sound, devices: [device, broken] }, tools, { devices, others: [] }).map(
       ({ kind, what, remedy }) => `${kind}: ${what}: ${remedy}`,
     );
-  assert.deepEqual(judge('mlx5_0'), [], 'the broken one is not meant');
-  assert.match(judge('mlx5_1').join('\n'), /^stops: mlx5_1 is DOWN/);
-  assert.match(judge('ib0').join('\n'), /^stops: network.rdma_devices allows only ib0.*: name one of mlx5_0, mlx5_1$/);
+  assert.deepEqual(findings('mlx5_0'), [], 'the broken one is not meant');
+  assert.match(findings('mlx5_1').join('\n'), /^stops: mlx5_1 is DOWN/);
+  assert.match(findings('ib0').join('\n'), /^stops: network.rdma_devices allows only ib0.*: name one of mlx5_0, mlx5_1$/);
 });
 
 test('other nodes are asked for the size of their frames, and the one that differs is named', async (t) => {

@@ -143,7 +143,7 @@ function build(choice: Choice): PeerCertificates {
   return { certificate: pemOf(leaf, ...chain), key: key.export({ type: 'pkcs8', format: 'pem' }) as string, ca: pemOf(top) };
 }
 
-function judge(parts: PeerCertificates): readonly CertificateProblem[] {
+function problemsOf(parts: PeerCertificates): readonly CertificateProblem[] {
   const titles = { certificate: 'certificate', key: 'key', ca: 'ca' };
   return validatePeerCertificates(parts, { names: [{ kind: 'address', address: HERE }], titles });
 }
@@ -154,7 +154,7 @@ function ask(parts: PeerCertificates): string | undefined {
 
 function compare(choice: Choice): boolean {
   const parts = build(choice);
-  const mistakes = judge(parts);
+  const mistakes = problemsOf(parts);
   const reason = ask(mistakes.length === 0 ? rewriteCertificates(parts) : parts);
   const said = `seed ${seed}, ${JSON.stringify(choice)}: ${JSON.stringify(mistakes)}, and the data plane: ${reason ?? 'good'}`;
   // The data plane would trust any certificate as a CA certificate.
@@ -218,7 +218,7 @@ test('damaged ones are told by name, and what passes is good for the data plane 
       return `-----\n${bytes.toString('base64')}\n-----`;
     });
     const parts = { ...usual, [part]: damaged };
-    const mistakes = judge(parts);
+    const mistakes = problemsOf(parts);
     if (mistakes.length > 0) refused += 1;
     else assert.equal(ask(rewriteCertificates(parts)), undefined, `seed ${seed}, step ${index}: ${damaged}`);
   }
@@ -242,13 +242,13 @@ test('a text may be saved, joined and copied in any usual way', () => {
   };
   for (const [name, form] of Object.entries(forms)) {
     const parts = { certificate: form(usual.certificate), key: form(usual.key), ca: form(usual.ca) };
-    assert.deepEqual(judge(parts), [], name);
+    assert.deepEqual(problemsOf(parts), [], name);
     assert.deepEqual(rewriteCertificates(parts), written, name);
   }
   assert.equal(ask(written), undefined);
   const cut = { ...usual, certificate: usual.certificate.slice(0, -40) };
   assert.deepEqual(
-    judge(cut).map(({ expected }) => expected),
+    problemsOf(cut).map(({ expected }) => expected),
     ['a certificate in PEM, followed by its intermediate CAs (CERTIFICATE, number 2 in the text, has no END line)'],
   );
 });
@@ -260,6 +260,6 @@ test('a key on a curve may leave out its public part', () => {
   const algorithm = der(0x30, identifier('1.2.840.10045.2.1'), identifier('1.2.840.10045.3.1.7'));
   const bare = der(0x30, Buffer.from('020100', 'hex'), algorithm, der(0x04, secret));
   const parts = { ...usual, key: `-----BEGIN PRIVATE KEY-----\n${bare.toString('base64')}\n-----END PRIVATE KEY-----\n` };
-  assert.deepEqual(judge(parts), []);
+  assert.deepEqual(problemsOf(parts), []);
   assert.equal(ask(rewriteCertificates(parts)), undefined);
 });

@@ -66,7 +66,7 @@ function classOf(metadata: ReadonlyMap<string, string> | undefined): string | un
 }
 
 /** Throws PreconditionFailed where a write may not take effect. */
-function judge(condition: Condition | undefined, found: { readonly etag: string } | undefined): void {
+function checkCondition(condition: Condition | undefined, found: { readonly etag: string } | undefined): void {
   const holds = {
     none: true,
     absent: found === undefined,
@@ -131,7 +131,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     },
     async deleteObject(bucket, key, options) {
       const { objects } = find(bucket);
-      judge(options?.condition, objects.get(key));
+      checkCondition(options?.condition, objects.get(key));
       objects.delete(key);
       return { isMarker: false };
     },
@@ -204,7 +204,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     },
     async writeBucketSettings(bucket, name, text, condition) {
       const { settings } = find(bucket);
-      judge(condition, settings.get(name));
+      checkCondition(condition, settings.get(name));
       versions += 1;
       if (text === undefined) settings.delete(name);
       else settings.set(name, { text, etag: versions.toString(16).padStart(32, '0') });
@@ -249,7 +249,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async completeUpload(place, { parts, condition }) {
       const upload = findUpload(place);
       const { objects, uploads } = find(place.bucket);
-      judge(condition, objects.get(place.key));
+      checkCondition(condition, objects.get(place.key));
       for (const part of parts) {
         if (upload.parts.get(part.number)?.etag !== part.etag) throw new EngineError('InvalidPart', `part ${part.number}`);
       }

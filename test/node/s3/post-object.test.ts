@@ -13,7 +13,7 @@ const policyOf = (...conditions: readonly unknown[]): string =>
   encode(JSON.stringify({ expiration: FUTURE, conditions: [{ bucket: 'bucket' }, ['starts-with', '$key', 'user/'], ...conditions] }));
 
 /** What the control plane says to a form for `user/a b` in `bucket`. */
-function judge(policy: string, fields: Fields = {}, target = '/bucket/user/a b'): Promise<ControlReply> {
+function submit(policy: string, fields: Fields = {}, target = '/bucket/user/a b'): Promise<ControlReply> {
   const { send } = memoryRouter(new Map([['bucket', emptyBucket()]]));
   const all = { key: 'user/a b', policy, 'x-amz-signature': 'checked', ...fields };
   const headers = Object.fromEntries(Object.entries(all).map(([name, value]) => [`field-${name}`, value]));
@@ -21,7 +21,7 @@ function judge(policy: string, fields: Fields = {}, target = '/bucket/user/a b')
 }
 
 async function refusal(policy: string, fields?: Fields): Promise<readonly unknown[]> {
-  const reply = await judge(policy, fields);
+  const reply = await submit(policy, fields);
   const { Code: code, Message: message } = documentOf(reply);
   return [reply.status, code, message];
 }
@@ -37,14 +37,14 @@ test('each field must be named by a condition, and keep to it', async () => {
     [['starts-with', '$success_action_redirect', ''], 'success_action_redirect', 'any', undefined],
   ] as const) {
     const context = JSON.stringify(condition);
-    assert.equal((await judge(policyOf(condition), { [name]: good })).status, 204, context);
+    assert.equal((await submit(policyOf(condition), { [name]: good })).status, 204, context);
     const [status, code, message] = await refusal(policyOf(condition), bad === undefined ? {} : { [name]: bad });
     assert.deepEqual([status, code], [403, 'AccessDenied'], context);
     assert.match(String(message), /^Invalid according to Policy: Policy Condition failed: \["/);
     const extra = `Invalid according to Policy: Extra input fields: ${name}`;
     assert.deepEqual(await refusal(policyOf(), { [name]: good }), [403, 'AccessDenied', extra]);
   }
-  assert.equal((await judge(policyOf(), { 'x-ignore-a': '1', awsaccesskeyid: 'A', signature: 'B' })).status, 204);
+  assert.equal((await submit(policyOf(), { 'x-ignore-a': '1', awsaccesskeyid: 'A', signature: 'B' })).status, 204);
 });
 
 test('a failed condition is repeated as it was written', async () => {
@@ -65,7 +65,7 @@ test('the bucket is the one that the form was sent to', async () => {
   assert.equal((await refusal(other, { bucket: 'other' }))[1], 'AccessDenied');
   const none = encode(JSON.stringify({ expiration: FUTURE, conditions: [['starts-with', '$key', '']] }));
   assert.match(String((await refusal(none))[2]), /Extra input fields: bucket$/);
-  const reply = await judge(policyOf(), {}, '/missing/user/a');
+  const reply = await submit(policyOf(), {}, '/missing/user/a');
   assert.deepEqual([reply.status, documentOf(reply)['Code']], [404, 'NoSuchBucket']);
 });
 
@@ -104,7 +104,7 @@ test('policies may be written as in the documentation of AWS', async () => {
   ]
 }`;
   const lines = encode(text).replace(/.{60}/g, '$&\r\n');
-  assert.equal((await judge(lines, { 'x-amz-meta-price': String.raw`5$, "]\$` })).status, 204);
+  assert.equal((await submit(lines, { 'x-amz-meta-price': String.raw`5$, "]\$` })).status, 204);
 });
 
 test('the data plane is told the sizes and the tags', async () => {
@@ -114,11 +114,11 @@ test('the data plane is told the sizes and the tags', async () => {
     ['content-length-range', '0', '50'],
     ['starts-with', '$tagging', ''],
   ];
-  const { headers } = await judge(policyOf(...conditions), { tagging });
+  const { headers } = await submit(policyOf(...conditions), { tagging });
   assert.equal(headers['content-length-range'], '5-50');
   assert.equal(headers['x-amz-tagging'], 'a+b=%C3%A4%2B%3D');
   assert.deepEqual((await refusal(policyOf(['starts-with', '$tagging', '']), { tagging: 'a=b' })).slice(0, 2), [400, 'MalformedXML']);
-  const plain = await judge(policyOf());
+  const plain = await submit(policyOf());
   assert.deepEqual([plain.headers['content-length-range'], plain.headers['x-amz-tagging']], [`0-${Number.MAX_SAFE_INTEGER}`, undefined]);
 });
 
@@ -131,7 +131,7 @@ test('the client chooses what it is told', async () => {
     ['204', 204],
     ['404', 204],
   ] as const) {
-    const reply = await judge(policyOf(status), { success_action_status: wanted });
+    const reply = await submit(policyOf(status), { success_action_status: wanted });
     assert.deepEqual([reply.status, reply.headers['location']], [expected, location]);
     if (wanted === '201') {
       assert.deepEqual(documentOf(reply), { Location: location, Bucket: 'bucket', Key: 'user/a b', ETag: '"{etag}"' });
@@ -146,13 +146,13 @@ test('the client chooses what it is told', async () => {
     ['javascript:alert(1)', undefined],
   ] as const) {
     const conditions = [['starts-with', '$success_action_redirect', ''], status];
-    const reply = await judge(policyOf(...conditions), { success_action_redirect: page, success_action_status: '200' });
+    const reply = await submit(policyOf(...conditions), { success_action_redirect: page, success_action_status: '200' });
     assert.deepEqual([reply.status, reply.headers['location']], target === undefined ? [200, location] : [303, target]);
   }
 });
 
 test('a key cannot pretend to be the ETag', async () => {
-  const reply = await judge(policyOf({ success_action_status: '201' }), { success_action_status: '201' }, '/bucket/{etag}');
+  const reply = await submit(policyOf({ success_action_status: '201' }), { success_action_status: '201' }, '/bucket/{etag}');
   assert.equal(reply.body.split('{etag}').length, 2);
   assert.equal(documentOf(reply)['Key'], '{etag}');
 });

@@ -29,10 +29,10 @@ export type FakeKube = AsyncDisposable & {
     part: string,
     fault: { readonly status: number; readonly reason: string; readonly retryAfterSeconds?: number; readonly times: number },
   ) => void;
-  /** After this many more writes, except of Leases and Events, it answers no request until `mend`. */
+  /** After this many more writes, except of Leases and Events, it answers no request until `recover`. */
   readonly cutAfter: (writes: number) => void;
   readonly isCut: () => boolean;
-  readonly mend: () => void;
+  readonly recover: () => void;
   /** The number of writes so far, except of Leases and Events. */
   readonly writes: () => number;
   /** Sets the schema of the resource that it publishes. Undefined if the CustomResourceDefinition is not installed. */
@@ -188,7 +188,7 @@ export async function startFakeKube(): Promise<FakeKube> {
       cutAt = writes + more;
     },
     isCut: () => writes >= cutAt,
-    mend: () => {
+    recover: () => {
       cutAt = Number.POSITIVE_INFINITY;
     },
     writes: () => writes,

@@ -40,7 +40,7 @@ test('after an operator crashes at any write, the next one resumes from there', 
       await eventually(() => kube.isCut() || isOver);
       if (!kube.isCut()) return undefined;
       await first[Symbol.asyncDispose]();
-      kube.mend();
+      kube.recover();
       return startOperator(kube);
     })();
     const ids = await live(kube);

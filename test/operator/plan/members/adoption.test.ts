@@ -111,7 +111,7 @@ test('with drives of an earlier cluster without its Secret, the resource names t
 
 test('who was which member is not guessed: without the Secret all must be there, or be named', () => {
   const adopt = 'a'.repeat(32);
-  const judge = (nodes: Snapshot['nodes'], names?: readonly string[]): ClusterStatus => {
+  const statusWith = (nodes: Snapshot['nodes'], names?: readonly string[]): ClusterStatus => {
     let snapshot: Snapshot = freshSnapshot(({ spec, pool }) => {
       Object.assign(spec, { adopt });
       if (names !== undefined) Object.assign(pool, { nodes: { count: 4, names } });
@@ -121,16 +121,16 @@ test('who was which member is not guessed: without the Secret all must be there,
     return snapshot.cluster.status;
   };
   const nodes = sampleNodes(5).map((node) => (node.name === 'node-1' ? { ...node, ready: false, unfit: 'is not Ready' } : node));
-  const refused = judge(nodes);
+  const refused = statusWith(nodes);
   assert.equal(refused.members, undefined);
   assert.match(message(refused, 'NodesEligible'), /it is unknown which 4 of 5 nodes were the members of pool p0: list them in nodes.names/);
-  assert.equal(judge(nodes.slice(0, 4)).members, undefined);
+  assert.equal(statusWith(nodes.slice(0, 4)).members, undefined);
   const names = ['node-2', 'node-0', 'node-4', 'node-3'];
   assert.deepEqual(
-    judge(nodes, names).members?.map(({ nodeName }) => nodeName),
+    statusWith(nodes, names).members?.map(({ nodeName }) => nodeName),
     names,
   );
-  assert.equal(judge(sampleNodes(4)).members?.length, 4);
+  assert.equal(statusWith(sampleNodes(4)).members?.length, 4);
 });
 
 test('a resource of which no pod ever ran leaves nothing to adopt: the corrected one begins where it ended', () => {

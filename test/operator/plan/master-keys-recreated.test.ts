@@ -83,12 +83,12 @@ test('once it serves them, a resource that adopted drives changes its key like a
 
 test('a recreated cluster gets its own key with the same name, and the earlier key is retained', () => {
   const left = backupOf(NAMED);
-  const anew = settle(resource({ id: 'b'.repeat(32), spec: NAMED, secrets: left }));
+  const recreated = settle(resource({ id: 'b'.repeat(32), spec: NAMED, secrets: left }));
   assert.deepEqual(
-    keySecrets(anew).map(({ name }) => name),
+    keySecrets(recreated).map(({ name }) => name),
     ['sample-master-key-aaaaaaaa-2027-01', 'sample-master-key-bbbbbbbb-2027-01'],
   );
-  assert.deepEqual(anew.applied?.masterKeys, keysIn(keySecrets(anew).slice(1)));
+  assert.deepEqual(recreated.applied?.masterKeys, keysIn(keySecrets(recreated).slice(1)));
 });
 
 test("a Secret without the cluster's id in its name serves as well", () => {
