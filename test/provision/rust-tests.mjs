@@ -16,13 +16,14 @@ function cargo(...words) {
   return execFileSync('cargo', words, { ...options, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
+const metadata = () => JSON.parse(cargo('metadata', '--no-deps', '--offline', '--format-version=1'));
+
 /**
  * The root source files of all targets that `cargo test` runs, relative to the repository.
  * @returns {string[]}
  */
 export function rustTestTargets() {
-  const { packages } = JSON.parse(cargo('metadata', '--no-deps', '--offline', '--format-version=1'));
-  return packages.flatMap(({ targets }) => targets.filter(({ test }) => test).map((target) => relative(root, target.src_path)));
+  return metadata().packages.flatMap(({ targets }) => targets.filter(({ test }) => test).map((target) => relative(root, target.src_path)));
 }
 
 /**
@@ -34,8 +35,11 @@ export function rustTestExecutable(source) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  // Tests name their files in CARGO_TARGET_TMPDIR after their process ID, which is the same in every run.
+  for (const emptied of [folder, join(metadata().target_directory, 'tmp')]) {
+    rmSync(emptied, { recursive: true, force: true });
+    mkdirSync(emptied, { recursive: true });
+  }
   const messages = cargo('test', '--workspace', '--locked', '--no-run', '--message-format=json-render-diagnostics').trim().split('\n');
   for (const { executable, profile, target } of messages.map((line) => JSON.parse(line))) {
     if (executable && profile.test) symlinkSync(executable, rustTestExecutable(relative(root, target.src_path)));

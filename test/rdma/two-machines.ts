@@ -3,6 +3,7 @@
  * is reachable through both NICs, as with routing on the host. Requires root.
  */
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 
 export const NODE_ADDRESS = '10.77.1.1';
 /** Where the client offers its memory. */
@@ -34,7 +35,9 @@ function ip(...words: readonly string[]): void {
 }
 
 export function startMachines(): Machines {
-  const [node, client] = [`openlake-node-${process.pid}`, `openlake-client-${process.pid}`];
+  // All jobs share /run/netns, and their process IDs repeat.
+  const id = randomUUID();
+  const [node, client] = [`openlake-node-${id}`, `openlake-client-${id}`];
   for (const namespace of [node, client]) {
     ip('netns', 'add', namespace);
     ip('-n', namespace, 'link', 'set', 'dev', 'lo', 'up');

@@ -1,6 +1,8 @@
 /** Runs one job, with its output in a log file, and classifies the outcome. */
 import { spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../architecture/sources.ts';
 import type { Job, Result } from './job.ts';
@@ -58,6 +60,18 @@ async function runCommand(words: readonly string[], folder: string, { log, envir
   return signal.aborted ? `stopped: ${signal.reason instanceof Error ? signal.reason.message : String(signal.reason)}` : failure;
 }
 
+/**
+ * Process IDs repeat in every PID namespace, so a file that a test names after its process would collide with what another job or an
+ * earlier run left. The name is short because the paths of Unix sockets have at most 107 bytes.
+ */
+function temporaryDirectory(): AsyncDisposable & { readonly path: string } {
+  const path = mkdtempSync(join(tmpdir(), 'job-'));
+  // Like /tmp: some tests run programs as another user.
+  chmodSync(path, 0o1777);
+  // A file that cannot be deleted affects no other job.
+  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
+}
+
 /** A test that cannot run prints `SKIPPED: reason`. For tests of Node, skip-reporter.ts does. */
 export async function execute(job: Job, execution: Execution): Promise<Result> {
   const { log, prefix, follow } = execution;
@@ -71,7 +85,10 @@ export async function execute(job: Job, execution: Execution): Promise<Result> {
     if (fresh.length > 0) follow?.(fresh);
   };
   const follower = follow === undefined ? undefined : setInterval(forward, 200);
-  const failure = await runCommand([...prefix, 'sh', '-c', TIMED, times, ...job.command], join(root, job.folder ?? ''), execution);
+  await using temporary = temporaryDirectory();
+  const environment = { ...execution.environment, TMPDIR: temporary.path };
+  const words = [...prefix, 'sh', '-c', TIMED, times, ...job.command];
+  const failure = await runCommand(words, join(root, job.folder ?? ''), { ...execution, environment });
   clearInterval(follower);
   forward();
   const cpuSeconds = secondsOf(readFileSync(times, 'utf8'));

@@ -1,7 +1,7 @@
 /** The test runner: results, the limit on cores, phases, isolation and `--failed`, with jobs that are real processes. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -42,6 +42,14 @@ async function outcomes(jobs: readonly Job[], failing: readonly string[], more: 
   });
   return lines;
 }
+
+test('a job does not see the temporary files of an earlier one, and they are deleted', async () => {
+  const command = ['sh', '-c', 'mkdir "$TMPDIR/named-after-pid-3" && printf %s "$TMPDIR"'];
+  for (const { status, log = '' } of [await run(command), await run(command)]) {
+    assert.equal(status, 'passed');
+    assert.equal(existsSync(readFileSync(log, 'utf8')), false);
+  }
+});
 
 test('an exit code, a signal and a missing program fail a job, and its output is kept', async () => {
   const failed = [await run(['sh', '-c', 'echo why >&2; exit 3']), await run(['sh', '-c', 'kill -9 $$']), await run(['openlake-missing'])];
