@@ -8,6 +8,7 @@ use crate::device::options::Tuning;
 use crate::drive::Drive;
 use crate::protocol::{Answer, Ballot, Request, Shard};
 use bytes::Bytes;
+use std::time::Duration;
 
 const LENGTH: usize = 1 << 20;
 
@@ -32,12 +33,35 @@ async fn share(drive: &Drive, (name, id): (&str, u64), source: (&str, u64), ball
     committed(drive, name, ballot).await;
 }
 
-/// Deletes a key, and frees at once what only it referred to.
+/// Polls for a condition. The limit only ends a test that would hang.
+async fn wait_until(drive: &Drive, what: &str, holds: impl Fn() -> bool) {
+    for _ in 0..30_000 {
+        if holds() {
+            return;
+        }
+        drive.parts().runtime.sleep(Duration::from_millis(10)).await;
+    }
+    panic!("timed out waiting for {what}: {}", describe(drive));
+}
+
+/// Deletes a key, and waits until its commit mark is durable.
 async fn remove(drive: &Drive, name: &str, ballot: Ballot) {
     assert_eq!(delete(drive, name, ballot, ballot.clock).await, Answer::Ack);
     committed(drive, name, ballot).await;
+    // A background checkpoint defers marks, and `flush` does not wait for those.
+    let is_marked = || drive.parts().index.borrow().get(&key(name)).and_then(|row| row.committed()) == Some(ballot);
+    wait_until(drive, "the commit mark", is_marked).await;
     drive.parts().marks.flush().await.expect("marks are written");
     drive.parts().volume.take_back(true);
+}
+
+/// Waits until no shard is allocated. A background checkpoint or the cleaner may still hold a reference to the last record.
+async fn wait_until_freed(drive: &Drive) {
+    let is_freed = || {
+        drive.parts().volume.take_back(true);
+        allocated(drive) == 0
+    };
+    wait_until(drive, "the shard to be freed", is_freed).await;
 }
 
 /// How many shards of `LENGTH` bytes are allocated. The index takes much less.
@@ -78,8 +102,9 @@ fn a_shard_is_freed_with_its_last_record_however_the_drive_recovers() {
                         assert!(read_all(&drive, name).await.as_ref() == Some(&bytes), "{recovery:?} {name}");
                     }
                     remove(&drive, name, ballot(runtime.wall_ms() + 2_000, 0)).await;
-                    assert_eq!(allocated(&drive), u64::from(gone < 2), "{recovery:?} after {name}");
+                    assert!(gone == 2 || allocated(&drive) == 1, "{recovery:?} after {name}");
                 }
+                wait_until_freed(&drive).await;
                 drive.close().await;
                 drop(drive);
                 audit_at_rest(&runtime, folder.path()).await;
@@ -126,8 +151,7 @@ fn bytes_staged_under_the_write_id_of_a_reference_do_not_reach_the_shared_shard(
         assert!(read_all(&drive, "a").await == Some(bytes));
         remove(&drive, "a", ballot(now, 2)).await;
         drive.handle(Request::Unstage { write_id: write_id(2) }).await;
-        drive.parts().volume.take_back(true);
-        assert_eq!(allocated(&drive), 0);
+        wait_until_freed(&drive).await;
     });
 }
 
@@ -198,7 +222,7 @@ fn the_cleaner_moves_a_shared_shard_once() {
         }
         // The cleaner may be between the two records of a shard.
         while drive.parts().volume.space().has_closed() {
-            runtime.sleep(std::time::Duration::from_millis(10)).await;
+            runtime.sleep(Duration::from_millis(10)).await;
         }
         assert_ne!(starts(), before, "nothing was moved");
         assert_eq!(starts().len(), kept.len());
