@@ -113,10 +113,13 @@ fn overwriting_for_ever_needs_no_more_space_than_a_little() {
         assert!(drive.status().used_bytes < 12 << 20, "{:?}", drive.status());
         drop(drive);
         let drive = open(&runtime, folder.path()).await;
-        audit(&drive).await;
         for (at, id) in versions.iter().enumerate() {
             assert!(read_all(&drive, &format!("key {at:03}")).await == Some(pattern(*id, 50_000)));
         }
+        // After a start the cleaner may be moving records, which an audit of the open drive would report.
+        drive.close().await;
+        drop(drive);
+        audit_at_rest(&runtime, folder.path()).await;
     });
 }
 
@@ -295,7 +298,9 @@ fn a_collected_tombstone_leaves_nothing_behind() {
         drop(drive);
         let drive = open(&runtime, folder.path()).await;
         gone(&drive).await;
-        audit(&drive).await;
+        drive.close().await;
+        drop(drive);
+        audit_at_rest(&runtime, folder.path()).await;
     });
 }
 

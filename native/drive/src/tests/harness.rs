@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use openlake_io::{EngineKind, Runtime, SimWorld};
 use std::net::{IpAddr, Ipv4Addr};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -30,12 +31,13 @@ impl Folder {
     pub fn path(&self) -> &Path {
         &self.0
     }
-    /// Inverts the bytes `range` of a file.
+    /// Inverts the bytes `range` of a file. It writes nothing else, because an open drive may be writing there.
     pub fn flip(&self, name: &str, range: std::ops::Range<usize>) {
-        let path = self.0.join(name);
-        let mut bytes = std::fs::read(&path).expect("file to damage");
-        bytes[range].iter_mut().for_each(|byte| *byte ^= 0xff);
-        std::fs::write(&path, bytes).expect("file to damage");
+        let file = std::fs::File::options().read(true).write(true).open(self.0.join(name));
+        let (file, mut bytes) = (file.expect("file to damage"), vec![0; range.len()]);
+        file.read_exact_at(&mut bytes, range.start as u64).expect("bytes to damage");
+        bytes.iter_mut().for_each(|byte| *byte ^= 0xff);
+        file.write_all_at(&bytes, range.start as u64).expect("bytes to damage");
     }
     /// Positions of `pattern` in a file.
     pub fn find(&self, name: &str, pattern: &[u8]) -> Vec<usize> {
@@ -112,6 +114,23 @@ pub async fn audit_at_rest(runtime: &Runtime, path: &Path) {
     let (parts, _, _) = recovered(runtime, &options(path), TINY).await.expect("a recoverable drive");
     let found = verify(&parts).await.expect("a readable drive");
     assert_eq!(found.errors, [""; 0]);
+}
+
+/// Polls for a condition. The limit only ends a test that would hang.
+pub async fn wait_until(drive: &Drive, what: &str, holds: impl Fn() -> bool) {
+    for _ in 0..30_000 {
+        if holds() {
+            return;
+        }
+        drive.parts().runtime.sleep(Duration::from_millis(10)).await;
+    }
+    panic!("timed out waiting for {what}");
+}
+
+/// Waits until a commit mark has been applied. A background checkpoint defers marks, and `Marks::flush` does not wait for those.
+pub async fn wait_for_mark(drive: &Drive, name: &str, ballot: Ballot) {
+    let is_marked = || drive.parts().index.borrow().get(&key(name)).and_then(|row| row.committed()) == Some(ballot);
+    wait_until(drive, "the commit mark", is_marked).await;
 }
 
 pub fn key(name: &str) -> Key {

@@ -8,7 +8,6 @@ use crate::device::options::Tuning;
 use crate::drive::Drive;
 use crate::protocol::{Answer, Ballot, Request, Shard};
 use bytes::Bytes;
-use std::time::Duration;
 
 const LENGTH: usize = 1 << 20;
 
@@ -33,29 +32,16 @@ async fn share(drive: &Drive, (name, id): (&str, u64), source: (&str, u64), ball
     committed(drive, name, ballot).await;
 }
 
-/// Polls for a condition. The limit only ends a test that would hang.
-async fn wait_until(drive: &Drive, what: &str, holds: impl Fn() -> bool) {
-    for _ in 0..30_000 {
-        if holds() {
-            return;
-        }
-        drive.parts().runtime.sleep(Duration::from_millis(10)).await;
-    }
-    panic!("timed out waiting for {what}: {}", describe(drive));
-}
-
 /// Deletes a key, and waits until its commit mark is durable.
 async fn remove(drive: &Drive, name: &str, ballot: Ballot) {
     assert_eq!(delete(drive, name, ballot, ballot.clock).await, Answer::Ack);
     committed(drive, name, ballot).await;
-    // A background checkpoint defers marks, and `flush` does not wait for those.
-    let is_marked = || drive.parts().index.borrow().get(&key(name)).and_then(|row| row.committed()) == Some(ballot);
-    wait_until(drive, "the commit mark", is_marked).await;
+    wait_for_mark(drive, name, ballot).await;
     drive.parts().marks.flush().await.expect("marks are written");
     drive.parts().volume.take_back(true);
 }
 
-/// Waits until no shard is allocated. A background checkpoint or the cleaner may still hold a reference to the last record.
+/// Waits until no shard is allocated. The cleaner may still hold a reference to the last record.
 async fn wait_until_freed(drive: &Drive) {
     let is_freed = || {
         drive.parts().volume.take_back(true);
@@ -221,9 +207,7 @@ fn the_cleaner_moves_a_shared_shard_once() {
             committed(&drive, &format!("small {id}"), ballot(now, id)).await;
         }
         // The cleaner may be between the two records of a shard.
-        while drive.parts().volume.space().has_closed() {
-            runtime.sleep(Duration::from_millis(10)).await;
-        }
+        wait_until(&drive, "the cleaner", || !drive.parts().volume.space().has_closed()).await;
         assert_ne!(starts(), before, "nothing was moved");
         assert_eq!(starts().len(), kept.len());
         for (id, name) in kept.iter().flat_map(|id| [(id, format!("a{id}")), (id, format!("b{id}"))]) {
