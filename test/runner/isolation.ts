@@ -13,7 +13,9 @@ export function findIsolation(): { readonly prefix: readonly string[] } | { read
   // Other users get a user namespace, and keep its capabilities only until loopback is up.
   const user = isRoot() ? [] : ['--user', '--map-current-user', '--keep-caps'];
   const dropCapabilities = isRoot() ? [] : ['setpriv', '--ambient-caps=-all', '--inh-caps=-all'];
-  const enter = ['sh', '-c', 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"', 'sh', 'env', `${OWN_NETWORK}=yes`];
+  // libfabric names shared memory after the process ID, which repeats in every job, and a killed process leaves its file.
+  const setUp = 'mount -t tmpfs tmpfs /dev/shm && PATH=$PATH:/usr/sbin:/sbin ip link set lo up';
+  const enter = ['sh', '-c', `${setUp} && exec "$@"`, 'sh', 'env', `${OWN_NETWORK}=yes`];
   const words = ['--pdeathsig', 'KILL', 'unshare', ...user, ...NAMESPACES, ...enter, ...dropCapabilities];
   const tried = spawnSync('setpriv', [...words, 'true'], { encoding: 'utf8' });
   if (tried.status === 0) return { prefix: ['setpriv', ...words] };
