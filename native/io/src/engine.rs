@@ -21,6 +21,7 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Names an operation until it is complete: a small number, which is reused afterwards.
 pub(crate) type Token = usize;
@@ -133,6 +134,8 @@ pub(crate) trait Platform {
     fn listen(&mut self, address: SocketAddr, shared: bool) -> io::Result<Handle>;
     fn local_address(&mut self, handle: &Handle) -> io::Result<SocketAddr>;
     fn peer_address(&mut self, handle: &Handle) -> io::Result<SocketAddr>;
+    fn is_open(&mut self, handle: &Handle) -> bool;
+    fn keep_alive(&mut self, handle: &Handle, timeout: Duration) -> io::Result<()>;
     fn shutdown(&mut self, handle: &Handle);
     fn shutdown_send(&mut self, handle: &Handle);
     /// Takes over a connection of another runtime.

@@ -52,7 +52,7 @@ pub use sim::fault_counts::DeviceFaults;
 #[cfg(feature = "simulation")]
 pub use sim::options::SimOptions;
 #[cfg(feature = "simulation")]
-pub use sim::port::{PortCounts, SimPort};
+pub use sim::port::{PortCounts, PortState, SimPort};
 #[cfg(feature = "simulation")]
 pub use sim::world::SimWorld;
 pub use system::beneath::{Entry, EntryKind, EntryStatus, is_symlink_error, uptime};

@@ -33,6 +33,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// All calls that are no operations of an engine.
 pub(crate) struct System {
@@ -68,6 +69,12 @@ impl Platform for System {
     }
     fn peer_address(&mut self, handle: &Handle) -> io::Result<SocketAddr> {
         sockets::peer_address(handle.system()?.raw())
+    }
+    fn is_open(&mut self, handle: &Handle) -> bool {
+        handle.system().is_ok_and(|handle| sockets::is_open(handle.raw()))
+    }
+    fn keep_alive(&mut self, handle: &Handle, timeout: Duration) -> io::Result<()> {
+        sockets::keep_alive(handle.system()?.raw(), timeout)
     }
     fn shutdown(&mut self, handle: &Handle) {
         if let Ok(handle) = handle.system() {

@@ -17,6 +17,7 @@ use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Poll, ready};
+use std::time::Duration;
 
 /// A listening socket; closed when dropped.
 pub struct Listener {
@@ -160,6 +161,22 @@ impl Socket {
             Output::Sent(count) => Ok(count),
             _ => Err(mismatch()),
         }
+    }
+
+    /// Whether the connection is open right now: the peer has not closed its sending direction, and nothing has failed. It asks the kernel,
+    /// and consumes no bytes.
+    pub fn is_open(&self) -> bool {
+        self.state.executor.engine.borrow_mut().platform().is_open(&self.state.handle)
+    }
+
+    /// Makes the connection fail if it is idle and its peer is unreachable for `timeout`.
+    pub fn keep_alive(&self, timeout: Duration) -> io::Result<()> {
+        self.state
+            .executor
+            .engine
+            .borrow_mut()
+            .platform()
+            .keep_alive(&self.state.handle, timeout)
     }
 
     /// Closes both directions at once. Pending operations fail, or a receive reports the end.

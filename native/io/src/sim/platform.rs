@@ -14,6 +14,7 @@ use futures_util::future::ready;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::time::Duration;
 
 impl Platform for SimEngine {
     fn now(&mut self) -> Instant {
@@ -59,6 +60,20 @@ impl Platform for SimEngine {
             .get(&connection)
             .map(|connection| connection.ends[1 - side].address);
         address.ok_or_else(|| io::ErrorKind::NotConnected.into())
+    }
+
+    fn is_open(&mut self, handle: &Handle) -> bool {
+        let Ok(state) = self.enter() else { return false };
+        let Ok(Resource::Socket(end)) = state.resource(handle).cloned() else {
+            return false;
+        };
+        let connection = state.connections.get(&end.connection);
+        connection.is_some_and(|connection| !connection.ends.iter().any(|end| end.is_deaf()))
+    }
+
+    /// `is_open` sees the other end without probes.
+    fn keep_alive(&mut self, _handle: &Handle, _timeout: Duration) -> io::Result<()> {
+        Ok(())
     }
 
     fn shutdown(&mut self, handle: &Handle) {

@@ -18,16 +18,17 @@ pub struct PortCounts {
     pub longest_queue_bytes: u64,
 }
 
+/// The buffer of a port.
 #[derive(Default)]
-pub(crate) struct PortState {
+pub struct PortState {
     /// When everything in the buffer will have left it.
     free_at: u64,
-    pub(crate) counts: PortCounts,
+    pub counts: PortCounts,
 }
 
 impl PortState {
     /// Takes a piece in. Returns when its last byte leaves the port; `None`: the buffer is full.
-    pub(crate) fn take(&mut self, port: SimPort, now: u64, bytes: u64) -> Option<u64> {
+    pub fn take(&mut self, port: SimPort, now: u64, bytes: u64) -> Option<u64> {
         let free_at = self.free_at.max(now);
         let queued = (u128::from(free_at - now) * u128::from(port.bytes_per_second) / 1_000_000_000) as u64 + bytes;
         if queued > port.buffer_bytes && bytes > 0 {

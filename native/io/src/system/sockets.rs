@@ -5,6 +5,7 @@ use crate::system::address::RawAddress;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::time::Duration;
 
 /// Connections that the kernel keeps before they are accepted. Linux limits it to net.core.somaxconn (4096).
 const BACKLOG: i32 = 4096;
@@ -90,18 +91,42 @@ fn stop_pacing(raw: RawFd) {
 }
 
 fn set_option(raw: RawFd, level: i32, option: i32) -> io::Result<()> {
-    let one: libc::c_int = 1;
-    // SAFETY: the pointer and length describe `one`, alive during the call.
-    check(unsafe {
-        libc::setsockopt(
-            raw,
-            level,
-            option,
-            (&raw const one).cast(),
-            size_of::<libc::c_int>() as libc::socklen_t,
-        )
-    })
-    .map(drop)
+    set_number(raw, level, option, 1)
+}
+
+fn set_number(raw: RawFd, level: i32, option: i32, value: libc::c_int) -> io::Result<()> {
+    let length = size_of::<libc::c_int>() as libc::socklen_t;
+    // SAFETY: the pointer and length describe `value`, alive during the call.
+    check(unsafe { libc::setsockopt(raw, level, option, (&raw const value).cast(), length) }).map(drop)
+}
+
+/// Enables TCP keepalive, so that an idle connection fails if its peer is unreachable for `timeout`.
+pub(crate) fn keep_alive(raw: RawFd, timeout: Duration) -> io::Result<()> {
+    const PROBES: libc::c_int = 3;
+    #[cfg(target_os = "linux")]
+    const IDLE: libc::c_int = libc::TCP_KEEPIDLE;
+    #[cfg(not(target_os = "linux"))]
+    const IDLE: libc::c_int = libc::TCP_KEEPALIVE;
+    let interval_seconds = (timeout.as_secs() as libc::c_int / (PROBES + 1)).max(1);
+    set_number(raw, libc::IPPROTO_TCP, IDLE, interval_seconds)?;
+    set_number(raw, libc::IPPROTO_TCP, libc::TCP_KEEPINTVL, interval_seconds)?;
+    set_number(raw, libc::IPPROTO_TCP, libc::TCP_KEEPCNT, PROBES)?;
+    set_option(raw, libc::SOL_SOCKET, libc::SO_KEEPALIVE)
+}
+
+/// Whether the kernel has seen neither the peer's FIN nor an error, even behind unread bytes.
+pub(crate) fn is_open(raw: RawFd) -> bool {
+    #[cfg(target_os = "linux")]
+    const CLOSED: libc::c_short = libc::POLLRDHUP;
+    #[cfg(not(target_os = "linux"))]
+    const CLOSED: libc::c_short = libc::POLLHUP;
+    let mut entry = libc::pollfd {
+        fd: raw,
+        events: CLOSED,
+        revents: 0,
+    };
+    // SAFETY: the pointer describes one entry, exclusively borrowed during the call.
+    retry(|| unsafe { libc::poll(&raw mut entry, 1, 0) }).is_ok_and(|ready| ready == 0)
 }
 
 /// A listening socket. `shared`: several sockets may listen on the same address, and Linux spreads connections over them.
