@@ -86,6 +86,10 @@ pub enum Mutation {
     LeakedGrant,
     /// Memory that a peer may still write into serves for something else.
     RegionKept,
+    /// A holder counts a lease on a client's memory from its arrival, however long it was on the way.
+    LeaseFromArrival,
+    /// A coordinator issues leases on the memory of a client that has closed its connection.
+    DisconnectIgnored,
     /// The removal of a noncurrent version only reads which one is current.
     RemovalOnRead,
     /// A version is kept without another look whether it is still the newest.
@@ -94,7 +98,7 @@ pub enum Mutation {
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 43] = [
+    pub const ALL: [Mutation; 45] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,
@@ -136,6 +140,8 @@ impl Mutation {
         Mutation::LostGrant,
         Mutation::LeakedGrant,
         Mutation::RegionKept,
+        Mutation::LeaseFromArrival,
+        Mutation::DisconnectIgnored,
         Mutation::RemovalOnRead,
         Mutation::PreservedUnchecked,
     ];

@@ -1,5 +1,6 @@
 //! Simulated RDMA: the memory regions of a whole cluster, with transfers that are delayed, lost or late.
 
+use crate::TRANSFER_TIMEOUT;
 use crate::library::FabricError;
 use crate::local_region::{LocalRegion, LocalRegions};
 use crate::region::{Opening, Region, Regions, RemoteRegion};
@@ -8,7 +9,7 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
-use openlake_io::{Instant, Runtime};
+use openlake_io::{Instant, PortCounts, PortState, Runtime, SimPort};
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -18,8 +19,8 @@ use std::time::Duration;
 const USUAL: Duration = Duration::from_micros(20);
 /// The maximum latency of a late transfer.
 const LATEST: Duration = Duration::from_secs(2);
-/// The time after which a lost transfer fails.
-const SILENCE: Duration = Duration::from_secs(13);
+/// The time after which a transfer that found the port's buffer full is sent again.
+const RETRANSMISSION: Duration = Duration::from_millis(4);
 
 /// Fault rates, per thousand transfers.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,8 +45,10 @@ pub struct SimTransferCounts {
 /// The memory of a region.
 struct Memory {
     bytes: RefCell<Vec<u8>>,
-    /// The number of writes in flight to it.
-    in_flight: Cell<u32>,
+    /// The deadlines of the transfers in flight to it.
+    in_flight: RefCell<Vec<Instant>>,
+    /// Its owner uses it for something else, although its key is still valid.
+    is_taken_back: Cell<bool>,
 }
 
 #[derive(Default)]
@@ -55,6 +58,23 @@ struct Cluster {
     faults: Cell<SimTransferFaults>,
     counts: Cell<SimTransferCounts>,
     problems: RefCell<Vec<String>>,
+    port: RefCell<Option<(SimPort, PortState)>>,
+}
+
+impl Cluster {
+    /// Waits until bytes have passed the port, if there is one.
+    async fn pass_port(&self, runtime: &Runtime, bytes: u64) {
+        loop {
+            let leaves = match &mut *self.port.borrow_mut() {
+                Some((port, state)) => state.take(*port, runtime.now().0, bytes),
+                None => return,
+            };
+            match leaves {
+                Some(at) => return runtime.sleep_until(Instant(at)).await,
+                None => runtime.sleep(RETRANSMISSION).await,
+            }
+        }
+    }
 }
 
 /// The regions of all nodes of a simulated cluster.
@@ -76,7 +96,20 @@ impl SimMemory {
     pub fn counts(&self) -> SimTransferCounts {
         self.0.counts.get()
     }
-    /// Each use of memory while a write to it was in flight.
+    /// Makes all subsequent transfers pass one port, as those to a single client do.
+    pub fn set_port(&self, port: SimPort) {
+        self.0.port.replace(Some((port, PortState::default())));
+    }
+    pub fn port_counts(&self) -> PortCounts {
+        self.0.port.borrow().as_ref().map(|(_, state)| state.counts).unwrap_or_default()
+    }
+    /// The owner reuses a region without revoking its key. Any later transfer is a problem.
+    pub fn take_back(&self, region: &RemoteRegion) {
+        if let Some(memory) = self.0.regions.borrow().get(&region.key) {
+            memory.is_taken_back.set(true);
+        }
+    }
+    /// Each use of memory while a write to it was in flight, and each transfer after it was taken back.
     pub fn problems(&self) -> Vec<String> {
         self.0.problems.borrow().clone()
     }
@@ -94,10 +127,12 @@ impl LocalRegions for SimRegions {
         self.cluster.last_key.set(key);
         let memory = Rc::new(Memory {
             bytes: RefCell::new(vec![0; length]),
-            in_flight: Cell::new(0),
+            in_flight: RefCell::default(),
+            is_taken_back: Cell::new(false),
         });
         self.cluster.regions.borrow_mut().insert(key, memory.clone());
         Ok(Box::new(SimLocalRegion {
+            runtime: self.runtime.clone(),
             cluster: self.cluster.clone(),
             memory,
             remote: RemoteRegion {
@@ -116,6 +151,7 @@ impl LocalRegions for SimRegions {
 }
 
 struct SimLocalRegion {
+    runtime: Runtime,
     cluster: Rc<Cluster>,
     memory: Rc<Memory>,
     remote: RemoteRegion,
@@ -126,7 +162,7 @@ impl LocalRegion for SimLocalRegion {
         &self.remote
     }
     fn bytes(&self, length: usize) -> Bytes {
-        if self.memory.in_flight.get() > 0 {
+        if self.memory.in_flight.borrow().iter().any(|end| self.runtime.now() <= *end) {
             let text = format!("region {} is read during a remote write", self.remote.key);
             self.cluster.problems.borrow_mut().push(text);
         }
@@ -177,7 +213,7 @@ impl SimRegion {
         }
     }
 
-    /// Accesses the region's memory when the transfer arrives, even if it was canceled.
+    /// Accesses the region's memory when the transfer arrives, even if its future was dropped, but never after [`TRANSFER_TIMEOUT`].
     fn transfer<T: 'static>(
         &self,
         bytes: usize,
@@ -187,7 +223,7 @@ impl SimRegion {
             None => {
                 let runtime = self.runtime.clone();
                 return async move {
-                    runtime.sleep(SILENCE).await;
+                    runtime.sleep(TRANSFER_TIMEOUT).await;
                     Err(FabricError("nothing arrived".to_owned()))
                 }
                 .boxed_local();
@@ -198,10 +234,16 @@ impl SimRegion {
         let (sender, receiver) = oneshot::channel();
         let (runtime, cluster, key) = (self.runtime.clone(), self.cluster.clone(), self.key);
         let target = cluster.regions.borrow().get(&key).cloned();
-        let on_its_way = target.map(OnItsWay::new);
+        let deadline = runtime.now().after(TRANSFER_TIMEOUT);
+        let on_its_way = target.map(|memory| OnItsWay::new(memory, deadline));
         self.runtime.spawn(async move {
             runtime.sleep(after).await;
-            let region = cluster.regions.borrow().get(&key).cloned();
+            cluster.pass_port(&runtime, bytes as u64).await;
+            let region = cluster.regions.borrow().get(&key).cloned().filter(|_| runtime.now() <= deadline);
+            if region.as_ref().is_some_and(|memory| memory.is_taken_back.get()) {
+                let text = format!("region {key} is accessed after its owner took it back");
+                cluster.problems.borrow_mut().push(text);
+            }
             let moved = region.and_then(|memory| act(&mut memory.bytes.borrow_mut()));
             let mut counts = cluster.counts.get();
             if moved.is_some() {
@@ -221,18 +263,21 @@ impl SimRegion {
 }
 
 /// Counts a transfer while it lasts.
-struct OnItsWay(Rc<Memory>);
+struct OnItsWay(Rc<Memory>, Instant);
 
 impl OnItsWay {
-    fn new(memory: Rc<Memory>) -> OnItsWay {
-        memory.in_flight.set(memory.in_flight.get() + 1);
-        OnItsWay(memory)
+    fn new(memory: Rc<Memory>, deadline: Instant) -> OnItsWay {
+        memory.in_flight.borrow_mut().push(deadline);
+        OnItsWay(memory, deadline)
     }
 }
 
 impl Drop for OnItsWay {
     fn drop(&mut self) {
-        self.0.in_flight.set(self.0.in_flight.get() - 1);
+        let mut in_flight = self.0.in_flight.borrow_mut();
+        if let Some(index) = in_flight.iter().position(|deadline| *deadline == self.1) {
+            in_flight.swap_remove(index);
+        }
     }
 }
 

@@ -78,6 +78,16 @@ pub trait Objects: Clone + 'static {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>>;
+    /// Like `get`, for a body that is read with [`ObjectReader::next_into`].
+    fn get_to_region(
+        &self,
+        bucket: BucketView,
+        key: &Bytes,
+        version: Option<VersionId>,
+        range: Option<Range>,
+    ) -> impl Future<Output = Result<(ObjectInfo, u64, u64, Self::Reader), StoreError>> {
+        self.get(bucket, key, version, range)
+    }
     /// Like `get`, for the source of a copy. It also reserves the memory for the write.
     fn get_to_copy(
         &self,
@@ -231,6 +241,15 @@ impl Objects for Store {
         range: Option<Range>,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
         Store::get(self, bucket, key, version, range).await
+    }
+    async fn get_to_region(
+        &self,
+        bucket: BucketView,
+        key: &Bytes,
+        version: Option<VersionId>,
+        range: Option<Range>,
+    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
+        Store::get_to_region(self, bucket, key, version, range).await
     }
     async fn get_to_copy(
         &self,

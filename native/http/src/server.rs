@@ -21,7 +21,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_fabric::{QueuePairs, Regions};
 use openlake_io::{Instant, Listener, Runtime};
-use openlake_object::Store;
+use openlake_object::{AddressCredits, Store};
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -44,6 +44,7 @@ trait Port {
     fn open(&self);
     fn set_tables(&self, tables: Arc<Tables>);
     fn set_regions(&self, regions: Rc<dyn Regions>);
+    fn set_address_credits(&self, credits: Arc<AddressCredits>);
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>);
     fn set_digest_cores(&self, cores: DigestCores, own: usize);
     fn counters(&self) -> ServerCounters;
@@ -67,6 +68,9 @@ impl<O: Objects> Port for ServerState<O> {
     }
     fn set_regions(&self, regions: Rc<dyn Regions>) {
         *self.regions.borrow_mut() = self.counters.rdma.watch(regions);
+    }
+    fn set_address_credits(&self, credits: Arc<AddressCredits>) {
+        *self.address_credits.borrow_mut() = credits;
     }
     fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {
         *self.queue_pairs.borrow_mut() = (pairs, sessions);
@@ -154,6 +158,10 @@ impl Server {
     /// Enables RDMA to the memory regions of clients.
     pub fn set_regions(&self, regions: Rc<dyn Regions>) {
         self.port.set_regions(regions);
+    }
+    /// Shares the credits of RDMA clients with the other cores.
+    pub fn set_address_credits(&self, credits: Arc<AddressCredits>) {
+        self.port.set_address_credits(credits);
     }
     /// Enables transfers over queue pairs. `sessions` is shared by all cores.
     pub fn set_queue_pairs(&self, pairs: Rc<dyn QueuePairs>, sessions: Arc<Sessions>) {

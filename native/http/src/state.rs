@@ -23,6 +23,7 @@ use crate::state::signers::KnownSigners;
 use crate::transport::timer::{Timer, Timers};
 use openlake_fabric::{QueuePairs, Regions, Unreachable};
 use openlake_io::Runtime;
+use openlake_object::AddressCredits;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -52,6 +53,8 @@ pub(crate) struct ServerState<O> {
     pub drain: Drain,
     /// Reaches memory that clients registered.
     pub regions: RefCell<Rc<dyn Regions>>,
+    /// Paces the RDMA clients that state no credit; the same for all cores.
+    pub address_credits: RefCell<Arc<AddressCredits>>,
     /// Makes queue pairs for clients that connect theirs, and what these are for.
     pub queue_pairs: RefCell<(Rc<dyn QueuePairs>, Arc<Sessions>)>,
     /// The cache of bucket policies.
@@ -88,6 +91,7 @@ impl<O> ServerState<O> {
             open: Cell::new(false),
             drain: Drain::default(),
             regions: RefCell::new(Rc::new(no_rdma())),
+            address_credits: RefCell::default(),
             queue_pairs: RefCell::new((Rc::new(no_rdma()), Arc::default())),
             policies: KnownPolicies::default(),
             lifecycle_rules: KnownLifecycleRules::default(),

@@ -16,7 +16,7 @@ use crate::plan::NodePlan;
 use openlake_http::{ControlReply, DigestCores, LogCollector, Tables};
 use openlake_io::{RemoteHandle, Runtime};
 use openlake_object::{MasterKey, NodeState};
-use openlake_peer::{Clock, ClusterLayout, Fences, PeerTls, SharedPort};
+use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, PeerTls, SharedPort};
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -55,6 +55,8 @@ pub struct Node {
     /// Lines that wait for their delivery into buckets.
     pub(crate) logs: Arc<LogCollector>,
     pub(crate) digest_cores: DigestCores,
+    /// Paces the RDMA clients that state no credit.
+    pub(crate) address_credits: Arc<AddressCredits>,
     pub(crate) node_state: Arc<NodeState>,
     tables: Mutex<Arc<Tables>>,
     state: Mutex<State>,
@@ -78,6 +80,7 @@ impl Node {
             port: SharedPort::new(plan.settings.receive_window_bytes),
             logs: Arc::default(),
             digest_cores: DigestCores::new(plan.cores),
+            address_credits: Arc::default(),
             tables: Mutex::new(Arc::new(divide_limits(tables, plan.cores))),
             state: Mutex::new(State {
                 start: Some(start),

@@ -71,7 +71,8 @@ pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, 
 pub use multipart::upload::UploadInfo;
 pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::Signer;
-pub use read::rdma::{ClientRegion, Piece};
+pub use openlake_peer::{AddressCredits, CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
+pub use read::rdma::Piece;
 pub use set::bucket_view::{Access, BucketView, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;

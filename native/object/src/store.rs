@@ -57,7 +57,7 @@ use crate::write::put::{self, Label};
 use crate::write::traces::end_write;
 use bytes::Bytes;
 use futures_util::future::{self, LocalBoxFuture};
-use openlake_drive::{Ballot, Drive, Head, Key, Space, WriteId};
+use openlake_drive::{Ballot, Drive, Key, Space, WriteId};
 use openlake_io::Runtime;
 use openlake_peer::{Mesh, SlotId};
 use std::collections::BTreeMap;
@@ -186,11 +186,17 @@ impl Store {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(async move {
-            self.coordinator.note_client();
-            let (head, first, length, body) = self.read(bucket, (key, version), range, Purpose::Reply).await?;
-            Ok((ObjectInfo::of(&head), first, length, body))
-        })
+        Box::pin(self.read(bucket, (key, version), range, Purpose::Reply))
+    }
+    /// The same for a body that is read with [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
+    pub fn get_to_region<'a>(
+        &'a self,
+        bucket: BucketView,
+        key: &'a Bytes,
+        version: Option<VersionId>,
+        range: Option<Range>,
+    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
+        Box::pin(self.read(bucket, (key, version), range, Purpose::Region))
     }
     /// The same for a body that is stored again at once. Its [`Body::brings_memory`] must be true.
     pub fn get_to_copy<'a>(
@@ -200,11 +206,7 @@ impl Store {
         version: Option<VersionId>,
         range: Option<Range>,
     ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(async move {
-            self.coordinator.note_client();
-            let (head, first, length, body) = self.read(bucket, (key, version), range, Purpose::Copy).await?;
-            Ok((ObjectInfo::of(&head), first, length, body))
-        })
+        Box::pin(self.read(bucket, (key, version), range, Purpose::Copy))
     }
     async fn read(
         &self,
@@ -212,9 +214,11 @@ impl Store {
         (key, version): (&Bytes, Option<VersionId>),
         range: Option<Range>,
         purpose: Purpose,
-    ) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
+    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
+        self.coordinator.note_client();
         let object = (object_key(bucket, key), version);
-        get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await
+        let (head, first, length, body) = get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await?;
+        Ok((ObjectInfo::of(&head), first, length, body))
     }
     /// An object without its body.
     pub fn head<'a>(&'a self, bucket: BucketView, key: &'a Bytes, version: Option<VersionId>) -> Pending<'a, ObjectInfo> {

@@ -10,6 +10,7 @@ mod estimate;
 pub mod pending;
 mod piggyback;
 mod rdma;
+mod rdma_delivery;
 mod watch;
 
 use crate::codec::frame::FrameKind;
@@ -66,8 +67,6 @@ struct Line {
     /// The time of the last received bytes.
     heard: Rc<Cell<u64>>,
     pinged: Cell<Option<Instant>>,
-    /// Its other end closed it, or is gone.
-    ended_by_peer: Cell<bool>,
     /// Why this node closed the connection.
     close_reason: RefCell<Option<String>>,
 }

@@ -57,6 +57,8 @@ pub struct GrantCounts {
 
 struct Ledger {
     window: ReceiveWindow,
+    /// How long a grant counts against the receive window at most.
+    counted_for: Duration,
     queue: FairQueue<Asked>,
     /// The grants that count against the receive window, in the order of issue.
     out: BTreeMap<u64, Out>,
@@ -113,8 +115,14 @@ impl Drop for Claim {
 impl SharedPort {
     /// Creates a port with a fixed receive window, or with an adaptive one for `None`.
     pub fn new(window_bytes: Option<u64>) -> Arc<SharedPort> {
+        SharedPort::counting_for(window_bytes, COUNTED_FOR)
+    }
+
+    /// Like `new`, with the time for which a grant counts against the receive window at most.
+    pub(crate) fn counting_for(window_bytes: Option<u64>, counted_for: Duration) -> Arc<SharedPort> {
         let ledger = Mutex::new(Ledger {
             window: ReceiveWindow::new(window_bytes),
+            counted_for,
             queue: FairQueue::default(),
             out: BTreeMap::new(),
             out_bytes: 0,
@@ -206,7 +214,7 @@ impl Ledger {
     fn move_to(&mut self, now: Instant) {
         self.now = self.now.max(now);
         while let Some(oldest) = self.out.first_entry()
-            && oldest.get().since.after(COUNTED_FOR) <= self.now
+            && oldest.get().since.after(self.counted_for) <= self.now
         {
             self.out_bytes -= oldest.remove().bytes;
         }

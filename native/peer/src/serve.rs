@@ -78,7 +78,7 @@ impl Sessions {
         for session in self.open.borrow().values().filter(|session| which(session)) {
             session.outgoing.close();
             session.room.notify();
-            session.home.runtime.spawn(session.clone().shut_down());
+            session.stream.shutdown();
         }
     }
 
@@ -152,6 +152,7 @@ impl Sessions {
             grants: Grants::new(peer.credit),
             granting: granting::Granting::default(),
             offered: RefCell::default(),
+            deliveries: RefCell::default(),
             delivering: Cell::default(),
             exposed: incoming.exposed(),
             home: home.clone(),
@@ -189,7 +190,8 @@ impl Sessions {
         home.sessions.set(self.open.borrow().len());
         session.outgoing.close();
         session.granting.end();
-        session.shut_down().await;
+        session.deliveries.borrow_mut().clear();
+        session.stream.shutdown();
     }
 }
 
@@ -240,7 +242,7 @@ impl Session {
             FrameKind::Request | FrameKind::Notice => {
                 let (envelope, request): (RequestEnvelope, Request) = decode_all(head, bulk).map_err(unreadable)?;
                 let running = self.clone().running(head.len() + received.bulk.len(), credited);
-                let asker = (received.header.kind == FrameKind::Request).then(|| self.asker(home, id));
+                let asker = (received.header.kind == FrameKind::Request).then(|| self.asker(id));
                 self.exposed.give_back(id);
                 self.slot_request(home, asker, envelope, request, running);
                 Ok(())
@@ -258,6 +260,10 @@ impl Session {
                 let envelope = home.node_envelope();
                 let pushed = self.outgoing.push(FrameKind::NodeAnswer, id, &(envelope, answer));
                 pushed.map(|_| ()).map_err(|error| error.to_string())
+            }
+            FrameKind::Lease => {
+                self.take_lease(id, decode_all(head, bulk).map_err(unreadable)?);
+                Ok(())
             }
             FrameKind::Queued => {
                 self.granting.hear(decode_all(head, bulk).map_err(unreadable)?);

@@ -4,6 +4,7 @@ mod bucket;
 mod completing;
 pub mod listing;
 mod multipart;
+pub mod region;
 mod settings;
 mod tags;
 
@@ -15,11 +16,9 @@ use crate::linearizability::{Action, Outcome, Value, When};
 use crate::value::{ValueBody, first_wrong_byte};
 use crate::values::{BUCKET, Values};
 use bytes::Bytes;
-use openlake_fabric::{LocalRegions, Regions, SimRegions};
+use openlake_fabric::SimRegions;
 use openlake_io::Runtime;
-use openlake_object::{
-    AskedEncryption, BucketView, ClientRegion, Condition, ObjectBody, ObjectInfo, Piece, PutTarget, Range, Sealing, Store, StoreError,
-};
+use openlake_object::{AskedEncryption, BucketView, Condition, ObjectBody, ObjectInfo, PutTarget, Range, Sealing, Store, StoreError};
 use std::rc::Rc;
 
 /// One value of so many is stored encrypted.
@@ -206,18 +205,25 @@ impl Client {
             .history
             .begin(self.runtime.now(), key, &self.name, Action::Read, &format!("get {range:?}"));
         let name = self.key(key);
-        let result = self.store.get(bucket, &name, None, range).await;
+        let memory = self.memory.as_deref().filter(|_| self.runtime.random_u64().is_multiple_of(2));
+        let result = match memory {
+            Some(_) => self.store.get_to_region(bucket, &name, None, range).await,
+            None => self.store.get(bucket, &name, None, range).await,
+        };
         let (outcome, detail) = match result {
-            Ok((info, first, length, mut body)) => match self.verify_head(key, &info) {
+            Ok((info, first, length, body)) => match self.verify_head(key, &info) {
                 Some(value) => {
                     self.verify_range(key, range.as_ref(), &info, (first, length));
                     let mut position = first;
                     let mut broken = None;
-                    let mut whole = self.in_memory(&mut body, length).await;
+                    let (mut whole, mut body) = match memory {
+                        Some(memory) => (Some(self.in_memory(memory, body, length).await), None),
+                        None => (None, Some(body)),
+                    };
                     loop {
-                        let piece = match &mut whole {
-                            Some(whole) => whole.take(),
-                            None => body.next().await,
+                        let piece = match &mut body {
+                            Some(body) => body.next().await,
+                            None => whole.take(),
                         };
                         match piece {
                             None => break,
@@ -259,36 +265,15 @@ impl Client {
         self.finish_read(ticket, outcome, &detail)
     }
 
-    /// The body in the client's memory, after all writes to it have ended. The outer `None`: the body is sent without RDMA.
-    async fn in_memory(&self, body: &mut ObjectBody, length: u64) -> Option<Option<Result<Bytes, StoreError>>> {
-        let memory = self
-            .memory
-            .as_ref()
-            .filter(|_| length > 0 && self.runtime.random_u64().is_multiple_of(2))?;
-        let own = LocalRegions::open(&**memory, length as usize).ok()?;
-        let region = Regions::open(&**memory, own.remote()).await.ok()?;
-        let client = Rc::new(ClientRegion::new(&self.runtime, own.remote().clone()));
-        let (mut at, mut failure) = (0, None);
-        while let Some(piece) = body.next_into(&client, at).await {
-            let size = piece.as_ref().map_or(0, Piece::length);
-            let written = match piece {
-                Ok(Piece::Bytes(bytes)) => region
-                    .write(at, bytes)
-                    .await
-                    .map_err(|error| StoreError::Unavailable(error.to_string())),
-                Ok(Piece::There(_)) => Ok(()),
-                Err(error) => Err(error),
-            };
-            if let Err(error) = written {
-                failure = Some(error);
-                break;
-            }
-            at += size;
-        }
-        client.quiet().await;
+    /// The body in the client's memory, after all writes to it have ended.
+    async fn in_memory(&self, memory: &SimRegions, body: ObjectBody, length: u64) -> Result<Bytes, StoreError> {
+        let read = region::read(&self.runtime, memory, body, length).await;
         self.history.count("read into memory");
-        let bytes = own.bytes(at as usize);
-        Some(Some(failure.map_or(Ok(bytes), Err)))
+        let (bytes, is_intact) = read?;
+        if !is_intact {
+            self.problem("the checksum of a read into memory does not match its bytes".to_owned());
+        }
+        Ok(bytes)
     }
 
     /// Reads a key's head.

@@ -3,6 +3,7 @@
 //! The links, grants and receive windows are the product's. Its drives are replaced by a stub that returns every block after a short delay,
 //! so that the network is the only bottleneck.
 
+pub mod client;
 mod stub;
 
 use bytes::Bytes;
@@ -110,7 +111,7 @@ impl Incast {
         let port = SharedPort::new(window_bytes);
         let clients = Rc::new(Clients {
             load: self.load,
-            nodes: start(&world, self.senders, version, port.clone()),
+            nodes: start(&world, self.senders, version, port.clone(), None),
             left: Cell::new(self.pieces),
             ended: Cell::new(0),
             pieces: RefCell::default(),

@@ -1,6 +1,7 @@
 //! What pacing is for: many senders to one port make no long tail, and the port stays busy.
 
 use openlake_drive::mutation::{Mutation, switch_on};
+use openlake_simulation::incast::client::{ClientIncast, ClientOutcome};
 use openlake_simulation::incast::{Incast, Load, Outcome, Pacing, percentile};
 
 fn run(load: Load, pacing: Pacing) -> Outcome {
@@ -66,4 +67,29 @@ fn paced_reads_have_a_short_tail() {
 #[test]
 fn paced_uploads_have_a_short_tail() {
     assert_eq!(problem(Load::Uploads), None);
+}
+
+fn read_into_client(credit_bytes: Option<u64>) -> ClientOutcome {
+    let incast = ClientIncast {
+        seed: 1,
+        senders: 128,
+        requests: 8,
+        credit_bytes,
+        bytes: 512 << 20,
+    };
+    let outcome = incast.run();
+    println!("credit {credit_bytes:?}: {outcome:?}");
+    outcome
+}
+
+#[test]
+fn with_credit_128_senders_fill_the_port_of_a_client_without_loss() {
+    let outcome = read_into_client(Some(2 << 20));
+    assert_eq!((outcome.port.losses, outcome.declined), (0, 0));
+    assert!(outcome.utilization >= 0.9, "{outcome:?}");
+}
+
+#[test]
+fn without_credit_they_overflow_it() {
+    assert!(read_into_client(None).port.losses > 0);
 }

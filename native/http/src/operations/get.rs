@@ -6,7 +6,7 @@ use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
 use crate::operations::get_part::{get_part, head_part};
 use crate::operations::lifecycle_headers::with_expiration;
-use crate::operations::object_reply::{evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
+use crate::operations::object_reply::{BodyPath, evaluate_conditions, modified_seconds, object_head, wants_checksum, with_body};
 use crate::request::Request;
 use crate::request::conditions::{self, Outcome};
 use crate::request::encryption;
@@ -16,23 +16,33 @@ use bytes::Bytes;
 use openlake_object::{BucketView, ObjectInfo, Range, StoreError};
 
 /// GetObject: the object or one range of it, under the conditions of RFC 9110.
-pub(crate) async fn get_object<O: Objects>(
+pub(crate) fn get_object<O: Objects>(
     state: &ServerState<O>,
     request: &Request<'_>,
     part: Option<u16>,
+) -> impl Future<Output = Result<Reply<O::Reader>, Failure>> {
+    get_object_by(state, request, part, BodyPath::Http)
+}
+
+/// GetObject, with the body opened for this path.
+pub(crate) async fn get_object_by<O: Objects>(
+    state: &ServerState<O>,
+    request: &Request<'_>,
+    part: Option<u16>,
+    path: BodyPath,
 ) -> Result<Reply<O::Reader>, Failure> {
     let customer = encryption::key_to_read(&request.fields)?;
     let (bucket, key) = request.object(&state.objects).await?;
     if let Some(number) = part {
-        return get_part(state, request, bucket, &key, customer, number).await;
+        return get_part(state, request, bucket, &key, customer, number, path).await;
     }
     let mut range = asked_range(request);
-    let mut answer = fetch(state, request, bucket, &key, range).await?;
+    let mut answer = fetch(state, request, bucket, &key, range, path).await?;
     if range.is_some() && !conditions::range_counts(&request.fields, &conditions::etag(&answer.0), modified_seconds(&answer.0)) {
         range = None;
         // It holds memory for bodies, which the next read may wait for.
         drop(answer);
-        answer = fetch(state, request, bucket, &key, range).await?;
+        answer = fetch(state, request, bucket, &key, range, path).await?;
     }
     let (info, first, length, mut reader) = answer;
     authorize_read(request, &info.metadata, true)?;
@@ -43,7 +53,7 @@ pub(crate) async fn get_object<O: Objects>(
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
-    with_body(request, reply, reader, length).await
+    with_body(path, reply, reader, length).await
 }
 
 /// HeadObject: what GetObject would answer, without the body.
@@ -81,9 +91,14 @@ async fn fetch<O: Objects>(
     bucket: BucketView,
     key: &Bytes,
     range: Option<Range>,
+    path: BodyPath,
 ) -> Result<(ObjectInfo, u64, u64, O::Reader), Failure> {
     let version = request.version()?;
-    match state.objects.get(bucket, key, version, range).await {
+    let opened = match path {
+        BodyPath::Http => state.objects.get(bucket, key, version, range).await,
+        BodyPath::Region => state.objects.get_to_region(bucket, key, version, range).await,
+    };
+    match opened {
         Err(StoreError::InvalidRange { size }) => {
             let info = state.objects.head(bucket, key, version).await?;
             authorize_read(request, &info.metadata, true)?;

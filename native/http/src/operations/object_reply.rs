@@ -19,9 +19,17 @@ pub(crate) const VERSION_ID: &str = "x-amz-version-id";
 /// The type that S3 gives objects that were stored without one.
 const DEFAULT_TYPE: &str = "binary/octet-stream";
 
+/// How the bytes of an object reach the client.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BodyPath {
+    Http,
+    /// By RDMA, into its memory region.
+    Region,
+}
+
 /// The reply with the bytes of `reader` as its content.
 pub(crate) async fn with_body<R: ObjectReader>(
-    request: &Request<'_>,
+    path: BodyPath,
     mut reply: Reply<R>,
     mut reader: R,
     length: u64,
@@ -29,14 +37,13 @@ pub(crate) async fn with_body<R: ObjectReader>(
     if length == 0 {
         return Ok(reply.with(Content::Bytes(Bytes::new())));
     }
-    // Do not read ahead for an RDMA request, because other nodes may write the blocks to the client directly.
-    let ready = request.fields.get(RDMA_TOKEN).and_then(|_| reader.next_ready());
+    if path == BodyPath::Region {
+        // Nothing is read here, because other nodes may write the blocks to the client directly.
+        let first = Bytes::new();
+        return Ok(reply.with(Content::Stream { first, reader, length }));
+    }
     // The first bytes are read before the status is sent, so that an error can still become the reply.
-    let first = match ready {
-        Some(bytes) => Some(Ok(bytes)),
-        None => reader.next().await,
-    };
-    let first = match first {
+    let first = match reader.next().await {
         Some(bytes) => bytes?,
         None => {
             return Err(Failure::new(

@@ -10,17 +10,38 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use crate::transport::stream::Client;
 use openlake_fabric::{Region, RemoteRegion, Wire};
+use openlake_io::{Runtime, Socket};
+use openlake_object::{CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
 use std::net::IpAddr;
 use std::rc::Rc;
 
 /// Reports whether the transfer was accepted.
 pub(crate) const REPLY: &str = "x-amz-rdma-reply";
 pub(crate) const MOVED: &str = "x-amz-rdma-bytes-transferred";
+/// Bounds the bytes that all nodes together have in flight for the request.
+const CREDIT: &str = "x-openlake-rdma-credit";
 
 /// A usable region, or the reason why the client must fall back to HTTP.
 pub(crate) enum Proposal {
-    Accepted { region: Rc<dyn Region>, remote: RemoteRegion },
+    Accepted(Accepted),
     Declined(String),
+}
+
+/// A region that this node can reach.
+pub(crate) struct Accepted {
+    pub remote: RemoteRegion,
+    region: Rc<dyn Region>,
+    credit: ClientCredit,
+    connection: Socket,
+}
+
+impl Accepted {
+    /// Access to the region that lasts until it is closed, or the client closes its connection.
+    pub(crate) fn client(&self, runtime: &Runtime) -> Rc<ClientRegion> {
+        let connection = self.connection.clone();
+        let is_connected = move || connection.is_open();
+        ClientRegion::new(runtime, self.remote.clone(), self.region.clone(), self.credit.clone(), is_connected)
+    }
 }
 
 /// Why a transfer is declined that only TLS would allow.
@@ -46,6 +67,7 @@ pub(crate) async fn negotiate<O: Objects>(
     input: &Input,
     text: &str,
 ) -> Result<Proposal, Failure> {
+    let credit = stated_credit(request)?;
     let remote = match Token::parse(text)? {
         Token::Region(region) => region,
         Token::Foreign(reason) => return Ok(Proposal::Declined(reason.to_owned())),
@@ -63,10 +85,31 @@ pub(crate) async fn negotiate<O: Objects>(
     if needs_tls(state, request, input.client()).await? {
         return Ok(Proposal::Declined(NEEDS_TLS.to_owned()));
     }
-    Ok(match regions.open(&remote).await {
-        Ok(region) => Proposal::Accepted { region, remote },
+    let connection = match input.monitored_socket(CLIENT_KEEPALIVE_TIMEOUT) {
+        Ok(connection) => connection,
+        Err(error) => return Ok(Proposal::Declined(format!("cannot enable TCP keepalive: {error}"))),
+    };
+    let opened = regions.open(&remote).await;
+    Ok(match opened {
+        Ok(region) => Proposal::Accepted(Accepted {
+            credit: credit.unwrap_or_else(|| state.address_credits.borrow().of(remote.host())),
+            remote,
+            region,
+            connection,
+        }),
         Err(error) => Proposal::Declined(error.to_string()),
     })
+}
+
+fn stated_credit(request: &Request<'_>) -> Result<Option<ClientCredit>, Failure> {
+    let Some(text) = request.fields.get(CREDIT) else { return Ok(None) };
+    match text.parse::<u64>() {
+        Ok(bytes) if bytes >= ClientCredit::MIN_BYTES => Ok(Some(ClientCredit::new(bytes))),
+        _ => {
+            let message = format!("{CREDIT} must be a decimal number of bytes, at least {}.", ClientCredit::MIN_BYTES);
+            Err(Failure::argument(CREDIT, text, message))
+        }
+    }
 }
 
 fn is_own(host: IpAddr) -> bool {

@@ -5,13 +5,14 @@ use crate::message::reply::Reply;
 use crate::objects::Objects;
 use crate::rdma::download::download;
 use crate::rdma::negotiate::{MOVED, Proposal, REPLY, negotiate, refusal, token_of};
-use crate::rdma::upload::{payload, store};
+use crate::rdma::upload::{Source, payload, store};
 use crate::request::Request;
 use crate::request::route::Operation;
 use crate::state::ServerState;
 use crate::transport::input::Input;
-use openlake_object::Body;
-use std::cell::Cell;
+use openlake_object::{Body, ClientRegion};
+use std::cell::{Cell, OnceCell};
+use std::rc::Rc;
 
 /// `limit` is the maximum size of an upload.
 pub(crate) async fn transfer<O: Objects>(
@@ -23,12 +24,14 @@ pub(crate) async fn transfer<O: Objects>(
     if let Operation::GetObject { part } = request.operation {
         return download(state, request, input, part).await;
     }
-    let length = &Cell::new(0);
+    let (length, opened) = (&Cell::new(0), &OnceCell::<Rc<ClientRegion>>::new());
     let body = async move {
         let token = token_of(request)?;
         match negotiate(state, request, input, token).await? {
-            Proposal::Accepted { region, remote } => {
-                payload(request, input, region, remote.length, limit, &state.digester).inspect(|body| length.set(body.length()))
+            Proposal::Accepted(accepted) => {
+                let client = opened.get_or_init(|| accepted.client(&state.runtime)).clone();
+                let source = Source::of_client(client, accepted.remote.length);
+                payload(request, input, source, limit, &state.digester).inspect(|body| length.set(body.length()))
             }
             Proposal::Declined(reason) => {
                 let declined = Failure::plain(code::RDMANotSupported).with_element("Detail", reason);
@@ -36,7 +39,12 @@ pub(crate) async fn transfer<O: Objects>(
             }
         }
     };
-    let mut reply = store(state, request, body).await?;
+    let stored = store(state, request, body).await;
+    if let Some(client) = opened.get() {
+        // A failed upload leaves reads in flight. A failed read has failed the upload already.
+        let _ = client.close().await;
+    }
+    let mut reply = stored?;
     reply.header(REPLY, "200");
     reply.header(MOVED, &length.get().to_string());
     Ok(reply)

@@ -15,15 +15,47 @@ use crate::request::payload::refuse_above;
 use crate::request::route::Operation;
 use crate::state::ServerState;
 use crate::transport::input::Input;
+use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use openlake_checksum::{Hasher, sha256::Sha256};
-use openlake_fabric::Region;
-use openlake_object::BodyError;
+use openlake_fabric::{FabricError, Region};
+use openlake_object::{BodyError, ClientRegion};
 use std::rc::Rc;
 
-/// The size of one read. It takes 10 us at 400 Gb/s, which is about the latency of a read.
-const READ_BYTES: usize = 512 * 1024;
+/// The size of the pieces of a body that was received whole.
+const PIECE_BYTES: usize = 512 * 1024;
 const READS_IN_FLIGHT: usize = 4;
+
+type Reading = LocalBoxFuture<'static, Result<Bytes, FabricError>>;
+
+/// The memory that holds the body of an upload.
+pub(crate) struct Source {
+    /// Reads a length at an offset.
+    read: Box<dyn Fn(u64, usize) -> Reading>,
+    read_bytes: usize,
+    room: u64,
+}
+
+impl Source {
+    /// A client's region of `room` bytes, which is read within its credit.
+    pub(crate) fn of_client(client: Rc<ClientRegion>, room: u64) -> Source {
+        Source {
+            read_bytes: client.transfer_bytes(),
+            read: Box::new(move |offset, length| client.read(offset, length)),
+            room,
+        }
+    }
+
+    /// Bytes that a client has written into this node's memory.
+    pub(crate) fn received(bytes: Bytes) -> Source {
+        Source {
+            read_bytes: PIECE_BYTES,
+            room: bytes.len() as u64,
+            read: Box::new(move |offset, length| Region::read(&bytes, offset, length)),
+        }
+    }
+}
 
 /// Runs the request's operation with this body.
 pub(crate) async fn store<'c, O: Objects>(
@@ -37,12 +69,11 @@ pub(crate) async fn store<'c, O: Objects>(
     }
 }
 
-/// The body of an upload, read from a region of `room` bytes.
+/// The body of an upload.
 pub(crate) fn payload<'c>(
     request: &Request<'_>,
     input: &'c mut Input,
-    region: Rc<dyn Region>,
-    room: u64,
+    Source { read, read_bytes, room }: Source,
     limit: u64,
     digester: &Digester,
 ) -> Result<Payload<'c>, Failure> {
@@ -61,8 +92,8 @@ pub(crate) fn payload<'c>(
         return Err(Failure::plain(code::InvalidRDMAToken).with_element("Detail", detail));
     }
     let expected = expected_in_region(ExpectedDigests::read(&request.fields, request.payload_hash)?);
-    let read = move |offset: u64| region.read(offset, (length - offset).min(READ_BYTES as u64) as usize);
-    let reads = stream::iter((0..length).step_by(READ_BYTES)).map(read).buffered(READS_IN_FLIGHT);
+    let read = move |offset: u64| read(offset, (length - offset).min(read_bytes as u64) as usize);
+    let reads = stream::iter((0..length).step_by(read_bytes)).map(read).buffered(READS_IN_FLIGHT);
     let source = reads.map_err(|error| BodyError {
         elements: vec![("Detail", error.to_string())],
         ..BodyError::new(code::RDMATransferFailed, "")

@@ -16,6 +16,7 @@ use crate::transport::timer::Timer;
 use bytes::Bytes;
 use openlake_io::{AlignedBuffer, Elapsed, Instant, Runtime};
 use openlake_object::Lease;
+use std::cell::Cell;
 use std::io;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
@@ -75,6 +76,7 @@ pub(crate) struct Input {
     /// Set while a piece is being read. If that future is dropped, bytes may be lost with it, and the next read fails.
     reading: bool,
     owes_continue: bool,
+    has_keepalive: Cell<bool>,
     /// The receive size for the current body. A pending receive already holds that memory.
     pub piece_bytes: u64,
     /// Length of the current body so far, without HTTP's own chunk headers.
@@ -103,6 +105,7 @@ impl Input {
             undecoded: Bytes::new(),
             reading: false,
             owes_continue: false,
+            has_keepalive: Cell::new(false),
             piece_bytes: PIECE_BYTES,
             body_bytes: 0,
             pace: Pace::default(),

@@ -66,6 +66,9 @@ impl Stream {
                 == Some(ProtocolVersion::TLSv1_2),
         }
     }
+    pub(crate) fn socket(&self) -> &Socket {
+        &self.socket
+    }
     /// Whether it runs over TLS.
     pub(crate) fn is_secured(&self) -> bool {
         self.session.is_some()

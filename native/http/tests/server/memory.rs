@@ -44,6 +44,8 @@ pub struct State {
     pub pause: Option<(Runtime, Duration)>,
     /// Bodies are returned in pieces of this size; 0: in one piece.
     pub piece_bytes: usize,
+    /// Bodies wait after their first piece while the flag is set.
+    pub stall: Option<(Runtime, Rc<Cell<bool>>)>,
     /// Bytes that were taken back from bodies whose clients paused.
     pub taken_back: Rc<Cell<u64>>,
 }
@@ -55,6 +57,7 @@ pub struct Reader {
     bytes: Bytes,
     piece_bytes: usize,
     break_after: Option<u64>,
+    stall: Option<(Runtime, Rc<Cell<bool>>)>,
     sent: u64,
     taken_back: Rc<Cell<u64>>,
 }
@@ -63,6 +66,9 @@ impl ObjectReader for Reader {
     async fn next(&mut self) -> Option<Result<Bytes, StoreError>> {
         if self.break_after.is_some_and(|limit| self.sent >= limit) {
             return Some(Err(StoreError::Unavailable("a drive broke".to_owned())));
+        }
+        while let Some((runtime, _)) = self.stall.as_ref().filter(|(_, is_stalled)| self.sent > 0 && is_stalled.get()) {
+            runtime.sleep(Duration::from_millis(1)).await;
         }
         let rest = self.bytes.slice(self.sent as usize..);
         let length = if self.piece_bytes == 0 { usize::MAX } else { self.piece_bytes };
@@ -182,6 +188,7 @@ impl Objects for Memory {
             bytes: bytes.slice(first as usize..end as usize),
             piece_bytes: state.piece_bytes,
             break_after: state.break_after,
+            stall: state.stall.clone(),
             sent: 0,
             taken_back: state.taken_back.clone(),
         };

@@ -15,9 +15,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-const ROOM: usize = 100_000;
+pub const ROOM: usize = 100_000;
 /// A region of `ROOM` bytes at address 0, with an endpoint on this host.
-const TOKEN: &str = "0:186a0:ofi1:rxm.1:0200a0f07f0000010000000000000000:2a";
+pub const TOKEN: &str = "0:186a0:ofi1:rxm.1:0200a0f07f0000010000000000000000:2a";
 const NOTHING: &str = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 /// The fault of a region.
@@ -125,17 +125,17 @@ fn crc(bytes: &[u8]) -> String {
     base64::encode(&hasher.finish())
 }
 
-fn pattern(length: usize) -> Vec<u8> {
+pub fn pattern(length: usize) -> Vec<u8> {
     (0..length).map(|index| (index * 31 + index / 251) as u8).collect()
 }
 
 /// Stores an object that comes back in small pieces.
-async fn store(world: &World, bytes: &[u8]) {
+pub async fn store(world: &World, bytes: &[u8]) {
     assert_eq!(world.ask(Ask::new("PUT", "/bucket/object").body(bytes)).await.status, 200);
     world.memory.0.borrow_mut().piece_bytes = 7001;
 }
 
-fn get() -> Ask {
+pub fn get() -> Ask {
     Ask::new("GET", "/bucket/object")
         .header("x-amz-rdma-token", TOKEN)
         .header("x-amz-checksum-mode", "ENABLED")

@@ -116,6 +116,7 @@ fn assemble(core: usize, runtime: &Runtime, node: &Arc<Node>, assembly: &Assembl
     let server = Server::start(runtime, &store, control.clone(), options)
         .map_err(|error| format!("cannot serve S3 on {}: {error}", plan.listen_s3))?;
     server.set_regions(regions);
+    server.set_address_credits(node.address_credits.clone());
     server.set_digest_cores(node.digest_cores.clone(), core);
     let (pairs, sessions) = plan.rdma.queue_pairs();
     server.set_queue_pairs(pairs, sessions);

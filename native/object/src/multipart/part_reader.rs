@@ -7,13 +7,14 @@ use crate::multipart::manifest::{Manifest, ManifestPart};
 use crate::multipart::part::part_key;
 use crate::read::locate::{Need, locate};
 use crate::read::payload_reader::PayloadReader;
-use crate::read::rdma::{ClientRegion, Piece};
+use crate::read::rdma::{MIN_DELIVERED_BYTES, Piece};
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::Kind;
+use openlake_peer::ClientRegion;
 use std::rc::Rc;
 
 /// The range of one part.
@@ -35,6 +36,8 @@ pub(crate) struct PartReader {
     /// `None`: it is still to be opened.
     current: Option<PayloadReader>,
     failed: bool,
+    /// As for [`PayloadReader::open`].
+    to_region: bool,
 }
 
 impl PartReader {
@@ -43,6 +46,7 @@ impl PartReader {
         operation: &Rc<Operation>,
         (manifest, opening): (Manifest, Option<Rc<Opening>>),
         (first, length): (u64, u64),
+        to_region: bool,
     ) -> Result<PartReader, ReadError> {
         let end = first.saturating_add(length);
         let mut start = 0u64;
@@ -72,6 +76,7 @@ impl PartReader {
             taken: 0,
             current: None,
             failed: false,
+            to_region,
         };
         if let Some(range) = reader.ranges.first() {
             reader.current = Some(reader.open_range(range).await?);
@@ -169,9 +174,10 @@ impl PartReader {
         let operation = self.operation.sibling(key).map_err(ReadError::Failed)?;
         let (first, length) = (range.first + self.taken, range.length - self.taken);
         let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
+        let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
         let need = Need::Data {
             first: u32::try_from(first / stripe).unwrap_or(u32::MAX),
-            count: 1,
+            count: u32::from(!is_delivered),
         };
         for _ in 0..4 {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
@@ -184,7 +190,8 @@ impl PartReader {
             if head.kind != Kind::Data || head.write_id != range.part.write_id {
                 break;
             }
-            match PayloadReader::open(Version::new(&operation, located), opening, (first, length), brought).await {
+            let version = Version::new(&operation, located);
+            match PayloadReader::open(version, opening, (first, length), brought, self.to_region).await {
                 Ok(reader) => return Ok(reader),
                 Err(ReadError::Vanished) => {}
                 Err(error) => return Err(error),

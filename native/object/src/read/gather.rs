@@ -48,7 +48,7 @@ impl Gather {
             return;
         }
         let bytes = match self.want {
-            Want::Heads => 0,
+            Want::Heads | Want::Blocks { count: 0, .. } => 0,
             Want::Blocks { .. } => self.operation.coordinator.first_blocks.mean(),
         };
         self.pending.ask(&self.operation, slot, request, bytes);
@@ -96,7 +96,7 @@ impl Gather {
     fn take_up(&mut self, slot: u8, answer: Answer) -> bool {
         let Answer::State { state, shard } = answer else { return false };
         self.answers.push((slot, state));
-        if matches!(self.want, Want::Blocks { .. }) {
+        if matches!(self.want, Want::Blocks { count: 1.., .. }) {
             let bytes = |shard: &ShardBytes| shard.blocks.iter().flatten().map(|block| block.bytes.len() as u64).sum();
             self.operation.coordinator.first_blocks.add(shard.as_ref().map_or(0, bytes));
         }

@@ -4,13 +4,14 @@ use crate::body::encryption::Opening;
 use crate::body::memory::Hold;
 use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
-use crate::read::rdma::{ClientRegion, Piece};
+use crate::read::rdma::Piece;
 use crate::read::sealed_reader::SealedReader;
 use crate::read::stripe_reader::StripeReader;
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use bytes::Bytes;
 use openlake_drive::WriteId;
+use openlake_peer::ClientRegion;
 use std::rc::Rc;
 
 /// What [`StripeReader`] does, with the plaintext of encrypted versions.
@@ -20,17 +21,22 @@ pub(crate) enum PayloadReader {
 }
 
 impl PayloadReader {
-    /// For bytes `first..first + length`. `opening`: how it is encrypted, if it is; for a part with its write id.
+    /// For bytes `first..first + length`. `opening`: how it is encrypted, if it is; for a part with its write id. `to_region`: the
+    /// caller uses `next_into`, so nothing is read yet that the holders can deliver.
     pub async fn open(
         version: Version,
         opening: Option<(Rc<Opening>, Option<WriteId>)>,
         (first, length): (u64, u64),
         brought: Option<Hold>,
+        to_region: bool,
     ) -> Result<PayloadReader, ReadError> {
         Ok(match opening {
             Some(opening) => {
                 let reader = Box::pin(SealedReader::open(version, opening, (first, length), brought)).await?;
                 PayloadReader::Sealed(Box::new(reader))
+            }
+            None if to_region && brought.is_none() && version.is_deliverable(length) => {
+                PayloadReader::Plain(Box::new(StripeReader::new(version, first, length)))
             }
             None => PayloadReader::Plain(Box::new(StripeReader::open(version, first, length, brought).await?)),
         })

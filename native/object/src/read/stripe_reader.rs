@@ -5,12 +5,13 @@ use crate::body::stored::StoredBytes;
 use crate::body::stripe::{BLOCK_SHIFT, INLINE_BYTES};
 use crate::error::StoreError;
 use crate::read::moved_version::{self, FoundAgain};
-use crate::read::rdma::{ClientRegion, Piece};
+use crate::read::rdma::{Delivery, Piece};
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use bytes::{Bytes, BytesMut};
 use futures_channel::oneshot;
+use openlake_peer::{ClientRegion, DeliveredBlock};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -23,12 +24,15 @@ pub(crate) const LEAST_BYTES: u64 = 2 << BLOCK_SHIFT;
 /// Reads ahead of the one that is being sent: enough to hide a round trip.
 const AHEAD_SPANS: usize = 2;
 
-/// Bytes that the nodes put into a client's window at a time, and how often at once.
+/// The size of one delivery to a client's region, unless one stripe is more.
 const DELIVERED_BYTES: u64 = 2 << 20;
+/// Its limit in stripes: the blocks of one slot must fit in the smallest memory share of a peer.
+const DELIVERED_STRIPES: u64 = 8;
+/// Deliveries in flight, so that drives read the next ones while the first is written.
 const DELIVERIES: usize = 4;
 
 type Pieces = Result<Vec<Bytes>, StoreError>;
-type Placed = Result<Vec<Piece>, StoreError>;
+type Placed = Result<DeliveredBlock, StoreError>;
 
 /// Reads the bytes from `position` to `end`.
 pub(crate) struct StripeReader {
@@ -46,21 +50,18 @@ pub(crate) struct StripeReader {
     /// Memory of the bytes in `ready`, and of those before, which may still be on their way out.
     held: Option<Hold>,
     held_before: Option<Hold>,
-    /// The same of pieces that nodes put into a client's window.
-    delivered: VecDeque<Piece>,
-    deliveries: VecDeque<(oneshot::Receiver<Placed>, Hold)>,
+    /// Deliveries to a client's region, in the order of their bytes.
+    deliveries: VecDeque<oneshot::Receiver<Placed>>,
     failed: bool,
     /// It was opened for all bytes of the version.
     is_complete: bool,
 }
 
 impl StripeReader {
-    /// For payload bytes `first..first + length`. Reads the first of them at once: if the version is gone, the request can still start
-    /// again. `brought`: memory of blocks that came with the head.
-    pub async fn open(version: Version, first: u64, length: u64, brought: Option<Hold>) -> Result<StripeReader, ReadError> {
-        let is_inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
+    /// For payload bytes `first..first + length`. Reads nothing yet.
+    pub fn new(version: Version, first: u64, length: u64) -> StripeReader {
         let end = first.saturating_add(length).min(version.head.payload_size);
-        let mut reader = StripeReader {
+        StripeReader {
             is_complete: first == 0 && end == version.head.payload_size,
             version: Rc::new(version),
             moved: None,
@@ -71,10 +72,16 @@ impl StripeReader {
             ahead: VecDeque::new(),
             held: None,
             held_before: None,
-            delivered: VecDeque::new(),
             deliveries: VecDeque::new(),
             failed: false,
-        };
+        }
+    }
+
+    /// Like `new`, and reads the first bytes at once: if the version is gone, the request can still start again. `brought`: memory of
+    /// blocks that came with the head.
+    pub async fn open(version: Version, first: u64, length: u64, brought: Option<Hold>) -> Result<StripeReader, ReadError> {
+        let is_inline = version.geometry.shard_length(0) <= INLINE_BYTES as u64;
+        let mut reader = StripeReader::new(version, first, length);
         let span = match brought {
             _ if is_inline => reader.peek(SHORT_SPAN_BYTES).map(|(first, length)| (first, length, None)),
             Some(hold) => reader.peek(hold.bytes as u64).map(|(first, length)| (first, length, Some(hold))),
@@ -137,10 +144,6 @@ impl StripeReader {
             if self.failed {
                 return None;
             }
-            if let Some(piece) = self.delivered.pop_front() {
-                self.taken += piece.length();
-                return Some(Ok(piece));
-            }
             if let Some(bytes) = self.next_ready() {
                 return Some(Ok(Piece::Bytes(bytes)));
             }
@@ -149,48 +152,41 @@ impl StripeReader {
                 Some(Err(error)) => return Some(Err(error)),
                 None => self.deliver_ahead(region, at),
             }
-            let Some((next, hold)) = self.deliveries.pop_front() else {
-                // The rest of a stripe.
+            let Some(next) = self.deliveries.pop_front() else {
+                // The end, or a replicated version.
                 return self.next().await.map(|next| next.map(Piece::Bytes));
             };
-            match next.await.unwrap_or_else(|_| Err(ended())) {
-                Ok(pieces) => {
-                    self.delivered = pieces.into();
-                    self.held_before = self.held.replace(hold);
-                }
-                Err(error) => {
-                    self.failed = true;
-                    return Some(Err(error));
-                }
-            }
+            let piece = next.await.unwrap_or_else(|_| Err(ended())).map(Piece::There);
+            self.failed = piece.is_err();
+            self.taken += piece.as_ref().map_or(0, Piece::length);
+            return Some(piece);
         }
     }
 
-    /// Asks the nodes to deliver full stripes, some ahead. `at`: where the next byte belongs that the caller gets.
+    /// Starts the next deliveries. `at`: where the next byte belongs that the caller gets.
     fn deliver_ahead(&mut self, region: &Rc<ClientRegion>, at: u64) {
         let stripe = self.version.geometry.stripe();
-        while !self.failed && self.deliveries.len() < DELIVERIES {
-            let first = self.position / stripe;
-            let last = (first + (DELIVERED_BYTES / stripe).max(1)).min(self.end / stripe);
-            if !self.position.is_multiple_of(stripe) || first >= last || self.version.head.coding.replicated {
-                return;
-            }
-            // Nodes may decline, and then the bytes come here.
-            let bytes = (last - first) * stripe;
-            let Some(hold) = self.version.operation.coordinator.body_budget.take_ahead(bytes as usize) else {
-                return;
+        while self.position < self.end && self.deliveries.len() < DELIVERIES && !self.version.head.coding.replicated {
+            let first = self.position;
+            let full = ((self.end - first) / stripe).min((DELIVERED_BYTES / stripe).clamp(1, DELIVERED_STRIPES));
+            self.position = if first.is_multiple_of(stripe) && full > 0 {
+                first + full * stripe
+            } else {
+                self.end.min((first / stripe + 1) * stripe)
             };
-            let at = at + (self.position - self.taken);
-            self.position = last * stripe;
+            let delivery = Delivery {
+                version: self.version.clone(),
+                moved: self.moved.get_or_insert_default().clone(),
+                client: region.clone(),
+                bytes: first..self.position,
+                at: at + (first - self.taken),
+            };
             let (sender, receiver) = oneshot::channel();
-            let (version, region) = (self.version.clone(), region.clone());
-            version.operation.restart_clock();
             self.version.operation.coordinator.runtime.spawn(async move {
-                let pieces = version.deliver(first..last, &region, at).await.map_err(lost_on_the_way);
                 // The reader may have been dropped.
-                let _ = sender.send(pieces);
+                let _ = sender.send(delivery.run().await.map_err(lost_on_the_way));
             });
-            self.deliveries.push_back((receiver, hold));
+            self.deliveries.push_back(receiver);
         }
     }
 

@@ -14,7 +14,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::{Answer, Ballot, Coding, Head, Key, Request, Shard};
 use openlake_io::Instant;
-use openlake_peer::{CallError, ClusterLayout, Delivered, Destination, Fence, SetLayout, SlotId, Urgency};
+use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, SetLayout, SlotId, Urgency};
 use smallvec::SmallVec;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -253,10 +253,12 @@ impl Operation {
         async move { operation.ask(slot, &request).await }.boxed_local()
     }
 
-    /// Has a slot's node write blocks to their destination, as [`openlake_peer::Mesh::deliver`].
-    pub async fn deliver(&self, slot: u8, request: Request, destination: Destination, limit: Duration) -> Result<Delivered, CallError> {
+    /// Has a slot's node write blocks into a client's region, as [`openlake_peer::Mesh::deliver`].
+    pub async fn deliver(&self, slot: u8, request: Request, client: &Rc<ClientRegion>, place: (u64, u64)) -> Delivered {
         let slots = &self.coordinator.slots;
-        slots.deliver(self.slot_id(slot), self.fence(), request, destination, limit).await
+        slots
+            .deliver(self.slot_id(slot), self.fence(), request, client.clone(), place)
+            .await
     }
 
     async fn call_once(&self, slot: u8, fence: Option<Fence>, request: &Request) -> Result<Answer, CallError> {

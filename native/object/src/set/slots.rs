@@ -3,7 +3,8 @@
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request};
-use openlake_peer::{CallError, ClusterLayout, Delivered, Destination, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
+use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,16 +31,16 @@ pub trait Slots {
     fn request_grant(&self, _slot: SlotId, _urgency: Urgency, _bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         None
     }
-    /// Has a slot's node write blocks to their destination, as [`Mesh::deliver`]. `None`: it does not.
+    /// Has a slot's node write blocks into a client's region, as [`Mesh::deliver`]. `None`: it does not.
     fn deliver(
         &self,
         _slot: SlotId,
         _fence: Option<Fence>,
         _request: Request,
-        _destination: Destination,
-        _deadline: Duration,
-    ) -> LocalBoxFuture<'static, Result<Delivered, CallError>> {
-        ready(Ok(None)).boxed_local()
+        _client: Rc<ClientRegion>,
+        _place: (u64, u64),
+    ) -> LocalBoxFuture<'static, Delivered> {
+        ready(None).boxed_local()
     }
     /// Sends without waiting for an answer.
     fn send(&self, slot: SlotId, request: Request);
@@ -87,11 +88,11 @@ impl Slots for Mesh {
         slot: SlotId,
         fence: Option<Fence>,
         request: Request,
-        destination: Destination,
-        deadline: Duration,
-    ) -> LocalBoxFuture<'static, Result<Delivered, CallError>> {
+        client: Rc<ClientRegion>,
+        place: (u64, u64),
+    ) -> LocalBoxFuture<'static, Delivered> {
         let mesh = self.clone();
-        async move { mesh.deliver(slot, fence, request, destination, deadline).await }.boxed_local()
+        async move { mesh.deliver(slot, fence, request, &client, place).await }.boxed_local()
     }
     fn send(&self, slot: SlotId, request: Request) {
         Mesh::send(self, slot, request);

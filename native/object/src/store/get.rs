@@ -11,6 +11,7 @@ use crate::multipart::part_reader::PartReader;
 use crate::read::find::find;
 use crate::read::locate::{self, Need};
 use crate::read::payload_reader::PayloadReader;
+use crate::read::rdma::MIN_DELIVERED_BYTES;
 use crate::read::stripe_reader::LEAST_BYTES;
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::bucket_view::Terms;
@@ -55,6 +56,8 @@ pub fn clip(range: Option<Range>, size: u64) -> Result<(u64, u64), StoreError> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Reply,
+    /// Its body goes into a client's memory region, so no blocks come here that their holders can deliver.
+    Region,
     /// Its body is stored again at once. It brings the memory for that too: a write that waited for memory while it holds some could
     /// wait for another one that does the same.
     Copy,
@@ -68,9 +71,16 @@ pub(crate) async fn get(
     range: Option<Range>,
     purpose: Purpose,
 ) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
+    let to_region = purpose == Purpose::Region;
+    let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
     for _ in 0..RESTARTS {
         let operation = Operation::new(coordinator, key.clone(), terms)?;
-        let (need, mut brought) = first_blocks(&operation, range).as_memory_allows(&operation);
+        let need = if to_region && !is_short {
+            Need::Data { first: 0, count: 0 }
+        } else {
+            first_blocks(&operation, range)
+        };
+        let (need, mut brought) = need.as_memory_allows(&operation);
         let (operation, mut located) = find(&operation, version, need).await?;
         let head = located.head.clone();
         let (first, length) = clip(range, head.size)?;
@@ -81,7 +91,7 @@ pub(crate) async fn get(
         let opening = Opening::of(&coordinator.keys, &operation.key, &head.metadata).await?;
         let needed = needed_bytes(&head, length)
             + match purpose {
-                Purpose::Reply => 0,
+                Purpose::Reply | Purpose::Region => 0,
                 Purpose::Copy => needed_to_store(&operation, sealed_length(length)),
             };
         let place = match coordinator.body_budget.try_admit(needed as usize) {
@@ -97,11 +107,11 @@ pub(crate) async fn get(
         };
         let body = if head.coding.manifest {
             drop(brought);
-            let parts = Box::pin(open_parts(&operation, located, opening.clone(), (first, length))).await;
+            let parts = Box::pin(open_parts(&operation, located, opening.clone(), (first, length), to_region)).await;
             parts.map(|reader| ObjectBody::of_parts(reader, opening, place))
         } else {
             let with_key = opening.clone().map(|opening| (opening, None));
-            let reader = PayloadReader::open(Version::new(&operation, located), with_key, (first, length), brought).await;
+            let reader = PayloadReader::open(Version::new(&operation, located), with_key, (first, length), brought, to_region).await;
             reader.map(|reader| ObjectBody::of_payload(reader, opening, place))
         };
         match body {
@@ -183,9 +193,10 @@ async fn open_parts(
     located: Located,
     opening: Option<Rc<Opening>>,
     range: (u64, u64),
+    to_region: bool,
 ) -> Result<PartReader, ReadError> {
     let manifest = read_manifest(operation, located).await?;
-    PartReader::open(operation, (manifest, opening), range).await
+    PartReader::open(operation, (manifest, opening), range, to_region).await
 }
 
 #[cfg(test)]

@@ -7,9 +7,10 @@ use crate::body::stored::StoredBytes;
 use crate::error::StoreError;
 use crate::multipart::part_reader::PartReader;
 use crate::read::payload_reader::PayloadReader;
-use crate::read::rdma::{ClientRegion, Piece};
+use crate::read::rdma::Piece;
 use crate::read::stripe_reader::LEAST_BYTES;
 use bytes::Bytes;
+use openlake_peer::ClientRegion;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 

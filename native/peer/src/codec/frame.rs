@@ -4,8 +4,8 @@
 //!  0  magic    u16  0x4c4f
 //!  2  version  u8   1 in the handshake of all versions, then the one agreed there
 //!  3  kind     u8   1 request, 2 answer, 3 notice (a request without an answer), 4 node request, 5 node answer,
-//!                   6 credit, 7 queued, 8 grant, 9 region, 10 destination, 11 delivered, 16 hello, 17 welcome,
-//!                   18 confirm, 19 ready, 20 refused
+//!                   6 credit, 7 queued, 8 grant, 9 region, 10 destination, 11 delivered, 12 lease request, 13 lease,
+//!                   16 hello, 17 welcome, 18 confirm, 19 ready, 20 refused
 //!  4  flags    u32  1: the bulk is blocks, which carry checksums of their own; the frame's leaves them out
 //!                   2: the bulk is in the region that was exposed for it
 //!                   4: the bulk follows, but the exposed region may still be written to
@@ -39,6 +39,8 @@ const REGION_LOST: u32 = 4;
 pub const REGIONS_SINCE: u8 = 2;
 /// The first protocol version in which a request may carry blocks with their checksums.
 pub const STAGED_BLOCKS_SINCE: u8 = 3;
+/// The first protocol version in which writes into a client's memory need a lease. Older nodes take no part in direct delivery.
+pub const LEASES_SINCE: u8 = 3;
 
 /// The location of a frame's bulk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +68,8 @@ pub enum FrameKind {
     Region = 9,
     Destination = 10,
     Delivered = 11,
+    LeaseRequest = 12,
+    Lease = 13,
     Hello = 16,
     Welcome = 17,
     Confirm = 18,
@@ -76,8 +80,8 @@ pub enum FrameKind {
 impl FrameKind {
     fn from_byte(byte: u8) -> Option<FrameKind> {
         use FrameKind::{
-            Answer, Confirm, Credit, Delivered, Destination, Grant, Hello, NodeAnswer, NodeRequest, Notice, Queued, Ready, Refused, Region,
-            Request, Welcome,
+            Answer, Confirm, Credit, Delivered, Destination, Grant, Hello, Lease, LeaseRequest, NodeAnswer, NodeRequest, Notice, Queued,
+            Ready, Refused, Region, Request, Welcome,
         };
         [
             Request,
@@ -91,6 +95,8 @@ impl FrameKind {
             Region,
             Destination,
             Delivered,
+            LeaseRequest,
+            Lease,
             Hello,
             Welcome,
             Confirm,

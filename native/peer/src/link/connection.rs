@@ -159,7 +159,6 @@ impl Link {
             stream,
             heard: incoming.heard(),
             pinged: Cell::new(None),
-            ended_by_peer: Cell::new(false),
             close_reason: RefCell::default(),
         });
         self.home.linked_boots.borrow_mut().insert(self.node, peer.boot);
@@ -185,16 +184,8 @@ impl Link {
         let reason = loop {
             let received = match incoming.next().await {
                 Ok(Some(received)) => received,
-                Ok(None) => {
-                    line.ended_by_peer
-                        .set(line.close_reason.borrow().is_none() && !line.outgoing.is_closed());
-                    break "the peer closed the connection".to_owned();
-                }
-                Err(error) => {
-                    line.ended_by_peer
-                        .set(error.is_end() && line.close_reason.borrow().is_none() && !line.outgoing.is_closed());
-                    break error.to_string();
-                }
+                Ok(None) => break "the peer closed the connection".to_owned(),
+                Err(error) => break error.to_string(),
             };
             if self.is_current(&line) && self.silent.replace(false) {
                 self.reason.replace(String::new());
@@ -253,6 +244,11 @@ impl Link {
             FrameKind::Delivered => {
                 let (envelope, delivered): (AnswerEnvelope, crate::Delivered) = decode_all(head, bulk).map_err(unreadable)?;
                 (envelope.clock, AnyAnswer::Delivered(delivered, envelope.generation))
+            }
+            FrameKind::LeaseRequest => {
+                let request = decode_all(head, bulk).map_err(unreadable)?;
+                line.pending.end(id, Some(Ok(AnyAnswer::LeaseRequest(request))));
+                return Ok(());
             }
             FrameKind::NodeAnswer => {
                 let (envelope, answer): (NodeEnvelope, _) = decode_all(head, bulk).map_err(unreadable)?;

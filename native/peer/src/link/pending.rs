@@ -2,6 +2,7 @@
 
 use crate::CallError;
 use crate::notify::Notify;
+use crate::rdma::delivery::LeaseRequest;
 use foldhash::HashMap;
 use openlake_drive::Answer;
 use openlake_io::Instant;
@@ -18,6 +19,8 @@ pub enum AnyAnswer {
     Node(crate::NodeAnswer),
     /// The result of a direct delivery, and the drive's generation.
     Delivered(crate::Delivered, u32),
+    /// A direct delivery waits for a lease.
+    LeaseRequest(LeaseRequest),
 }
 
 /// The outcome of a pending request.

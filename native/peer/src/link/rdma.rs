@@ -1,14 +1,13 @@
 //! RDMA on a link: responses arrive in local memory regions, and the bulk of requests is written to the peer's.
 
 use super::{Asking, Line, Link};
+use crate::codec::Wire;
 use crate::codec::frame::{BulkPlace, FrameKind, REGIONS_SINCE};
-use crate::codec::{RequestEnvelope, Wire};
 use crate::link::pending::AnyAnswer;
-use crate::rdma::delivery::{Delivered, Destination};
 use crate::rdma::exposed_regions::{Ending, Exposure};
 use crate::rdma::remote_memory::{EXPOSE_TIMEOUT, RemoteMemory};
 use crate::{CallError, NodeAnswer, NodeRequest, RdmaCounts};
-use openlake_drive::{Answer, Request, ShardBytes};
+use openlake_drive::{Answer, ShardBytes};
 use openlake_fabric::RemoteRegion;
 use openlake_io::Instant;
 use std::rc::Rc;
@@ -16,9 +15,6 @@ use std::time::Duration;
 
 /// The retry delay after the peer had no memory region. It may lack RDMA, or be temporarily out of memory.
 const NO_REGION: Duration = Duration::from_millis(50);
-
-/// A peer that takes longer to find that it can't deliver does not reach the client.
-const HOPELESS: Duration = Duration::from_secs(1);
 
 impl Link {
     /// The RDMA settings, if RDMA is allowed for this connection.
@@ -50,46 +46,6 @@ impl Link {
         let region = memory.own.take(bytes)?;
         line.outgoing.push(FrameKind::Region, id, region.remote()).ok()?;
         Some(line.exposed.expose(id, region, now))
-    }
-
-    /// Asks the peer to write the requested blocks into a client's memory region. `None` means that it has not written and will not write
-    /// there.
-    pub async fn deliver(
-        &self,
-        message: &(RequestEnvelope, Request),
-        destination: &Destination,
-        deadline: Duration,
-    ) -> Result<(Delivered, u32), CallError> {
-        let now = self.home.runtime.now();
-        if !self.deliveries.allows(now) {
-            return Ok((None, 0));
-        }
-        let end = now.after(deadline);
-        let line = self.line_with_room(end, false).await?;
-        if line.outgoing.version() < REGIONS_SINCE {
-            return Ok((None, 0));
-        }
-        let (id, began) = (line.pending.next_id(), self.home.runtime.now());
-        let pushed = line.outgoing.push(FrameKind::Destination, id, destination);
-        let pushed = pushed.and_then(|_| line.outgoing.push(FrameKind::Request, id, message));
-        let bytes = pushed.map_err(|error| CallError::Unreachable(error.to_string()))?;
-        let outcome = self.outcome(&line, id, bytes, false, end).await;
-        let now = self.home.runtime.now();
-        let Ok(AnyAnswer::Delivered(delivered, generation)) = outcome else {
-            self.deliveries.failed(now);
-            // Only a process that has ended surely writes no more.
-            return Err(if line.ended_by_peer.get() {
-                CallError::Lost
-            } else {
-                CallError::Timeout
-            });
-        };
-        match &delivered {
-            Some(blocks) => self.deliveries.succeeded(blocks.iter().map(|block| block.length as usize).sum()),
-            None if now.since(began) > HOPELESS => self.deliveries.failed(now),
-            None => self.deliveries.rest(now.after(NO_REGION)),
-        }
-        Ok((delivered, generation))
     }
 
     /// Updates the circuit breaker from how the response used the exposed region.

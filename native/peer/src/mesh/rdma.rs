@@ -1,43 +1,35 @@
 //! Asks other nodes to write blocks directly into a client's memory.
 
 use super::Mesh;
-use crate::rdma::delivery::{Delivered, Destination};
-use crate::{CallError, Fence, SlotId};
+use crate::rdma::client_region::ClientRegion;
+use crate::rdma::delivery::{Delivered, Destination, PREPARE_TIMEOUT};
+use crate::{Fence, SlotId};
 use openlake_drive::{Answer, Request};
 use openlake_fabric::Wire;
-use std::time::Duration;
+use std::rc::Rc;
 
 impl Mesh {
-    /// Has the slot's node write blocks to `destination`. `None` means that nothing was or will be written. After an error, writes may
-    /// still arrive for a while.
+    /// Has the slot's node write blocks into a client's region, at offset `first` and then `stride` apart. On `None` the caller must write
+    /// them, as it must for a slot of this node. [`ClientRegion::close`] waits for any write that may still arrive.
     pub async fn deliver(
         &self,
         slot: SlotId,
         fence: Option<Fence>,
         request: Request,
-        destination: Destination,
-        deadline: Duration,
-    ) -> Result<Delivered, CallError> {
-        let Ok(node) = self.node_of(slot) else { return Ok(None) };
-        if node == self.home.node {
-            return Ok(None);
-        }
-        let Ok(link) = self.link(node) else { return Ok(None) };
-        if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {
-            return Ok(None);
-        }
-        let host = destination.region.host();
-        let is_here = destination.region.wire == Wire::Shm || host.is_some_and(|host| host.is_loopback() || host.is_unspecified());
+        client: &Rc<ClientRegion>,
+        (first, stride): (u64, u64),
+    ) -> Delivered {
+        let node = self.node_of(slot).ok().filter(|node| *node != self.home.node)?;
+        let link = self.link(node).ok()?;
+        let region = client.remote().clone();
+        let is_here = region.wire == Wire::Shm || region.host().is_some_and(|host| host.is_loopback() || host.is_unspecified());
         // On another host, a local address would refer to the memory of an unrelated process.
         if is_here && !link.address.ip().is_loopback() {
-            return Ok(None);
+            return None;
         }
-        let envelope = self.envelope(slot, fence, deadline);
-        match link.deliver(&(envelope, request), &destination, deadline).await {
-            Ok((delivered, generation)) => Ok(delivered.filter(|_| self.of_newest(slot, generation, Answer::Ack).is_ok())),
-            // Nothing was sent.
-            Err(CallError::Unreachable(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+        let message = (self.envelope(slot, fence, PREPARE_TIMEOUT), request);
+        let destination = Destination { region, first, stride };
+        let (blocks, generation) = link.deliver(&message, &destination, client).await?;
+        self.of_newest(slot, generation, Answer::Ack).is_ok().then_some(blocks)
     }
 }

@@ -1,12 +1,18 @@
 //! Direct delivery: the node that stores blocks writes them into a client's memory, on behalf of the coordinator.
 //!
 //! ```text
-//! destination  region, first u64 (where the first block begins), stride u64 (from one block to the next)
-//! delivered    block: length u32, checksum u64
+//! destination    region, first u64 (where the first block begins), stride u64 (from one block to the next)
+//! lease request  blocks u32 (not written yet), block bytes u32 (of the longest)                         (version 3)
+//! lease          blocks u32 (0: cancel), duration u64 (microseconds since the lease request was sent)   (version 3)
+//! delivered      block: length u32, checksum u64
 //! ```
 
 use crate::codec::{Cursor, DecodeError, Wire, Writer};
 use openlake_fabric::RemoteRegion;
+use std::time::Duration;
+
+/// How long a holder may take to read its blocks and ask for a lease. It equals the longest hedge delay.
+pub const PREPARE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The destination of a response's blocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +32,27 @@ pub struct DeliveredBlock {
     pub checksum: u64,
 }
 
-/// All blocks that were asked for; none: nothing was written, or will be.
+/// A holder has blocks to write, and no write in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeaseRequest {
+    pub blocks: u32,
+    pub block_bytes: u32,
+}
+
+/// Allows a holder to write its next blocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeaseGrant {
+    pub blocks: u32,
+    /// Counts from the time at which the holder sent its request, on the holder's monotonic clock.
+    pub duration_us: u64,
+}
+
+impl LeaseGrant {
+    /// Ends a delivery.
+    pub const CANCEL: LeaseGrant = LeaseGrant { blocks: 0, duration_us: 0 };
+}
+
+/// All blocks that were asked for; none: some may be missing.
 pub type Delivered = Option<Vec<DeliveredBlock>>;
 
 impl Wire for Destination {
@@ -55,6 +81,34 @@ impl Wire for DeliveredBlock {
         Ok(DeliveredBlock {
             length: cursor.u32()?,
             checksum: cursor.u64()?,
+        })
+    }
+}
+
+impl Wire for LeaseRequest {
+    const MIN_BYTES: usize = 8;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.u32(self.blocks);
+        writer.u32(self.block_bytes);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<LeaseRequest, DecodeError> {
+        Ok(LeaseRequest {
+            blocks: cursor.u32()?,
+            block_bytes: cursor.u32()?,
+        })
+    }
+}
+
+impl Wire for LeaseGrant {
+    const MIN_BYTES: usize = 12;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.u32(self.blocks);
+        writer.u64(self.duration_us);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<LeaseGrant, DecodeError> {
+        Ok(LeaseGrant {
+            blocks: cursor.u32()?,
+            duration_us: cursor.u64()?,
         })
     }
 }

@@ -15,9 +15,9 @@ use std::rc::Rc;
 impl Session {
     /// Sends the response, unless the request was a notice.
     pub(super) fn answer(self: &Rc<Self>, home: &Rc<Home>, asker: Option<Asker>, reply: Reply) {
-        let Some(Asker { id, region, awaited }) = asker else { return };
-        if let Some(awaited) = awaited {
-            return self.deliver_blocks(home, id, reply, &awaited);
+        let Some(Asker { id, region, destination }) = asker else { return };
+        if let Some(destination) = destination {
+            return self.deliver_blocks(id, reply, destination);
         }
         let envelope = AnswerEnvelope {
             generation: reply.generation,

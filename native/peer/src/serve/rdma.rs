@@ -41,14 +41,17 @@ impl Session {
     }
 
     /// The response target of request `id`.
-    pub(super) fn asker(self: &Rc<Self>, home: &Rc<Home>, id: u64) -> Asker {
+    pub(super) fn asker(&self, id: u64) -> Asker {
         let offered = self.offered.borrow_mut().remove(&id);
-        let (region, awaited) = match offered {
+        let (region, destination) = match offered {
             Some(Offered::Region(region)) => (Some(region), None),
-            Some(Offered::Destination(destination)) => (None, Some(self.await_blocks(home, id, destination))),
+            Some(Offered::Destination(destination)) => {
+                self.expect_delivery(id);
+                (None, Some(destination))
+            }
             None => (None, None),
         };
-        Asker { id, region, awaited }
+        Asker { id, region, destination }
     }
 
     /// Obtains a grant, then exposes a region for the bulk of request `id`.

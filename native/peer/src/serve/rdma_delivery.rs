@@ -1,77 +1,116 @@
-//! Writes the blocks of a response into a client's memory.
+//! The holder's side of a direct delivery: it reads blocks, asks the coordinator for leases, and writes them into a client's memory.
 //!
-//! The coordinator must not reply to the client while a write can still arrive. So every delivery is reported, and only once its result is
-//! final.
+//! Each message to the coordinator also states that no write is in flight, which releases the previous lease.
 
-use super::session::{Awaited, Session};
+use super::session::Session;
 use crate::codec::AnswerEnvelope;
-use crate::codec::frame::FrameKind;
-use crate::home::Home;
+use crate::codec::frame::{FrameKind, LEASES_SINCE};
 use crate::local::Reply;
-use crate::rdma::delivery::{Delivered, DeliveredBlock, Destination};
+use crate::rdma::client_region::before_expiry;
+use crate::rdma::delivery::{Delivered, DeliveredBlock, Destination, LeaseGrant, LeaseRequest};
+use futures_channel::oneshot;
 use futures_util::future::join_all;
-use openlake_drive::Answer;
-use std::cell::Cell;
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{Answer, Block};
+use openlake_io::Instant;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// A drive that takes longer has the asker read elsewhere.
-const START_WITHIN: Duration = Duration::from_millis(50);
-
 impl Session {
-    /// Awaits the blocks from a drive. If they take too long, reports to the coordinator that none will be written.
-    pub(super) fn await_blocks(self: &Rc<Self>, home: &Rc<Home>, id: u64, destination: Destination) -> Rc<Awaited> {
-        let awaited = Rc::new(Awaited {
-            destination,
-            is_decided: Cell::new(false),
-        });
-        let (session, home, waiting) = (self.clone(), home.clone(), awaited.clone());
-        home.runtime.clone().spawn(async move {
-            home.runtime.sleep(START_WITHIN).await;
-            if !waiting.is_decided.replace(true) {
-                session.report(&home, id, 0, None);
-            }
-        });
-        awaited
+    /// Registers a delivery whose blocks are being read. An older coordinator issues no leases, so its deliveries are declined.
+    pub(super) fn expect_delivery(&self, id: u64) {
+        if self.peer.version >= LEASES_SINCE {
+            self.deliveries.borrow_mut().insert(id, None);
+        }
     }
 
-    /// Delivers a drive's blocks, unless the delivery has timed out.
-    pub(super) fn deliver_blocks(self: &Rc<Self>, home: &Rc<Home>, id: u64, reply: Reply, awaited: &Awaited) {
-        if awaited.is_decided.replace(true) {
-            return;
+    /// Delivers a drive's blocks, and reports the result.
+    pub(super) fn deliver_blocks(self: &Rc<Self>, id: u64, reply: Reply, destination: Destination) {
+        let session = self.clone();
+        self.home.runtime.spawn(async move {
+            let delivered = session.write_blocks(id, reply.answer, &destination).await;
+            session.deliveries.borrow_mut().remove(&id);
+            session.report(id, reply.generation, delivered);
+        });
+    }
+
+    /// Passes a lease to the delivery that asked for it, or cancels the delivery.
+    pub(super) fn take_lease(&self, id: u64, grant: LeaseGrant) {
+        let mut deliveries = self.deliveries.borrow_mut();
+        if grant.blocks == 0 {
+            deliveries.remove(&id);
+        } else if let Some(waiting) = deliveries.get_mut(&id).and_then(Option::take) {
+            // The delivery waits until it has a result.
+            let _ = waiting.send(grant);
         }
-        let (session, home, destination) = (self.clone(), home.clone(), awaited.destination.clone());
-        home.runtime.clone().spawn(async move {
-            let delivered = match Delivering::begin(&session, &reply.answer) {
-                Some(_delivering) => deliver(&home, reply.answer, &destination).await,
-                None => None,
+    }
+
+    /// Writes all blocks of an answer. Even after a failure, it returns only when no write is in flight.
+    async fn write_blocks(self: &Rc<Self>, id: u64, answer: Answer, destination: &Destination) -> Delivered {
+        let Answer::Blocks(shard) = answer else { return None };
+        let blocks: Vec<Block> = shard.blocks.into_iter().collect::<Option<_>>()?;
+        let _delivering = Delivering::begin(self, &blocks)?;
+        let is_sound = |block: &Block| block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum;
+        if !blocks.iter().all(is_sound) {
+            return None;
+        }
+        let placed = blocks.iter().zip(0..).map(|(block, index)| {
+            let start = destination.first.checked_add(destination.stride.checked_mul(index)?)?;
+            let end = start.checked_add(block.bytes.len() as u64)?;
+            (end <= destination.region.length).then_some((start, block))
+        });
+        let placed: Vec<(u64, &Block)> = placed.collect::<Option<_>>()?;
+        let region = self.home.regions.as_ref()?.open(&destination.region).await.ok()?;
+        let block_bytes = blocks.iter().map(|block| block.bytes.len() as u32).max()?;
+        let mut left = &placed[..];
+        while !left.is_empty() {
+            let request = LeaseRequest {
+                blocks: left.len() as u32,
+                block_bytes,
             };
-            session.report(&home, id, reply.generation, delivered);
-        });
-    }
-
-    /// Closes the connection after all deliveries have finished, because the coordinator assumes that no write follows the close.
-    pub(super) async fn shut_down(self: Rc<Self>) {
-        loop {
-            let room = self.room.wait();
-            if self.delivering.get() == 0 {
-                return self.stream.shutdown();
+            let (count, expires) = self.request_lease(id, request).await?;
+            let (leased, rest) = left.split_at(count.min(left.len()));
+            let (runtime, region) = (&self.home.runtime, &region);
+            let writes = leased
+                .iter()
+                .map(|&(start, block)| before_expiry(runtime, expires, move || region.write(start, block.bytes.clone())));
+            if !join_all(writes).await.iter().all(Result::is_ok) {
+                return None;
             }
-            room.await;
+            left = rest;
         }
+        let delivered = blocks.iter().map(|block| DeliveredBlock {
+            length: block.bytes.len() as u32,
+            checksum: block.checksum,
+        });
+        Some(delivered.collect())
     }
 
-    fn report(&self, home: &Home, id: u64, generation: u32, delivered: Delivered) {
+    /// The number of blocks that may be written, and the expiry of their lease. `None`: the delivery was canceled.
+    async fn request_lease(&self, id: u64, request: LeaseRequest) -> Option<(usize, Instant)> {
+        let (sender, receiver) = oneshot::channel();
+        *self.deliveries.borrow_mut().get_mut(&id)? = Some(sender);
+        // The lease counts from before the request, so no delay on the way or in this process can extend it.
+        let mut asked = self.home.runtime.now();
+        self.outgoing.push(FrameKind::LeaseRequest, id, &request).ok()?;
+        let grant: LeaseGrant = receiver.await.ok()?;
+        if is_on(Mutation::LeaseFromArrival) {
+            asked = self.home.runtime.now();
+        }
+        Some((grant.blocks as usize, asked.after(Duration::from_micros(grant.duration_us))))
+    }
+
+    fn report(&self, id: u64, generation: u32, delivered: Delivered) {
         let envelope = AnswerEnvelope {
             generation,
-            clock: home.clock_for_peers(),
+            clock: self.home.clock_for_peers(),
         };
-        // If the link is down, the coordinator waits until no write can still arrive.
+        // If the link is down, the coordinator waits for the lease to expire.
         let _ = self.outgoing.push(FrameKind::Delivered, id, &(envelope, delivered));
     }
 }
 
-/// Counts bytes while they are written into the memory of clients.
+/// Counts the memory of blocks until they are written.
 struct Delivering {
     session: Rc<Session>,
     bytes: u64,
@@ -79,9 +118,8 @@ struct Delivering {
 
 impl Delivering {
     /// `None`: there are too many already.
-    fn begin(session: &Rc<Session>, answer: &Answer) -> Option<Delivering> {
-        let Answer::Blocks(shard) = answer else { return None };
-        let bytes = shard.blocks.iter().flatten().map(|block| block.bytes.len() as u64).sum();
+    fn begin(session: &Rc<Session>, blocks: &[Block]) -> Option<Delivering> {
+        let bytes: u64 = blocks.iter().map(|block| block.bytes.len() as u64).sum();
         let all = session.delivering.get() + bytes;
         (all <= session.home.credit_bytes()).then(|| {
             session.delivering.set(all);
@@ -96,31 +134,5 @@ impl Delivering {
 impl Drop for Delivering {
     fn drop(&mut self) {
         self.session.delivering.set(self.session.delivering.get() - self.bytes);
-        self.session.room.notify();
     }
-}
-
-/// Writes all blocks of an answer, and waits for each of them, however long that takes.
-async fn deliver(home: &Home, answer: Answer, destination: &Destination) -> Delivered {
-    let Answer::Blocks(shard) = answer else { return None };
-    let blocks: Vec<_> = shard.blocks.into_iter().collect::<Option<_>>()?;
-    let is_sound = |block: &openlake_drive::Block| block.verified || openlake_checksum::crc64(&block.bytes) == block.checksum;
-    if !blocks.iter().all(is_sound) {
-        return None;
-    }
-    let region = home.regions.as_ref()?.open(&destination.region).await.ok()?;
-    let writes = blocks.iter().zip(0..).map(|(block, index)| {
-        let start = destination.first.checked_add(destination.stride.checked_mul(index)?)?;
-        let end = start.checked_add(block.bytes.len() as u64)?;
-        (end <= destination.region.length).then(|| region.write(start, block.bytes.clone()))
-    });
-    let writes: Vec<_> = writes.collect::<Option<_>>()?;
-    let written = join_all(writes).await;
-    written.iter().all(Result::is_ok).then(|| {
-        let delivered = blocks.iter().map(|block| DeliveredBlock {
-            length: block.bytes.len() as u32,
-            checksum: block.checksum,
-        });
-        delivered.collect()
-    })
 }

@@ -1,15 +1,16 @@
 //! The state of a session, and the accounting of its requests in flight, which bounds the memory that a peer can use.
 
 use super::granting::Granting;
-use crate::Destination;
 use crate::codec::frame::FrameKind;
 use crate::flow::credit::Grants;
 use crate::handshake::Peer;
 use crate::home::Home;
 use crate::notify::Notify;
+use crate::rdma::delivery::{Destination, LeaseGrant};
 use crate::rdma::exposed_regions::ExposedRegions;
 use crate::transport::outgoing::Outgoing;
 use crate::transport::stream::Stream;
+use futures_channel::oneshot;
 use openlake_fabric::RemoteRegion;
 use openlake_io::Instant;
 use std::cell::{Cell, RefCell};
@@ -24,7 +25,9 @@ pub struct Session {
     pub granting: Granting,
     /// The response destinations of requests that have not arrived yet.
     pub offered: RefCell<BTreeMap<u64, Offered>>,
-    /// Bytes in flight to the memory of clients.
+    /// The direct deliveries that were not canceled, by request id. One that waits for a lease has a sender.
+    pub deliveries: RefCell<BTreeMap<u64, Option<oneshot::Sender<LeaseGrant>>>>,
+    /// The bytes of their blocks.
     pub delivering: Cell<u64>,
     /// The local regions that are exposed for the bulk of requests.
     pub exposed: Rc<ExposedRegions>,
@@ -49,21 +52,14 @@ pub struct Asker {
     pub id: u64,
     /// The peer's region for the response's bulk.
     pub region: Option<RemoteRegion>,
-    /// The direct delivery of its blocks, if requested.
-    pub awaited: Option<Rc<Awaited>>,
+    /// The client's memory, for a direct delivery of its blocks.
+    pub destination: Option<Destination>,
 }
 
 /// The destination of a response's bulk.
 pub enum Offered {
     Region(RemoteRegion),
     Destination(Destination),
-}
-
-/// A delivery that was asked for, and has not begun.
-pub struct Awaited {
-    pub destination: Destination,
-    /// Whether the delivery has started or timed out.
-    pub is_decided: Cell<bool>,
 }
 
 /// Counts a request as in flight until it is dropped.

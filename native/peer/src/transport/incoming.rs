@@ -31,17 +31,6 @@ pub enum ReceiveError {
     Broken(std::io::Error),
 }
 
-impl ReceiveError {
-    /// Whether the peer's operating system reports that the process has closed the connection.
-    pub fn is_end(&self) -> bool {
-        let ReceiveError::Broken(error) = self else { return false };
-        matches!(
-            error.kind(),
-            ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof | ErrorKind::BrokenPipe
-        )
-    }
-}
-
 impl fmt::Display for ReceiveError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

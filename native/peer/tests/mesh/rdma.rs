@@ -1,13 +1,13 @@
 //! Bulk by RDMA into the peer's memory regions, with fallback to the link.
 
 use crate::ca::Ca;
-use crate::cluster::{BLOCK_BYTES, SECOND, block, key, slot, stage};
+use crate::cluster::{BLOCK_BYTES, Identity, Node, SECOND, block, key, slot, stage};
 use crate::simulated::{World, on_seeds};
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Request, ShardBytes, WriteId};
-use openlake_fabric::{LocalRegions, RegionPool, SimMemory, SimTransferFaults};
+use openlake_fabric::{LocalRegion, LocalRegions, RegionPool, Regions, SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime};
-use openlake_peer::{Destination, RemoteMemory};
+use openlake_peer::{ClientCredit, ClientRegion, Delivered, RemoteMemory, Versions};
 use std::time::Duration;
 
 const COUNT: u32 = 6;
@@ -92,6 +92,19 @@ fn nothing_leaves_a_link_with_tls() {
     assert_eq!(memory.counts().transfers, 0);
 }
 
+/// Node 1 has node 2 deliver to a region with a credit of two blocks, and waits as it would before a response.
+fn deliver(world: &World, memory: &SimMemory, region: &dyn LocalRegion, request: Request, place: (u64, u64)) -> Delivered {
+    let (runtime, mesh, remote) = (world.runtimes[0].clone(), world.nodes[0].mesh.clone(), region.remote().clone());
+    let regions = memory.of_node(&runtime);
+    world.run(async move {
+        let open = Regions::open(&*regions, &remote).await.expect("a simulated region");
+        let client = ClientRegion::new(&runtime, remote, open, ClientCredit::new(2 * BLOCK_BYTES as u64), || true);
+        let delivered = mesh.deliver(slot(1), None, request, &client, place).await;
+        client.close().await.expect("node 1 writes nothing");
+        delivered
+    })
+}
+
 #[test]
 fn blocks_go_into_the_memory_of_a_client_or_nothing_does() {
     on_seeds(|seed| {
@@ -103,19 +116,15 @@ fn blocks_go_into_the_memory_of_a_client_or_nothing_does() {
         let mut delivered = 0;
         for (lost, late, refused) in [(0, 0, 0), (0, 1000, 0), (0, 0, 500), (100, 100, 100), (0, 0, 0)] {
             memory.set_faults(SimTransferFaults { lost, late, refused });
+            // Longer than any backoff after a failure.
+            world.world.run_for(31 * SECOND);
             for _ in 0..5 {
                 world.world.run_for(Duration::from_millis(200));
                 let region = LocalRegions::open(&*client, length as usize).expect("simulated memory");
-                let destination = Destination {
-                    region: region.remote().clone(),
-                    first,
-                    stride,
-                };
-                let mesh = world.nodes[0].mesh.clone();
-                let outcome = world.run(async move { mesh.deliver(slot(1), None, blocks(), destination, 20 * SECOND).await });
+                let outcome = deliver(&world, &memory, &*region, blocks(), (first, stride));
                 // Even after a failure, no write may still arrive.
                 let bytes = region.bytes(length as usize);
-                let Some(blocks) = outcome.expect("the link works") else { continue };
+                let Some(blocks) = outcome else { continue };
                 delivered += 1;
                 for (index, (block, start)) in blocks.iter().zip((first..).step_by(stride as usize)).enumerate() {
                     assert_eq!((block.length as usize, block.checksum), (BLOCK_BYTES, index as u64 + 3));
@@ -135,18 +144,46 @@ fn a_drive_that_is_slow_delivers_nothing() {
     let world = World::with_memory(1, 2, None, &memory);
     let client = memory.of_node(&world.runtimes[0]);
     let region = LocalRegions::open(&*client, 1 << 20).expect("simulated memory");
-    let destination = Destination {
-        region: region.remote().clone(),
-        first: 0,
-        stride: 0,
-    };
     let never = Request::Prepare {
         key: key(),
         ballot: Ballot::ZERO,
     };
-    let mesh = world.nodes[0].mesh.clone();
     let began = world.world.now();
-    let outcome = world.run(async move { mesh.deliver(slot(1), None, never, destination, 20 * SECOND).await });
-    assert_eq!(outcome, Ok(None));
+    assert_eq!(deliver(&world, &memory, &*region, never, (0, 0)), None);
     assert!(world.world.now().since(began) < SECOND);
+}
+
+/// Replaces a node by one that supports these versions.
+fn restart_with(world: &mut World, memory: &SimMemory, id: u32, versions: Versions) {
+    let address = world.layout.nodes[id as usize - 1].address;
+    world.world.stop_node(id);
+    let runtime = world.world.start_node(id, address.ip());
+    let identity = Identity {
+        boot: 2,
+        versions,
+        remote_memory: Some(remote_memory(memory, &runtime)),
+        ..Identity::node(id)
+    };
+    let node = Node::start(&runtime, identity, address);
+    node.join(&world.layout);
+    (world.runtimes[id as usize - 1], world.nodes[id as usize - 1]) = (runtime, node);
+    world.world.run_for(5 * SECOND);
+    world.until(|world| world.nodes[0].is_linked(2));
+}
+
+#[test]
+fn a_node_that_knows_no_leases_takes_no_part_in_a_delivery() {
+    for (old, newest) in [(0, 2), (1, 2), (1, 3)] {
+        let memory = SimMemory::default();
+        let mut world = World::with_memory(1, 2, None, &memory);
+        let versions = Versions {
+            newest,
+            ..Versions::SPOKEN
+        };
+        restart_with(&mut world, &memory, old + 1, versions);
+        let client = memory.of_node(&world.runtimes[0]);
+        let region = LocalRegions::open(&*client, BLOCK_BYTES).expect("simulated memory");
+        let delivered = deliver(&world, &memory, &*region, blocks(), (0, 0));
+        assert_eq!((delivered.is_some(), memory.counts().transfers > 0), (newest == 3, newest == 3));
+    }
 }

@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Block, KeyState, Request, ShardBytes};
+use openlake_fabric::{Regions, SimMemory};
 use openlake_io::{Runtime, SimWorld};
 use openlake_peer::{
     Answering, ClusterLayout, DEFAULT_BUDGET_BYTES, LocalDrive, Mesh, MeshOptions, NodeAddress, SetLayout, SharedPort, SlotId, SlotPlace,
@@ -35,7 +36,7 @@ impl SlotServer for Stub {
                     let block = Block {
                         bytes,
                         checksum: 0,
-                        verified: false,
+                        verified: true,
                     };
                     let blocks = vec![Some(block); count as usize];
                     Answer::Blocks(ShardBytes { write_id, first, blocks })
@@ -83,8 +84,8 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
 }
 
 /// Starts node 0, whose port is given, and the other nodes, which support protocol versions up to `version`. Returns all of them once they
-/// are linked.
-pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>) -> Vec<(Runtime, Mesh)> {
+/// are linked. With `memory` they can write into the regions of clients.
+pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>, memory: Option<&SimMemory>) -> Vec<(Runtime, Mesh)> {
     let versions = Versions {
         newest: version,
         ..Versions::SPOKEN
@@ -107,7 +108,7 @@ pub fn start(world: &SimWorld, senders: u32, version: u8, port: Arc<SharedPort>)
             versions,
             budget_bytes: DEFAULT_BUDGET_BYTES,
             port,
-            regions: None,
+            regions: memory.map(|memory| memory.of_node(&runtime) as Rc<dyn Regions>),
             remote_memory: None,
             secrets: vec![b"the secret of a simulated cluster".to_vec()],
             tls: None,

@@ -26,7 +26,6 @@ use openlake_checksum::{Algorithm, Hasher};
 use openlake_fabric::{FabricError, PairMemory};
 use openlake_io::Runtime;
 use std::pin::pin;
-use std::rc::Rc;
 use std::time::Duration;
 
 /// A transfer in flight.
@@ -131,9 +130,9 @@ async fn store<O: Objects>(
         .await
         .map_err(|failure| object.describe(failure))?;
     let (bytes, claim) = transfer.receive(input).await?;
-    let (limit, room) = (settings.tables.limits.object_bytes, bytes.len() as u64);
+    let limit = settings.tables.limits.object_bytes;
     let request = &object;
-    let body = async move { upload::payload(request, input, Rc::new(bytes), room, limit, &state.digester) };
+    let body = async move { upload::payload(request, input, upload::Source::received(bytes), limit, &state.digester) };
     // This runs the prepared operation: `representing` ignores headers that were added since, such as those of a copy.
     let stored = upload::store(state, request, body).await;
     // A request to cancel the transfer is answered only now, when its outcome is final.

@@ -1,7 +1,8 @@
-//! Closes a connection gracefully.
+//! Detects the end of a connection, and closes it gracefully.
 
 use super::{BodyState, Input};
-use openlake_io::AlignedBuffer;
+use openlake_io::{AlignedBuffer, Socket};
+use std::io;
 use std::time::Duration;
 
 /// How much a client may still send while it reads the last reply.
@@ -10,6 +11,16 @@ const LINGER_BYTES: u64 = 16 * 1024 * 1024;
 const FAREWELL: Duration = Duration::from_millis(200);
 
 impl Input {
+    /// The socket, for [`Socket::is_open`]. From now on it also fails if the client is unreachable for `timeout`.
+    pub(crate) fn monitored_socket(&self, timeout: Duration) -> io::Result<Socket> {
+        let socket = self.stream.socket();
+        if !self.has_keepalive.get() {
+            socket.keep_alive(timeout)?;
+            self.has_keepalive.set(true);
+        }
+        Ok(socket.clone())
+    }
+
     /// Waits until the client has closed the connection. What else it sends is lost, so the connection ends with the reply.
     pub(crate) async fn end(&mut self) {
         self.body = BodyState::Failed;
