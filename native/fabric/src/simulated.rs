@@ -1,9 +1,8 @@
 //! Simulated RDMA: the memory regions of a whole cluster, with transfers that are delayed, lost or late.
 
 use crate::error::FabricError;
-use crate::TRANSFER_TIMEOUT;
 use crate::local_region::{LocalRegion, LocalRegions};
-use crate::region::{Opening, Region, Regions, RemoteRegion};
+use crate::region::{Opening, Region, Regions, RemoteRegion, TRANSFER_TIMEOUT};
 use crate::wire::Wire;
 use bytes::Bytes;
 use futures_channel::oneshot;

@@ -12,6 +12,7 @@ mod multipart;
 pub(crate) mod object_body;
 mod object_lock;
 mod object_parts;
+mod reads;
 pub(crate) mod usage;
 mod versions;
 
@@ -48,8 +49,6 @@ use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::coordinator::{Coordinator, CoordinatorOptions};
 use crate::set::operation::Operation;
 use crate::set::slots::Slots;
-use crate::store::get::{Purpose, Range};
-use crate::store::object_body::ObjectBody;
 use crate::write::call_mark::CallMark;
 use crate::write::condition::Condition;
 use crate::write::preserve::preserve;
@@ -177,48 +176,6 @@ impl Store {
     /// The live bucket of a name.
     pub fn bucket<'a>(&'a self, name: &'a str) -> Pending<'a, BucketView> {
         Box::pin(async move { self.buckets.find(name).await })
-    }
-    /// Reads an object, or a range of it: the version named, or the newest one. Also returns the range as (first, length).
-    pub fn get<'a>(
-        &'a self,
-        bucket: BucketView,
-        key: &'a Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Reply))
-    }
-    /// The same for a body that is read with [`ObjectBody::next_into`]. If the version is overwritten, even its first read may fail.
-    pub fn get_to_region<'a>(
-        &'a self,
-        bucket: BucketView,
-        key: &'a Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Region))
-    }
-    /// The same for a body that is stored again at once. Its [`Body::brings_memory`] must be true.
-    pub fn get_to_copy<'a>(
-        &'a self,
-        bucket: BucketView,
-        key: &'a Bytes,
-        version: Option<VersionId>,
-        range: Option<Range>,
-    ) -> Pending<'a, (ObjectInfo, u64, u64, ObjectBody)> {
-        Box::pin(self.read(bucket, (key, version), range, Purpose::Copy))
-    }
-    async fn read(
-        &self,
-        bucket: BucketView,
-        (key, version): (&Bytes, Option<VersionId>),
-        range: Option<Range>,
-        purpose: Purpose,
-    ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
-        self.coordinator.note_client();
-        let object = (object_key(bucket, key), version);
-        let (head, first, length, body) = get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await?;
-        Ok((ObjectInfo::of(&head), first, length, body))
     }
     /// An object without its body.
     pub fn head<'a>(&'a self, bucket: BucketView, key: &'a Bytes, version: Option<VersionId>) -> Pending<'a, ObjectInfo> {

@@ -6,6 +6,7 @@ use crate::errors::{Failure, code};
 use crate::objects::{ObjectReader, Objects};
 use crate::operations::forward::read_whole;
 use crate::operations::get::fetch;
+use crate::operations::object_reply::BodyPath;
 use crate::request::key_list::{Entry, ListFormat};
 use crate::request::route::Operation;
 use crate::request::{Request, encryption, range};
@@ -92,7 +93,7 @@ impl Shared {
         asked: Option<Range>,
     ) -> Result<Opened<O::Reader>, Failure> {
         let (bucket, key) = request.object(&state.objects).await?;
-        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked).await?;
+        let (info, _, length, mut reader) = fetch(state, request, bucket, &key, asked, BodyPath::Http).await?;
         authorize_read(request, &info.metadata, true)?;
         encryption::open(self.customer.as_ref(), bucket, &key, &info, &mut reader)?;
         let buffered = match length {
