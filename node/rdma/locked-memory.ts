@@ -14,7 +14,7 @@ export type Pinning = { readonly memoryBytes: number; readonly cores: number; re
 const CAP_IPC_LOCK = 14n;
 
 /** What an endpoint pins (native/fabric/src/pinned.rs). */
-const ENDPOINT_BYTES = 36 * 2 ** 20;
+export const ENDPOINT_BYTES = 36 * 2 ** 20;
 
 export function readLockLimit(root = '/'): LockLimit {
   const sysfs = sysfsAt(root);

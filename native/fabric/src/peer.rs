@@ -33,6 +33,8 @@ use std::time::Duration;
 pub(crate) const POST_TIMEOUT: Duration = TRANSFER_TIMEOUT.saturating_sub(POSTED_TIMEOUT);
 /// How long one device may take to connect before the next is tried.
 const ATTEMPT: Duration = Duration::from_secs(3);
+// A transfer survives one device that does not connect.
+const _: () = assert!(POST_TIMEOUT.as_millis() > 2 * ATTEMPT.as_millis());
 /// How long connecting may take before the port is tested, and how long the test may take.
 const PORT_TEST_DELAY: Duration = Duration::from_millis(100);
 const PORT_TEST_TIMEOUT: Duration = Duration::from_secs(1);

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// This long after the call of [`Region::write`] or [`Region::read`], the transfer has completed, failed or been canceled, even if its
 /// future was dropped or never polled. It includes connecting, and a margin for packets that are still in the network.
-pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(20);
+pub const TRANSFER_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// The descriptor of a remote memory region.
 #[derive(Clone, Debug, PartialEq, Eq)]

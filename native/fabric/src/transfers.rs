@@ -18,10 +18,10 @@ use std::rc::Rc;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
-/// A posted transfer is canceled after this time.
-const COMPLETION_TIMEOUT: Duration = Duration::from_secs(8);
+/// A posted transfer is canceled after this time, which leaves a NIC room for retransmissions.
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval of the check for overdue transfers.
-const CHECK: Duration = Duration::from_millis(500);
+const CHECK: Duration = Duration::from_millis(250);
 /// Packets of a canceled write may arrive for this long, so the failure is reported only afterward.
 const STRAGGLERS: Duration = Duration::from_secs(3);
 /// The longest life of a posted transfer. One check disconnects its peer, and the next closes the endpoint if that did not help.
