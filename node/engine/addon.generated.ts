@@ -332,6 +332,8 @@ export type EngineConfig = {
   readonly rdma: 'auto' | 'off' | 'required';
   /** Names of devices or interfaces. Empty: any. */
   readonly rdmaDevices: readonly string[];
+  /** The number of usable RDMA NICs, whose endpoints get a share of the memory. */
+  readonly rdmaNics: number;
   /** Absent: nodes use only TCP between each other. */
   readonly rdmaLinks?: RdmaLinksConfig | undefined;
   /** 0: derived from the numbers of CPUs and drives. */

@@ -19,13 +19,15 @@ type Surroundings = {
   readonly listenS3Also?: string | undefined;
   /** Names in `network.rdma_devices`, and the devices behind those that are interfaces. */
   readonly rdmaDevices?: readonly string[];
+  /** The number of RDMA NICs that the node may use. */
+  readonly rdmaNics?: number;
   /** RDMA between nodes. */
   readonly rdmaLinks?: EngineConfig['rdmaLinks'];
 };
 
 /** What `startEngine` is given. */
 export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}): EngineConfig {
-  const { peerTls, s3Tls, listenS3Also, rdmaDevices, rdmaLinks } = surroundings;
+  const { peerTls, s3Tls, listenS3Also, rdmaDevices, rdmaNics = 0, rdmaLinks } = surroundings;
   return {
     cluster: config.cluster.id,
     node: config.node.id,
@@ -37,6 +39,7 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
     engine: config.io.engine,
     rdma: config.network?.rdma ?? 'auto',
     rdmaDevices: rdmaDevices ?? config.network?.rdma_devices ?? [],
+    rdmaNics,
     rdmaLinks,
     cores: config.io.cores === 'auto' ? 0 : config.io.cores,
     memoryBytes: config.io.memory_bytes,

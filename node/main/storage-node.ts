@@ -126,7 +126,8 @@ export class StorageNode {
     const nics = readNics();
     const { links, reason } = rdmaLinks(config, nics);
     log.info(links === undefined ? 'links between nodes without RDMA' : 'links between nodes with RDMA', { reason });
-    const shortage = lockShortage(readLockLimit(), pinningOf(config, nics));
+    const pinning = pinningOf(config, nics);
+    const shortage = lockShortage(readLockLimit(), pinning);
     if (shortage !== undefined) log.warn('the locked memory limit is too low for RDMA', { reason: shortage });
     this.#engine = await startEngine({
       config: engineConfig(
@@ -136,6 +137,7 @@ export class StorageNode {
           s3Tls: certificates.s3Tls.tls,
           listenS3Also: loopback?.s3,
           rdmaDevices: withDevices(config.network?.rdma_devices ?? []),
+          rdmaNics: pinning.devices,
           rdmaLinks: links,
         },
       ),

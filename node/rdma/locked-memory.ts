@@ -36,7 +36,7 @@ export function lockShortage({ lockedBytes, mayLock }: LockLimit, pinning: Pinni
 /** Follows the shares of the memory budget in native/node/src/plan/sizing.rs. */
 function pinnedBytes({ memoryBytes, cores, devices }: Pinning): number {
   if (devices === 0) return 0;
-  const endpoints = Math.max(memoryBytes / 8, 2 * cores * ENDPOINT_BYTES);
+  const endpoints = Math.max(memoryBytes / (devices > 1 ? 4 : 8), 2 * cores * ENDPOINT_BYTES);
   const inFlight = memoryBytes / 2;
   // Linux counts an arena once for each device that it is registered with.
   const arenas = (memoryBytes / 16) * devices;

@@ -39,6 +39,8 @@ pub struct EngineConfig {
     pub rdma: String,
     /// Names of devices or interfaces. Empty: any.
     pub rdma_devices: Vec<String>,
+    /// The number of usable RDMA NICs, whose endpoints get a share of the memory.
+    pub rdma_nics: u32,
     /// Absent: nodes use only TCP between each other.
     pub rdma_links: Option<RdmaLinksConfig>,
     /// 0: derived from the numbers of CPUs and drives.
@@ -114,7 +116,7 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         0 => choose_cores(openlake_io::available_cores(), config.drives.len()),
         cores => cores,
     };
-    let memory = MemoryShares::of(config.memory_bytes as u64, config.drives.len(), cores);
+    let memory = MemoryShares::of(config.memory_bytes as u64, config.drives.len(), cores, config.rdma_nics);
     let rdma_options = RdmaOptions {
         devices: config.rdma_devices.clone(),
         queue_pair_bytes: memory.queue_pairs,

@@ -39,24 +39,40 @@ pub struct MemoryShares {
 }
 
 impl MemoryShares {
-    /// Divides `budget` bytes among drives and cores.
-    pub fn of(budget: u64, drives: usize, cores: usize) -> MemoryShares {
+    /// Divides `budget` bytes among drives and cores, on a node that may use `nics` RDMA NICs.
+    pub fn of(budget: u64, drives: usize, cores: usize, nics: u32) -> MemoryShares {
         let (drives, cores) = (drives.max(1) as u64, cores.max(1) as u64);
+        let rdma_endpoints = (budget / if nics > 1 { 4 } else { 8 }).max(2 * cores * ENDPOINT_BYTES);
+        // The cache and the transfers between nodes each give up half. The index does not, because it limits the number of keys.
+        let ceded = if nics == 0 { 0 } else { rdma_endpoints.min(budget / 4) / 2 };
         MemoryShares {
-            drive_cache: budget / 5 / drives,
+            drive_cache: (budget / 5 - ceded) / drives,
             drive_index: budget / 4 / drives,
-            core_peers: budget / 4 / cores,
+            core_peers: (budget / 4 - ceded) / cores,
             core_bodies: budget / 10 / cores,
             core_kept_buffers: (budget / 16 / cores).min(MOST_BUFFER_BYTES),
             queue_pairs: budget / 8,
-            rdma_endpoints: (budget / 8).max(2 * cores * ENDPOINT_BYTES),
+            rdma_endpoints,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::choose_cores;
+    use super::{MemoryShares, choose_cores};
+
+    #[test]
+    fn rdma_endpoints_fit_in_the_budget_without_shrinking_the_index() {
+        let (budget, drives, cores) = (8 << 30, 8, 16);
+        let [none, one, rails] = [0, 1, 8].map(|nics| MemoryShares::of(budget, drives, cores, nics));
+        for shares in [&one, &rails] {
+            let of_drives = (shares.drive_cache + shares.drive_index) * drives as u64;
+            let of_cores = (shares.core_peers + shares.core_bodies + shares.core_kept_buffers) * cores as u64;
+            assert!(of_drives + of_cores + shares.queue_pairs + shares.rdma_endpoints <= budget);
+            assert_eq!(shares.drive_index, none.drive_index);
+        }
+        assert!(one.rdma_endpoints < rails.rdma_endpoints && one.drive_cache < none.drive_cache);
+    }
 
     #[test]
     fn a_node_takes_what_its_drives_can_use_and_no_more_than_there_is() {
