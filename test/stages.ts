@@ -240,7 +240,7 @@ function pythonPackage(): readonly Job[] {
   return [
     ...commands({ stage: 'python', suite: 'standard', needs: ['python package'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
     ...commands(
-      withNodes('python', 'standard', 'python package'),
+      withNodes('python', 'standard', 'python package', 'language model'),
       Object.fromEntries(paths.map((path) => [path, [...python, ...pytest, path]])),
     ),
   ];

@@ -41,7 +41,7 @@ export const NEEDS = {
   'command-line tools': { packages: { curl: 'curl', zstd: 'zstd', pgrep: 'procps' } },
   python: { whyNot: whyNoPython, packages: { python3: 'python3' }, commands: [script('python-clients.mjs')] },
   'python package': {
-    whyNot: () => whyNoPython() ?? whyNoRust(),
+    whyNot: () => whyNoPython() ?? whyNoRust() ?? whyNoCommand('micromamba'),
     packages: { python3: 'python3' },
     commands: ['python-clients.mjs', 'python-package.mjs'].map(script),
   },
