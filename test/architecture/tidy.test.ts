@@ -83,7 +83,7 @@ test('nothing in the data plane decides by a sentence, so that every text can be
 });
 
 test('unsafe appears only where allowed, each time with a SAFETY comment', () => {
-  const safe = code.filter((path) => path.endsWith('.rs') && !/^native\/(io|fabric|addon|python)\/|\/simd\//.test(path));
+  const safe = code.filter((path) => path.endsWith('.rs') && !/^native\/(io|fabric|arena|addon|python)\/|\/simd\//.test(path));
   assert.deepEqual(violations(safe, /\bunsafe\s*(\{|fn|impl)/), []);
 });
 

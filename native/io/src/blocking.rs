@@ -7,7 +7,7 @@ use crate::process::cpu::spawn_thread;
 use crate::system::entropy::Entropy;
 use crate::system::{clock, sockets};
 use std::io::{self, IoSlice, Read, Write};
-use std::net::{Shutdown, SocketAddr, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpStream, ToSocketAddrs, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
@@ -78,6 +78,22 @@ pub fn prefer_huge_pages(memory: &mut [u8]) {
 #[cfg(not(target_os = "linux"))]
 pub fn prefer_huge_pages(_memory: &mut [u8]) {}
 
+/// The address of this host on the route to `host`. No packet is sent.
+pub fn source_address(host: &str, port: u16) -> io::Result<IpAddr> {
+    let target = (host, port)
+        .to_socket_addrs()?
+        .min_by_key(SocketAddr::is_ipv6)
+        .ok_or(io::ErrorKind::NotFound)?;
+    let any: IpAddr = if target.is_ipv4() {
+        Ipv4Addr::UNSPECIFIED.into()
+    } else {
+        Ipv6Addr::UNSPECIFIED.into()
+    };
+    let socket = UdpSocket::bind((any, 0))?;
+    socket.connect(target)?;
+    Ok(socket.local_addr()?.ip())
+}
+
 /// A connection attempt. It runs on a thread of its own, because name resolution cannot be interrupted.
 pub struct Connecting(Receiver<io::Result<Stream>>);
 
@@ -128,8 +144,12 @@ fn connect(host: &str, port: u16, timeout: Duration) -> io::Result<Stream> {
 pub struct Stream(TcpStream);
 
 impl Stream {
-    /// Ends the connection, even if a forked child still has its descriptor.
+    /// Ends the connection, even if a forked child still has its descriptor. Dropping the stream then resets it.
     pub fn shutdown(&self) {
+        let linger = libc::linger { l_onoff: 1, l_linger: 0 };
+        let (value, length) = ((&raw const linger).cast(), size_of::<libc::linger>() as libc::socklen_t);
+        // SAFETY: the descriptor is open, and the value has the option's type and the stated size.
+        unsafe { libc::setsockopt(self.0.as_raw_fd(), libc::SOL_SOCKET, libc::SO_LINGER, value, length) };
         let _ = self.0.shutdown(Shutdown::Both);
     }
 }

@@ -86,6 +86,30 @@ pub fn rdma_devices() -> Vec<RdmaDevice> {
     devices
 }
 
+/// The line rate of an RDMA device's first port, rounded down.
+pub fn rdma_rate_gbps(device: &str) -> Option<u64> {
+    // Such as "100 Gb/sec (4X EDR)" or "2.5 Gb/sec (1X SDR)".
+    let text = std::fs::read_to_string(format!("/sys/class/infiniband/{device}/ports/1/rate")).ok()?;
+    text.split([' ', '.']).next()?.parse().ok()
+}
+
+fn real_path(link: &str) -> Vec<String> {
+    let path = std::fs::canonicalize(link).unwrap_or_default();
+    path.iter().map(|name| name.to_string_lossy().into_owned()).collect()
+}
+
+/// The sysfs path of an RDMA device, which lists the PCI bridges above it. Empty if it is unknown.
+pub fn rdma_pci_path(device: &str) -> Vec<String> {
+    real_path(&format!("/sys/class/infiniband/{device}/device"))
+}
+
+/// The sysfs path and the NUMA node of the PCI device at an address such as `0000:3b:00.0`.
+pub fn pci_location(address: &str) -> (Vec<String>, Option<u32>) {
+    let link = format!("/sys/bus/pci/devices/{address}");
+    let numa_node = std::fs::read_to_string(format!("{link}/numa_node")).unwrap_or_default();
+    (real_path(&link), numa_node.trim().parse().ok())
+}
+
 /// The NUMA node on which the calling thread runs at this moment.
 #[cfg(target_os = "linux")]
 pub fn current_numa_node() -> Option<u32> {

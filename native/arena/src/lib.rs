@@ -1,0 +1,28 @@
+//! The client's registered memory, on the host and on GPUs. Nodes access only this memory, and never a caller's buffer:
+//! docs/internals/decisions/0066-client-arenas.md.
+//!
+//! ```text
+//! nics          orders the NICs by their distance, and sizes their credit
+//!   rail          the arena of one NIC or provider: lends slots, and probes GPUDirect RDMA
+//!     slot          the memory of one request, and the copies between it and the caller's buffers
+//!       endpoint      a libfabric endpoint on its own thread
+//!       memory        host and device allocations
+//!         buffer        a caller's memory
+//!           cuda          the CUDA driver, loaded at run time
+//! ```
+
+mod buffer;
+mod cuda;
+mod endpoint;
+mod error;
+mod memory;
+mod nics;
+mod rail;
+mod slot;
+
+pub use buffer::{Buffer, BufferMut, DeviceSpan};
+pub use cuda::Gpu;
+pub use error::ArenaError;
+pub use memory::DeviceMemory;
+pub use nics::{Provider, nearest_first, open_rails};
+pub use rail::{Lease, Need, Rail, RailStats};

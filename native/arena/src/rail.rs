@@ -1,0 +1,355 @@
+//! The arena of one NIC or provider. It lends a slot to each request, and keeps the slot registered for the next.
+
+use crate::buffer::{Buffer, BufferMut};
+use crate::cuda::Gpu;
+use crate::endpoint::Endpoint;
+use crate::error::{ArenaError, Result, fail};
+use crate::slot::{PROBE_BYTES, Place, Slot, Visitor};
+use openlake_fabric::{Binding, Library, RemoteRegion};
+use openlake_io::Instant;
+use openlake_io::blocking::{self, TICK};
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// The capacity of a slot is a multiple of this, which is the size of the client's ranges and parts.
+const SLOT_BYTES: usize = 12 << 20;
+/// Doubles with each further failure, up to about an hour.
+const SUSPENSION: Duration = Duration::from_secs(60);
+/// Concurrent requests without a NIC.
+pub(crate) const SOFTWARE_SLOTS: usize = 16;
+
+/// The path into one GPU, and why the better ones are unavailable.
+type GpuPath = (Place, Vec<String>);
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// What a request needs of its slot.
+#[derive(Clone, Copy)]
+pub struct Need {
+    pub bytes: usize,
+    /// Where its buffers are, apart from the host.
+    pub gpu: Option<&'static Gpu>,
+    /// Whether the slot may be on the GPU, where the CPU cannot read it.
+    pub allows_direct: bool,
+}
+
+#[derive(Default)]
+struct State {
+    endpoint: Option<Arc<Endpoint>>,
+    idle: Vec<Slot>,
+    leased: usize,
+    failures: u32,
+    /// Its end and its reason.
+    suspension: Option<(Instant, String)>,
+}
+
+pub struct RailStats {
+    pub device: String,
+    pub credit_bytes: u64,
+    pub last_error: Option<String>,
+    /// For each GPU that was used: its ordinal, the path, and why the better paths are unavailable.
+    pub gpus: Vec<(u32, &'static str, Vec<String>)>,
+}
+
+pub struct Rail {
+    pub(crate) device: String,
+    /// `None`: the slots are not registered, and only stage HTTP transfers for a GPU.
+    fabric: Option<(Arc<Library>, Binding)>,
+    max_leases: usize,
+    /// Of each request.
+    credit_bytes: u64,
+    state: Mutex<State>,
+    returned: Condvar,
+    gpus: Mutex<BTreeMap<u32, GpuPath>>,
+    /// A forked child has neither the thread nor the mappings.
+    process_id: u32,
+}
+
+impl Rail {
+    pub(crate) fn new(device: String, fabric: Option<(Arc<Library>, Binding)>, max_leases: usize, credit_bytes: u64) -> Rail {
+        Rail {
+            device,
+            fabric,
+            max_leases,
+            credit_bytes,
+            state: Mutex::default(),
+            returned: Condvar::new(),
+            gpus: Mutex::default(),
+            process_id: std::process::id(),
+        }
+    }
+
+    /// Pinned host memory between a socket and a GPU.
+    pub fn for_http() -> Rail {
+        Rail::new(String::new(), None, SOFTWARE_SLOTS, 0)
+    }
+
+    pub(crate) fn binding(&self) -> Option<&Binding> {
+        self.fabric.as_ref().map(|(_, binding)| binding)
+    }
+
+    fn endpoint(&self) -> Result<Option<Arc<Endpoint>>> {
+        let Some((library, binding)) = &self.fabric else { return Ok(None) };
+        let mut state = lock(&self.state);
+        if state
+            .endpoint
+            .as_ref()
+            .is_none_or(|endpoint| endpoint.is_closed.load(Ordering::Relaxed))
+        {
+            state.idle.clear();
+            state.endpoint = None;
+            state.endpoint = Some(Arc::new(Endpoint::open(library, binding)?));
+        }
+        Ok(state.endpoint.clone())
+    }
+
+    /// The best path into `gpu`. Only one that has passed its probe is returned.
+    fn place(&self, gpu: &'static Gpu, endpoint: &Arc<Endpoint>) -> Place {
+        let probe = |place: Place| -> Result<()> {
+            if !matches!(self.binding(), Some(Binding::Nic(_))) && !gpu.is_addressable_by_cpu() {
+                return fail("it needs an RDMA NIC");
+            }
+            gpu.check_remote_writes()?;
+            // SAFETY: the endpoint is on a NIC, or the memory is not really on a GPU.
+            unsafe { Slot::new(PROBE_BYTES, place, Some(gpu), Some(endpoint)) }?.probe()
+        };
+        let choose = || {
+            let mut reasons = Vec::new();
+            for place in [Place::DmaBuf, Place::PeerMemory] {
+                match probe(place) {
+                    Ok(()) => return (place, reasons),
+                    Err(error) => reasons.push(format!("{}: {}", place.name(), error.0)),
+                }
+            }
+            (Place::Host, reasons)
+        };
+        lock(&self.gpus).entry(gpu.ordinal).or_insert_with(choose).0
+    }
+
+    /// Tests the path that a read would take, without a node.
+    pub fn probe(&self, gpu: Option<&'static Gpu>) -> Result<()> {
+        let Some(endpoint) = self.endpoint()? else { return Ok(()) };
+        if gpu.is_some_and(|gpu| self.place(gpu, &endpoint) != Place::Host) {
+            return Ok(());
+        }
+        // SAFETY: the slot is on the host.
+        unsafe { Slot::new(PROBE_BYTES, Place::Host, gpu, Some(&endpoint)) }?.probe()
+    }
+
+    /// `None` if all slots stayed in use for one [`TICK`].
+    pub fn lease(&self, need: Need) -> Result<Option<Lease<'_>>> {
+        let waited = self
+            .returned
+            .wait_timeout_while(lock(&self.state), TICK, |state| state.leased >= self.max_leases);
+        let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        if state.leased >= self.max_leases {
+            return Ok(None);
+        }
+        state.leased += 1;
+        drop(state);
+        let mut lease = Lease {
+            rail: self,
+            slot: None,
+            endpoint: None,
+            is_exposed: false,
+        };
+        lease.endpoint = self.endpoint()?;
+        lease.slot = Some(self.slot(need, lease.endpoint.as_ref())?);
+        Ok(Some(lease))
+    }
+
+    fn slot(&self, need: Need, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
+        let place = match (need.gpu, endpoint) {
+            (Some(gpu), Some(endpoint)) if need.allows_direct => self.place(gpu, endpoint),
+            _ => Place::Host,
+        };
+        let ordinal = |gpu: Option<&Gpu>| gpu.map(|gpu| gpu.ordinal);
+        let is_alike = |slot: &Slot| slot.place == place && ordinal(slot.gpu) == ordinal(need.gpu) && is_on(slot, endpoint);
+        let idle = {
+            let mut state = lock(&self.state);
+            let index = state.idle.iter().rposition(is_alike);
+            index.map(|index| state.idle.remove(index))
+        };
+        if let Some(slot) = idle.filter(|slot| slot.capacity >= need.bytes) {
+            return Ok(slot);
+        }
+        // SAFETY: a place on the GPU has passed the checks of its probe.
+        unsafe { Slot::new(need.bytes.max(1).next_multiple_of(SLOT_BYTES), place, need.gpu, endpoint) }
+    }
+
+    /// Makes `auto` avoid this rail for a while. Concurrent failures count as one.
+    pub fn suspend(&self, reason: &str) {
+        let (mut state, now) = (lock(&self.state), blocking::now());
+        if state.suspension.as_ref().is_none_or(|(end, _)| *end <= now) {
+            state.suspension = Some((now.after(SUSPENSION * (1_u32 << state.failures.min(6))), reason.to_owned()));
+            state.failures += 1;
+        }
+        state.idle.clear();
+        state.endpoint = None;
+    }
+
+    /// Why the rail is suspended.
+    pub fn suspension(&self) -> Option<String> {
+        let state = lock(&self.state);
+        let (end, reason) = state.suspension.as_ref()?;
+        (blocking::now() < *end).then(|| format!("{}: {reason}", self.device))
+    }
+
+    /// Frees the idle slots, and closes the endpoint after its last request. A later lease opens another.
+    pub fn close(&self) {
+        let mut state = lock(&self.state);
+        state.idle.clear();
+        state.endpoint = None;
+    }
+
+    pub fn stats(&self) -> RailStats {
+        let last_error = lock(&self.state).suspension.as_ref().map(|(_, reason)| reason.clone());
+        let describe = |(ordinal, (place, reasons)): (&u32, &GpuPath)| (*ordinal, place.name(), reasons.clone());
+        RailStats {
+            device: self.device.clone(),
+            credit_bytes: self.credit_bytes,
+            last_error,
+            gpus: lock(&self.gpus).iter().map(describe).collect(),
+        }
+    }
+}
+
+impl Drop for Rail {
+    fn drop(&mut self) {
+        if self.process_id != std::process::id() {
+            std::mem::forget(std::mem::take(&mut self.state));
+        }
+    }
+}
+
+fn is_on(slot: &Slot, endpoint: Option<&Arc<Endpoint>>) -> bool {
+    let own = slot.registration.as_ref().map(|registration| Arc::as_ptr(&registration.endpoint));
+    own == endpoint.map(Arc::as_ptr)
+}
+
+/// One request's use of a slot. Dropping it while it is exposed revokes the slot.
+pub struct Lease<'a> {
+    rail: &'a Rail,
+    slot: Option<Slot>,
+    endpoint: Option<Arc<Endpoint>>,
+    is_exposed: bool,
+}
+
+impl Lease<'_> {
+    fn slot(&mut self) -> &mut Slot {
+        assert!(!self.is_exposed, "nodes may still access the slot");
+        self.slot.as_mut().expect("a lease has its slot until it is dropped")
+    }
+
+    pub fn credit_bytes(&self) -> u64 {
+        self.rail.credit_bytes
+    }
+
+    /// The token for the first `length` bytes. Nodes may access them until [`Lease::settle`].
+    pub fn expose(&mut self, length: usize) -> String {
+        let registration = self.slot().registration.as_ref().expect("only an RDMA rail is exposed");
+        let region = RemoteRegion {
+            length: registration.remote.length.min(length as u64),
+            ..registration.remote.clone()
+        };
+        registration.endpoint.begin_request();
+        self.is_exposed = true;
+        region.token()
+    }
+
+    /// Call this only if a node has responded, or has never received the token.
+    pub fn settle(&mut self) {
+        if std::mem::take(&mut self.is_exposed)
+            && let Some(endpoint) = &self.endpoint
+        {
+            endpoint.end_request();
+        }
+    }
+
+    /// Whether the revocation of another slot has closed the endpoint.
+    pub fn is_closed(&self) -> bool {
+        self.endpoint
+            .as_ref()
+            .is_some_and(|endpoint| endpoint.is_closed.load(Ordering::Relaxed))
+    }
+
+    /// Whether a node has completed a transfer with the endpoint.
+    pub fn is_proven(&self) -> bool {
+        self.endpoint
+            .as_ref()
+            .is_some_and(|endpoint| endpoint.is_proven.load(Ordering::Relaxed))
+    }
+
+    pub fn report_success(&self) {
+        if let Some(endpoint) = &self.endpoint
+            && !endpoint.is_proven.swap(true, Ordering::Relaxed)
+        {
+            let mut state = lock(&self.rail.state);
+            (state.failures, state.suspension) = (0, None);
+        }
+    }
+
+    /// An endpoint that has worked is replaced, because nodes avoid one that has stalled. Any other suspends its rail.
+    pub fn report_decline(&self, reason: &str) {
+        if !self.is_proven() {
+            return self.rail.suspend(reason);
+        }
+        let own = self.endpoint.as_ref().map(Arc::as_ptr);
+        lock(&self.rail.state).endpoint.take_if(|current| Some(Arc::as_ptr(current)) == own);
+    }
+
+    /// Whether the slot is on a GPU.
+    pub fn is_direct(&self) -> bool {
+        self.slot.as_ref().is_some_and(|slot| slot.place != Place::Host)
+    }
+
+    /// Reads back the first transfer into each slot on a GPU, and gives up the direct path unless `is_intact`. `None`: a later transfer.
+    pub fn verify_first(&mut self, length: usize, is_intact: impl FnOnce(&[u8]) -> bool) -> Result<Option<bool>> {
+        let (rail, slot) = (self.rail, self.slot());
+        if slot.is_verified {
+            return Ok(None);
+        }
+        slot.is_verified = is_intact(&slot.read_back(length)?);
+        if let Some(gpu) = slot.gpu.filter(|_| !slot.is_verified) {
+            let reason = format!("{}: a node's transfer did not match its checksum", slot.place.name());
+            lock(&rail.gpus).insert(gpu.ordinal, (Place::Host, vec![reason]));
+        }
+        Ok(Some(slot.is_verified))
+    }
+
+    /// Copies the first `length` bytes to targets that are sorted by their offsets and disjoint. In host memory, `visit` first gets each
+    /// slice in order, to fill it or to checksum it, while the earlier slices are on their way to the GPU.
+    pub fn scatter<E: From<ArenaError>>(
+        &mut self,
+        length: usize,
+        targets: Vec<(usize, BufferMut<'_>)>,
+        visit: Visitor<'_, E>,
+    ) -> std::result::Result<(), E> {
+        self.slot().scatter(length, targets, visit)
+    }
+
+    /// Concatenates `sources` in a slot that is not direct.
+    pub fn gather(&mut self, sources: &[Buffer<'_>]) -> Result<&[u8]> {
+        self.slot().gather(sources)
+    }
+}
+
+impl Drop for Lease<'_> {
+    fn drop(&mut self) {
+        if let Some(slot) = self.slot.take_if(|_| self.is_exposed) {
+            slot.revoke();
+            self.settle();
+        }
+        let mut state = lock(&self.rail.state);
+        state.leased -= 1;
+        if let Some(slot) = self.slot.take_if(|slot| is_on(slot, state.endpoint.as_ref())) {
+            state.idle.push(slot);
+        }
+        drop(state);
+        self.rail.returned.notify_one();
+    }
+}
