@@ -9,7 +9,9 @@ use crate::object::{Allocator, Location, ObjectInfo};
 use crate::request::Request;
 use crate::session::Session;
 use crate::stats::Stats;
-use crate::{many, read, write};
+use crate::transports::unavailable;
+use crate::{many, rdma, read, write};
+use openlake_arena::{Buffer, BufferMut, Gpu};
 use std::sync::Arc;
 
 /// Threads may share a client. A forked child must create its own, and may drop the inherited one.
@@ -32,6 +34,19 @@ fn check_header(name: &str, value: &str) -> Result<()> {
         )));
     }
     Ok(())
+}
+
+/// The buffers of one call may be on the host and on one GPU. Waits until the work that produced them has ended.
+fn await_gpu(gpus: impl Iterator<Item = Option<&'static Gpu>>) -> Result<()> {
+    let mut gpus = gpus.flatten();
+    let Some(first) = gpus.next() else { return Ok(()) };
+    if let Some(other) = gpus.find(|gpu| gpu.ordinal != first.ordinal) {
+        let (first, other) = (first.ordinal, other.ordinal);
+        return Err(Error::invalid(format!(
+            "the buffers are on CUDA devices {first} and {other}, expected one device for each call"
+        )));
+    }
+    Ok(first.wait_for_producers()?)
 }
 
 fn locations(urls: &[String]) -> Result<Vec<Location<'_>>> {
@@ -71,9 +86,10 @@ impl Client {
     }
 
     /// Fills as much of `memory` as the object has from `offset` on, and returns the count.
-    pub fn get_into(&self, call: &Call<'_>, url: &str, offset: u64, memory: &mut [u8]) -> Result<u64> {
+    pub fn get_into(&self, call: &Call<'_>, url: &str, offset: u64, memory: BufferMut<'_>) -> Result<u64> {
         let location = Location::of_object(url)?;
         check_offset(offset)?;
+        await_gpu(std::iter::once(memory.gpu()))?;
         self.run(call, location, |session| read::get_into(session, call, location, offset, memory))
     }
 
@@ -83,17 +99,19 @@ impl Client {
         call: &Call<'_>,
         url: &str,
         version: Option<&ObjectInfo>,
-        ranges: &mut [(u64, &mut [u8])],
+        ranges: &mut [(u64, BufferMut<'_>)],
     ) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
         check_header("etag", version.map_or("", |version| version.etag.as_str()))?;
         ranges.iter().try_for_each(|(offset, _)| check_offset(*offset))?;
+        await_gpu(ranges.iter().map(|(_, memory)| memory.gpu()))?;
         self.run(call, location, |session| read::get_ranges(session, call, location, version, ranges))
     }
 
     /// Stores the concatenation of `slices`.
-    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[&[u8]]) -> Result<ObjectInfo> {
+    pub fn put(&self, call: &Call<'_>, url: &str, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
         let location = Location::of_object(url)?;
+        await_gpu(slices.iter().map(Buffer::gpu))?;
         self.run(call, location, |session| write::put(session, call, location, slices))
     }
 
@@ -134,18 +152,31 @@ impl Client {
         many::exists(&self.session, call, features, &locations)
     }
 
-    /// Closes the idle connections. Later operations open new ones.
+    /// Moves and compares bytes within this host, over the RDMA path that a read into `gpu` or into host memory would take.
+    pub fn probe(&self, gpu: Option<&'static Gpu>) -> Result<()> {
+        let probed = rdma::select_rail(&self.session, gpu).and_then(|rail| rail.probe(gpu).map_err(|error| error.0));
+        probed.map_err(|reason| unavailable(self.session.config.transport, &reason))
+    }
+
+    /// Closes the idle connections and RDMA endpoints, and frees their memory. Later operations open new ones.
     pub fn close(&self) {
         self.session.nodes.close_connections();
+        self.session.transports.close();
     }
 
     pub fn stats(&self) -> Stats {
         let counters = &self.session.counters;
         let is_openlake = lock(&self.session.features).map(|(features, _)| features.is_openlake);
+        let rdma_unavailable = lock(&self.session.transports.unavailable).clone();
         Stats {
             is_openlake,
             http_received_bytes: counters.http_received_bytes.get(),
             http_sent_bytes: counters.http_sent_bytes.get(),
+            rdma_received_bytes: counters.rdma_received_bytes.get(),
+            rdma_sent_bytes: counters.rdma_sent_bytes.get(),
+            gpu_direct_bytes: counters.gpu_direct_bytes.get(),
+            rdma_unavailable,
+            rails: self.session.transports.stats(),
             unverified_bytes: counters.unverified_bytes.get(),
             requests: counters.requests.get(),
             retries: counters.retries.get(),

@@ -73,7 +73,44 @@ pub struct Credentials {
     pub session_token: Option<String>,
 }
 
+/// How object data travels. Only `Auto` falls back to HTTP.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Transport {
+    /// `Verbs` for large transfers, if it works.
+    Auto,
+    Http,
+    Verbs,
+    Tcp,
+    Shm,
+}
+
+impl Transport {
+    pub fn parse(name: &str) -> Result<Transport> {
+        let all = [Transport::Auto, Transport::Http, Transport::Verbs, Transport::Tcp, Transport::Shm];
+        let found = all.into_iter().find(|transport| transport.name() == name);
+        found.ok_or_else(|| {
+            Error::invalid(format!(
+                "transport is '{name}', expected one of {}",
+                all.map(Transport::name).join(", ")
+            ))
+        })
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Transport::Auto => "auto",
+            Transport::Http => "http",
+            Transport::Verbs => "verbs",
+            Transport::Tcp => "tcp",
+            Transport::Shm => "shm",
+        }
+    }
+}
+
 pub struct Config {
+    pub transport: Transport,
+    /// The NICs that verbs may use; none: all.
+    pub rdma_devices: Vec<String>,
     pub endpoint: Endpoint,
     pub region: String,
     /// Required for an HTTPS endpoint.
@@ -135,6 +172,8 @@ mod tests {
     fn buckets_are_addressed_by_host_name_only_on_amazon_s3() {
         let host = |url: &str, bucket: &str, region: &str| {
             let config = Config {
+                transport: Transport::Http,
+                rdma_devices: Vec::new(),
                 endpoint: Endpoint::parse(url).unwrap(),
                 region: "us-west-2".to_owned(),
                 ca_bundle: None,

@@ -1,5 +1,6 @@
 //! The error of an operation, classified by what a caller or a retry can do about it.
 
+use openlake_arena::ArenaError;
 use std::fmt;
 
 pub type Result<T> = std::result::Result<T, Error>;
@@ -22,6 +23,8 @@ pub enum Kind {
     Tls,
     /// The server is overloaded or failing, or the data was corrupted in transit.
     Transient,
+    /// RDMA failed or was refused, but HTTP may work.
+    Declined,
     Other,
 }
 
@@ -109,9 +112,20 @@ impl Error {
         self
     }
 
+    /// Whether it is an S3 error document. A proxy that gave up on the node sends only a status, or its own page.
+    pub(crate) fn is_from_s3(&self) -> bool {
+        self.status != 0 && (self.status < 500 || self.code != "HttpError")
+    }
+
     /// Whether the node or the path to it failed, so that another node may succeed.
     pub(crate) fn is_node_failure(&self) -> bool {
         matches!(self.kind, Kind::Unreachable | Kind::Disconnected | Kind::TimedOut | Kind::Tls)
+    }
+}
+
+impl From<ArenaError> for Error {
+    fn from(error: ArenaError) -> Error {
+        Error::new(Kind::Other, "DeviceError", error.0)
     }
 }
 

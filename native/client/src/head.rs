@@ -10,6 +10,7 @@ pub enum Framing {
     UntilClose,
 }
 
+#[derive(Clone)]
 pub struct Head {
     pub status: u16,
     /// The length of the head itself.

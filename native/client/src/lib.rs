@@ -7,9 +7,10 @@
 //! client                         the public operations
 //!   read, write, many, list      split an operation into requests
 //!     transfer                   moves the bytes of one range or part: the place where a transport is chosen
-//!       discovery, batch         OpenLake's extensions to S3
+//!       discovery, batch, rdma   OpenLake's extensions to S3
 //!         session                signs a request, selects a node, and retries
 //!           nodes, response      node health and idle connections; HTTP framing
+//!           transports           the rails of `native/arena`, opened on first use
 //!             connection         TCP and TLS
 //! ```
 
@@ -29,6 +30,7 @@ mod many;
 mod nodes;
 mod object;
 mod pieces;
+mod rdma;
 mod read;
 mod request;
 mod response;
@@ -36,15 +38,17 @@ mod session;
 pub mod sign;
 mod stats;
 mod transfer;
+mod transports;
 mod write;
 mod xml;
 
 pub use ca_bundle::CaBundle;
 pub use call::Call;
 pub use client::Client;
-pub use config::{Config, Credentials, Endpoint};
+pub use config::{Config, Credentials, Endpoint, Transport};
 pub use error::{Error, Kind, Result};
 pub use head::{Framing, Head};
 pub use list::Page;
 pub use object::{Allocator, ObjectInfo};
+pub use openlake_arena::{ArenaError, Buffer, BufferMut, DeviceMemory, DeviceSpan, Gpu, RailStats};
 pub use stats::{NodeStats, Stats};

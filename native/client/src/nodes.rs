@@ -148,6 +148,11 @@ impl Nodes {
         nodes.iter().filter(|node| !node.is_up() && node.start_probe()).cloned().collect()
     }
 
+    /// The address of a healthy node.
+    pub(crate) fn any_address(&self) -> Option<Endpoint> {
+        lock(&self.nodes).iter().find(|node| node.is_up())?.address.clone()
+    }
+
     pub(crate) fn is_probing(&self) -> bool {
         lock(&self.nodes).iter().any(|node| lock(&node.health).is_probing)
     }

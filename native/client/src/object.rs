@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Result};
 use crate::head::Head;
-use openlake_checksum::{Algorithm, Hasher, base64};
+use openlake_checksum::{Algorithm, Crc64, Hasher, base64};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 pub(crate) const CRC64_HEADER: &str = "x-amz-checksum-crc64nvme";
@@ -17,6 +17,22 @@ pub(crate) fn encode_value(text: &str) -> String {
 
 pub(crate) fn encode_key(key: &str) -> String {
     utf8_percent_encode(key, RESERVED_IN_PATHS).to_string()
+}
+
+pub(crate) fn crc64_of(slices: &[&[u8]]) -> u64 {
+    let mut crc = Crc64::new();
+    for slice in slices {
+        crc.update(slice);
+    }
+    crc.finish()
+}
+
+pub(crate) fn encode_crc64(crc64: u64) -> String {
+    base64::encode(&crc64.to_be_bytes())
+}
+
+pub(crate) fn decode_crc64(text: &str) -> Option<u64> {
+    <[u8; 8]>::try_from(base64::decode(text)?).ok().map(u64::from_be_bytes)
 }
 
 /// A parsed `s3://bucket/key`. The key is literal, not percent-encoded.
@@ -66,12 +82,11 @@ pub struct ObjectInfo {
 
 impl ObjectInfo {
     pub(crate) fn new(head: &Head, size: u64) -> ObjectInfo {
-        let crc64 = head.get(CRC64_HEADER).and_then(base64::decode);
         ObjectInfo {
             size,
             etag: head.get("etag").unwrap_or_default().trim_matches('"').to_owned(),
             version_id: head.get("x-amz-version-id").map(str::to_owned),
-            crc64: crc64.and_then(|bytes| <[u8; 8]>::try_from(bytes).ok()).map(u64::from_be_bytes),
+            crc64: head.get(CRC64_HEADER).and_then(decode_crc64),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Divides the memory of a read or write among requests.
 
+use openlake_arena::{Buffer, BufferMut, Gpu};
+
 /// Reads are cut at multiples of this offset, and the size of uploaded parts is a multiple of it. It is 96 blocks of 128 KiB: whole
 /// stripes with 2, 3, 4, 6, 8, 12 or 16 data shards.
 pub(crate) const PIECE_BYTES: u64 = 12 << 20;
@@ -7,7 +9,7 @@ pub(crate) const PIECE_BYTES: u64 = 12 << 20;
 const MAX_GAP_BYTES: u64 = 64 << 10;
 
 pub(crate) enum Segment<'a> {
-    Fill(&'a mut [u8]),
+    Fill(BufferMut<'a>),
     /// A gap between two ranges.
     Skip(usize),
 }
@@ -24,6 +26,29 @@ impl Piece<'_> {
         self.start + self.length
     }
 
+    pub(crate) fn gpu(&self) -> Option<&'static Gpu> {
+        self.segments.iter().find_map(|segment| match segment {
+            Segment::Fill(memory) => memory.gpu(),
+            Segment::Skip(_) => None,
+        })
+    }
+
+    /// Its buffers, with their offsets in the piece.
+    pub(crate) fn targets(&mut self) -> Vec<(usize, BufferMut<'_>)> {
+        let (mut targets, mut offset) = (Vec::new(), 0);
+        for segment in &mut self.segments {
+            match segment {
+                Segment::Fill(memory) => {
+                    let length = memory.len();
+                    targets.push((offset, memory.reborrow()));
+                    offset += length;
+                }
+                Segment::Skip(length) => offset += *length,
+            }
+        }
+        targets
+    }
+
     /// The length without gaps.
     pub(crate) fn wanted_bytes(&self) -> u64 {
         let wanted = self.segments.iter().map(|segment| match segment {
@@ -35,14 +60,14 @@ impl Piece<'_> {
 }
 
 /// Cuts `(offset, memory)` ranges at multiples of `piece_bytes`, and joins neighbors. Ranges may overlap and come in any order.
-pub(crate) fn plan_reads<'a>(ranges: &'a mut [(u64, &mut [u8])], piece_bytes: u64) -> Vec<Piece<'a>> {
-    let mut cut: Vec<(u64, &'a mut [u8])> = Vec::with_capacity(ranges.len());
+pub(crate) fn plan_reads<'a>(ranges: &'a mut [(u64, BufferMut<'_>)], piece_bytes: u64) -> Vec<Piece<'a>> {
+    let mut cut: Vec<(u64, BufferMut<'a>)> = Vec::with_capacity(ranges.len());
     for (offset, memory) in ranges {
         let mut offset = *offset;
-        let mut rest: &'a mut [u8] = memory;
+        let mut rest: BufferMut<'a> = memory.reborrow();
         while !rest.is_empty() {
             let length = (piece_bytes - offset % piece_bytes).min(rest.len() as u64);
-            let (first, after) = std::mem::take(&mut rest).split_at_mut(length as usize);
+            let (first, after) = rest.split_at(length as usize);
             cut.push((offset, first));
             rest = after;
             offset += length;
@@ -72,7 +97,7 @@ pub(crate) fn plan_reads<'a>(ranges: &'a mut [(u64, &mut [u8])], piece_bytes: u6
 }
 
 /// Cuts the concatenation of `slices` into parts of `part_bytes`. The last may be shorter.
-pub(crate) fn plan_parts<'a>(slices: &[&'a [u8]], part_bytes: usize) -> Vec<Vec<&'a [u8]>> {
+pub(crate) fn plan_parts<'a>(slices: &[Buffer<'a>], part_bytes: usize) -> Vec<Vec<Buffer<'a>>> {
     let mut parts = Vec::new();
     let (mut part, mut room) = (Vec::new(), part_bytes);
     for mut rest in slices.iter().copied() {
@@ -102,7 +127,7 @@ mod tests {
     #[test]
     fn near_ranges_share_a_request_and_far_ones_do_not() {
         let (mut a, mut b, mut c) = ([0_u8; 10], [0_u8; 10], [0_u8; 10]);
-        let mut ranges = [(30, &mut b[..]), (1 << 20, &mut c[..]), (0, &mut a[..])];
+        let mut ranges = [(30, &mut b[..]), (1 << 20, &mut c[..]), (0, &mut a[..])].map(|(offset, bytes)| (offset, BufferMut::Host(bytes)));
         let pieces = plan_reads(&mut ranges, PIECE_BYTES);
         let shapes: Vec<_> = pieces
             .iter()
@@ -111,18 +136,24 @@ mod tests {
         assert_eq!(shapes, [(0, 40, 20), (1 << 20, 10, 10)]);
     }
 
+    fn concat(part: &[Buffer<'_>]) -> Vec<u8> {
+        part.iter().filter_map(Buffer::host).flatten().copied().collect()
+    }
+
     proptest! {
         #[test]
         fn every_byte_comes_from_its_offset(shapes in vec((0..150_u64, 0..100_usize), 0..8), piece_bytes in 1..64_u64) {
             let mut buffers: Vec<Vec<u8>> = shapes.iter().map(|(_, length)| vec![255; *length]).collect();
-            let mut ranges: Vec<_> = shapes.iter().zip(&mut buffers).map(|((offset, _), buffer)| (*offset, &mut buffer[..])).collect();
+            let targets = buffers.iter_mut().map(|buffer| BufferMut::Host(buffer));
+            let mut ranges: Vec<_> = shapes.iter().map(|(offset, _)| *offset).zip(targets).collect();
             for piece in plan_reads(&mut ranges, piece_bytes) {
                 let (mut offset, end) = (piece.start, piece.end());
                 prop_assert_eq!(offset / piece_bytes, (end - 1) / piece_bytes);
                 for segment in piece.segments {
                     match segment {
                         Segment::Skip(length) => offset += length as u64,
-                        Segment::Fill(memory) => memory.fill_with(|| {
+                        Segment::Fill(BufferMut::Device(_)) => unreachable!(),
+                        Segment::Fill(BufferMut::Host(memory)) => memory.fill_with(|| {
                             offset += 1;
                             (offset - 1) as u8
                         }),
@@ -137,8 +168,8 @@ mod tests {
 
         #[test]
         fn parts_are_the_chunks_of_the_concatenation(buffers in vec(vec(any::<u8>(), 0..40), 0..8), part_bytes in 1..30_usize) {
-            let slices: Vec<&[u8]> = buffers.iter().map(Vec::as_slice).collect();
-            let parts: Vec<Vec<u8>> = plan_parts(&slices, part_bytes).iter().map(|part| part.concat()).collect();
+            let slices: Vec<Buffer<'_>> = buffers.iter().map(|buffer| Buffer::Host(buffer)).collect();
+            let parts: Vec<Vec<u8>> = plan_parts(&slices, part_bytes).iter().map(|part| concat(part)).collect();
             let expected: Vec<Vec<u8>> = buffers.concat().chunks(part_bytes).map(<[u8]>::to_vec).collect();
             prop_assert_eq!(parts, expected);
         }

@@ -1,12 +1,15 @@
 //! Reads of one object: all bytes come from one version, in parallel if they are many.
 
 use crate::call::Call;
+use crate::config::Transport;
 use crate::error::{Error, Kind, Result};
 use crate::object::{Allocator, Location, ObjectInfo, Verifier};
 use crate::pieces::{PIECE_BYTES, plan_reads};
 use crate::request::Request;
+use crate::response::Response;
 use crate::session::Session;
 use crate::transfer::{Source, download};
+use openlake_arena::BufferMut;
 use openlake_checksum::combine;
 use openlake_io::blocking::prefer_huge_pages;
 use std::sync::Arc;
@@ -34,8 +37,9 @@ fn with_restarts<T>(session: &Session, mut read: impl FnMut() -> Result<T>) -> R
 
 pub(crate) fn get<A: Allocator>(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, allocator: &A) -> Result<A::Buffer> {
     let request = Request::for_object("GET", location).with_checksum_mode();
+    let allows_http = matches!(session.config.transport, Transport::Auto | Transport::Http);
     with_restarts(session, || {
-        let (info, small) = session.send(call, &request, &mut |response| {
+        let mut read_small = |response: &mut Response<'_>| -> Result<(ObjectInfo, Option<A::Buffer>)> {
             let info = ObjectInfo::of_whole(&response.head)?;
             // Abandoning the response of a large object costs little, and saves every small one a HEAD request.
             if info.size > PIECE_BYTES {
@@ -46,20 +50,31 @@ pub(crate) fn get<A: Allocator>(session: &Arc<Session>, call: &Call<'_>, locatio
             response.fill(buffer.as_mut(), &mut |bytes| verifier.update(bytes))?;
             session.counters.received_over_http(info.size, verifier.finish()?);
             Ok((info, Some(buffer)))
-        })?;
+        };
+        let (info, small) = if allows_http {
+            session.send(call, &request, &mut read_small)?
+        } else {
+            (current_version(session, call, location)?, None)
+        };
         if let Some(buffer) = small {
             return Ok(buffer);
         }
         let mut buffer = allocator.allocate_one(info.size)?;
-        read_version(session, call, location, &info, &mut [(0, buffer.as_mut())])?;
+        read_version(session, call, location, &info, &mut [(0, BufferMut::Host(buffer.as_mut()))])?;
         Ok(buffer)
     })
 }
 
 /// Fills as much of `memory` as the object has from `offset` on, and returns the count.
-pub(crate) fn get_into(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, offset: u64, memory: &mut [u8]) -> Result<u64> {
+pub(crate) fn get_into(
+    session: &Arc<Session>,
+    call: &Call<'_>,
+    location: Location<'_>,
+    offset: u64,
+    mut memory: BufferMut<'_>,
+) -> Result<u64> {
     if !memory.is_empty() && memory.len() as u64 <= PIECE_BYTES - offset % PIECE_BYTES {
-        return match read_single(session, call, location, &mut [(offset, &mut *memory)]) {
+        return match read_single(session, call, location, &mut [(offset, memory.reborrow())]) {
             Err(error) if error.status == 416 => Ok(0),
             result => Ok(result?.map_or(0, |info| info.size.saturating_sub(offset).min(memory.len() as u64))),
         };
@@ -67,7 +82,13 @@ pub(crate) fn get_into(session: &Arc<Session>, call: &Call<'_>, location: Locati
     with_restarts(session, || {
         let info = current_version(session, call, location)?;
         let length = info.size.saturating_sub(offset).min(memory.len() as u64);
-        read_version(session, call, location, &info, &mut [(offset, &mut memory[..length as usize])])?;
+        read_version(
+            session,
+            call,
+            location,
+            &info,
+            &mut [(offset, memory.reborrow().split_at(length as usize).0)],
+        )?;
         Ok(length)
     })
 }
@@ -78,7 +99,7 @@ pub(crate) fn get_ranges(
     call: &Call<'_>,
     location: Location<'_>,
     version: Option<&ObjectInfo>,
-    ranges: &mut [(u64, &mut [u8])],
+    ranges: &mut [(u64, BufferMut<'_>)],
 ) -> Result<ObjectInfo> {
     if let Some(version) = version {
         return read_version(session, call, location, version, ranges).map(|()| version.clone());
@@ -99,7 +120,7 @@ fn read_single(
     session: &Arc<Session>,
     call: &Call<'_>,
     location: Location<'_>,
-    ranges: &mut [(u64, &mut [u8])],
+    ranges: &mut [(u64, BufferMut<'_>)],
 ) -> Result<Option<ObjectInfo>> {
     let mut pieces = plan_reads(ranges, PIECE_BYTES);
     let [piece] = pieces.as_mut_slice() else { return Ok(None) };
@@ -113,7 +134,7 @@ fn read_single(
     Ok(Some(downloaded.info))
 }
 
-fn check_bounds(info: &ObjectInfo, ranges: &[(u64, &mut [u8])]) -> Result<()> {
+fn check_bounds(info: &ObjectInfo, ranges: &[(u64, BufferMut<'_>)]) -> Result<()> {
     for (offset, memory) in ranges {
         let (length, size) = (memory.len() as u64, info.size);
         if length > size.saturating_sub(*offset) {
@@ -130,11 +151,13 @@ fn read_version(
     call: &Call<'_>,
     location: Location<'_>,
     info: &ObjectInfo,
-    ranges: &mut [(u64, &mut [u8])],
+    ranges: &mut [(u64, BufferMut<'_>)],
 ) -> Result<()> {
     check_bounds(info, ranges)?;
     for (_, memory) in ranges.iter_mut() {
-        prefer_huge_pages(memory);
+        if let BufferMut::Host(memory) = memory {
+            prefer_huge_pages(memory);
+        }
     }
     for _ in 0..MAX_STARTS {
         let pieces = plan_reads(ranges, PIECE_BYTES);

@@ -8,6 +8,7 @@ use openlake_io::blocking;
 const USER_AGENT: &str = concat!("openlake-client/", env!("CARGO_PKG_VERSION"));
 const UNSIGNED_PAYLOAD: &str = "UNSIGNED-PAYLOAD";
 
+#[derive(Clone)]
 pub(crate) struct Request<'a> {
     pub(crate) method: &'static str,
     /// Empty for a request to the service.
@@ -22,6 +23,8 @@ pub(crate) struct Request<'a> {
     body_sha256: Option<String>,
     /// The request changes what readers see. A duplicate could arrive after a later write, so it gets the full timeout before a retry.
     pub(crate) commits: bool,
+    /// A token serves one attempt, so the request is never sent twice.
+    pub(crate) has_token: bool,
     /// Replaces the configured number.
     pub(crate) max_attempts: Option<u32>,
 }
@@ -37,6 +40,7 @@ impl<'a> Request<'a> {
             body: Vec::new(),
             body_sha256: Some("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855".to_owned()),
             commits: false,
+            has_token: false,
             max_attempts: None,
         }
     }
@@ -63,6 +67,12 @@ impl<'a> Request<'a> {
 
     pub(crate) fn with_checksum_mode(self) -> Request<'a> {
         self.header("x-amz-checksum-mode", "ENABLED")
+    }
+
+    pub(crate) fn with_token(mut self, token: String, credit_bytes: u64) -> Request<'a> {
+        self.has_token = true;
+        self.header("x-amz-rdma-token", token)
+            .header("x-openlake-rdma-credit", credit_bytes.to_string())
     }
 
     /// A small body, which the signature covers.

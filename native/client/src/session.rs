@@ -10,6 +10,7 @@ use crate::request::Request;
 use crate::response::Response;
 use crate::sign::Signer;
 use crate::stats::Counters;
+use crate::transports::Transports;
 use openlake_io::{Instant, blocking};
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
@@ -39,6 +40,7 @@ pub(crate) type Reader<'a, T> = &'a mut dyn FnMut(&mut Response<'_>) -> Result<T
 pub(crate) struct Session {
     pub(crate) config: Config,
     pub(crate) nodes: Nodes,
+    pub(crate) transports: Transports,
     pub(crate) counters: Counters,
     /// With the time at which they were last requested.
     pub(crate) features: Mutex<Option<(Features, Instant)>>,
@@ -52,6 +54,7 @@ impl Session {
         Session {
             config,
             nodes: Nodes::default(),
+            transports: Transports::new(),
             counters: Counters::default(),
             features: Mutex::default(),
             identity: Mutex::default(),
@@ -68,13 +71,23 @@ impl Session {
 
     /// Sends a request with retries. A status of 300 or more is an error.
     pub(crate) fn send<T>(&self, call: &Call<'_>, request: &Request<'_>, read: Reader<'_, T>) -> Result<T> {
+        self.retry(call, request, &mut |wait, target| self.send_once(wait, target, request, &mut *read))
+    }
+
+    /// Repeats `attempt`, which sends `request` or a variant of it to the given node.
+    pub(crate) fn retry<T>(
+        &self,
+        call: &Call<'_>,
+        request: &Request<'_>,
+        attempt: &mut dyn FnMut(Wait<'_>, &Target) -> Result<T>,
+    ) -> Result<T> {
         let max_attempts = request.max_attempts.unwrap_or(self.config.max_attempts);
         let (mut attempts, mut is_redirected) = (0, false);
         let mut previous = None;
         loop {
             let target = self.nodes.select(previous.as_ref());
             let timeout = self.timeout(&target, request, attempts);
-            let mut error = match self.send_once(Wait { call, timeout }, &target, request, read) {
+            let mut error = match attempt(Wait { call, timeout }, &target) {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
@@ -168,7 +181,7 @@ impl Session {
         if let Some(connection) = target.take_connection(&server.name) {
             match exchange(wait, connection, request, head) {
                 // A server may close an idle connection at any time, which is not a failure.
-                Err(error) if error.kind == Kind::Disconnected => target.close_connections(),
+                Err(error) if error.kind == Kind::Disconnected && !request.has_token => target.close_connections(),
                 result => return result,
             }
         }

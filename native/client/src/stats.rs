@@ -1,5 +1,6 @@
 //! What a client has transferred, and through which nodes.
 
+use openlake_arena::RailStats;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 #[derive(Default)]
@@ -19,6 +20,9 @@ impl Counter {
 pub(crate) struct Counters {
     pub(crate) http_received_bytes: Counter,
     pub(crate) http_sent_bytes: Counter,
+    pub(crate) rdma_received_bytes: Counter,
+    pub(crate) rdma_sent_bytes: Counter,
+    pub(crate) gpu_direct_bytes: Counter,
     pub(crate) unverified_bytes: Counter,
     pub(crate) requests: Counter,
     pub(crate) retries: Counter,
@@ -48,7 +52,14 @@ pub struct Stats {
     pub is_openlake: Option<bool>,
     pub http_received_bytes: u64,
     pub http_sent_bytes: u64,
-    /// Received bytes for which the server offered no checksum.
+    pub rdma_received_bytes: u64,
+    pub rdma_sent_bytes: u64,
+    /// Received bytes that a NIC wrote to a GPU.
+    pub gpu_direct_bytes: u64,
+    /// Why the last transfer that should have used RDMA did not.
+    pub rdma_unavailable: Option<String>,
+    pub rails: Vec<RailStats>,
+    /// Received bytes for which the server offered no checksum, or which the CPU could not read.
     pub unverified_bytes: u64,
     pub requests: u64,
     pub retries: u64,

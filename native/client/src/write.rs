@@ -2,12 +2,13 @@
 
 use crate::call::Call;
 use crate::error::{Error, Result};
-use crate::object::{CRC64_HEADER, Location, ObjectInfo};
+use crate::object::{CRC64_HEADER, Location, ObjectInfo, encode_crc64};
 use crate::pieces::{PIECE_BYTES, plan_parts};
 use crate::request::Request;
 use crate::session::Session;
-use crate::transfer::{encode_crc64, upload};
+use crate::transfer::upload;
 use crate::xml;
+use openlake_arena::Buffer;
 use openlake_checksum::combine;
 use openlake_io::blocking;
 use std::sync::Arc;
@@ -18,14 +19,14 @@ const MAX_PARTS: u64 = 10_000;
 const ABORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Stores the concatenation of `slices`.
-pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, slices: &[&[u8]]) -> Result<ObjectInfo> {
+pub(crate) fn put(session: &Arc<Session>, call: &Call<'_>, location: Location<'_>, slices: &[Buffer<'_>]) -> Result<ObjectInfo> {
     let size: u64 = slices.iter().map(|slice| slice.len() as u64).sum();
     if size <= PIECE_BYTES {
         return upload(session, call, Request::for_object("PUT", location).committing(), slices);
     }
     let upload_id = create(session, call, location)?;
     let part_bytes = size.div_ceil(MAX_PARTS).next_multiple_of(PIECE_BYTES);
-    let parts: Vec<(u32, Vec<&[u8]>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
+    let parts: Vec<(u32, Vec<Buffer<'_>>)> = (1..).zip(plan_parts(slices, part_bytes as usize)).collect();
     let uploaded = call.parallel(session.config.concurrency, parts, |call, (number, part)| {
         let request = Request::for_object("PUT", location).query("partNumber", &number.to_string());
         upload(session, call, request.query("uploadId", &upload_id), &part)

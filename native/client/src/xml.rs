@@ -10,6 +10,9 @@ pub(crate) fn read_document<T>(status: u16, bytes: &[u8], read: impl FnOnce(Node
     let root = document.root_element();
     if root.has_tag_name("Error") {
         let mut error = Error::from_status(status, child(root, "Code"), child(root, "Message"));
+        if let Some(detail) = child(root, "Detail") {
+            error.message = format!("{} {detail}", error.message);
+        }
         error.region = child(root, "Region").map(str::to_owned);
         return Err(error);
     }

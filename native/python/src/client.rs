@@ -1,9 +1,10 @@
 //! The class `openlake._native.Client`.
 
+use crate::gpu::open_gpu;
 use crate::memory::{Memory, disjoint_groups};
 use crate::new_bytes::{BytesAllocator, NewBytes};
 use crate::operation::{exception, raise, run};
-use openlake_client::{CaBundle, Config, Credentials, Endpoint, ObjectInfo};
+use openlake_client::{Buffer, CaBundle, Config, Credentials, Endpoint, ObjectInfo, RailStats, Transport};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
@@ -12,6 +13,8 @@ use std::time::Duration;
 /// The attributes of `openlake._settings.Settings`.
 #[derive(FromPyObject)]
 pub(crate) struct Settings {
+    transport: String,
+    rdma_devices: Vec<String>,
     endpoint_url: String,
     region: String,
     ca_pem: Option<String>,
@@ -31,9 +34,25 @@ fn version_of(info: ObjectInfo) -> Version {
     (info.size, info.etag, info.version_id)
 }
 
+fn describe_rail(py: Python<'_>, rail: RailStats) -> PyResult<Bound<'_, PyDict>> {
+    let gpus = PyDict::new(py);
+    for (ordinal, path, reasons) in rail.gpus {
+        let gpu = PyDict::new(py);
+        gpu.set_item("path", path)?;
+        gpu.set_item("unavailable", reasons)?;
+        gpus.set_item(ordinal, gpu)?;
+    }
+    let described = PyDict::new(py);
+    described.set_item("credit_bytes", rail.credit_bytes)?;
+    described.set_item("last_error", rail.last_error)?;
+    described.set_item("gpus", gpus)?;
+    Ok(described)
+}
+
 #[pyclass(frozen, module = "openlake._native")]
 pub(crate) struct Client {
     client: openlake_client::Client,
+    transport: Transport,
 }
 
 #[pymethods]
@@ -41,7 +60,10 @@ impl Client {
     #[new]
     fn new(py: Python<'_>, settings: Settings) -> PyResult<Client> {
         let ca_bundle = settings.ca_pem.as_deref().map(CaBundle::new).transpose();
+        let transport = Transport::parse(&settings.transport).map_err(|error| raise(py, &error))?;
         let config = Config {
+            transport,
+            rdma_devices: settings.rdma_devices,
             endpoint: Endpoint::parse(&settings.endpoint_url).map_err(|error| raise(py, &error))?,
             region: settings.region,
             ca_bundle: ca_bundle.map_err(|reason| PyValueError::new_err(format!("ca_bundle: {reason}")))?,
@@ -52,7 +74,7 @@ impl Client {
             max_attempts: settings.max_attempts,
         };
         let client = openlake_client::Client::new(config).map_err(|error| raise(py, &error))?;
-        Ok(Client { client })
+        Ok(Client { client, transport })
     }
 
     fn set_credentials(&self, py: Python<'_>, access_key: String, secret_key: String, session_token: Option<String>) -> PyResult<()> {
@@ -71,7 +93,7 @@ impl Client {
     fn get_into(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, offset: u64, buffer: Bound<'_, PyAny>) -> PyResult<u64> {
         let mut memory = Memory::borrow(buffer, true)?;
         // SAFETY: it was borrowed for writing, and this is its only slice.
-        let target = unsafe { memory.as_mut_slice() };
+        let target = unsafe { memory.as_target() };
         run(py, &watch, 0, |call| self.client.get_into(call, url, offset, target))
     }
 
@@ -97,7 +119,7 @@ impl Client {
             let mut slices = Vec::with_capacity(group.len());
             for (offset, memory) in &mut group {
                 // SAFETY: it was borrowed for writing, the members of a group do not overlap, and groups are read one after another.
-                let target = unsafe { memory.as_mut_slice() };
+                let target = unsafe { memory.as_target() };
                 slices.push((*offset, target));
             }
             let total_bytes = slices.iter().map(|(_, target)| target.len()).sum();
@@ -112,7 +134,7 @@ impl Client {
     fn put_from(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, buffers: Vec<Bound<'_, PyAny>>) -> PyResult<Version> {
         let sources = buffers.into_iter().map(|buffer| Memory::borrow(buffer, false));
         let sources = sources.collect::<PyResult<Vec<_>>>()?;
-        let slices: Vec<&[u8]> = sources.iter().map(Memory::as_slice).collect();
+        let slices: Vec<Buffer<'_>> = sources.iter().map(Memory::as_source).collect();
         let total_bytes = slices.iter().map(|slice| slice.len()).sum();
         run(py, &watch, total_bytes, |call| self.client.put(call, url, &slices)).map(version_of)
     }
@@ -146,17 +168,41 @@ impl Client {
         run(py, &watch, 0, |call| self.client.delete(call, url))
     }
 
-    fn close(&self) {
-        self.client.close();
+    fn probe(&self, py: Python<'_>, ordinal: Option<u32>) -> PyResult<()> {
+        let gpu = ordinal.map(|ordinal| open_gpu(py, ordinal)).transpose()?;
+        py.detach(|| self.client.probe(gpu)).map_err(|error| raise(py, &error))
+    }
+
+    fn close(&self, py: Python<'_>) {
+        py.detach(|| self.client.close());
     }
 
     fn stats<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
-        let stats = self.client.stats();
+        let stats = py.detach(|| self.client.stats());
         let http = PyDict::new(py);
         http.set_item("received_bytes", stats.http_received_bytes)?;
         http.set_item("sent_bytes", stats.http_sent_bytes)?;
         let transports = PyDict::new(py);
         transports.set_item("http", http)?;
+        let (unavailable, devices) = (PyDict::new(py), PyDict::new(py));
+        if self.transport != Transport::Http {
+            let name = if self.transport == Transport::Auto {
+                Transport::Verbs
+            } else {
+                self.transport
+            }
+            .name();
+            let rdma = PyDict::new(py);
+            rdma.set_item("received_bytes", stats.rdma_received_bytes)?;
+            rdma.set_item("sent_bytes", stats.rdma_sent_bytes)?;
+            transports.set_item(name, rdma)?;
+            if let Some(reason) = stats.rdma_unavailable {
+                unavailable.set_item(name, reason)?;
+            }
+        }
+        for rail in stats.rails {
+            devices.set_item(rail.device.clone(), describe_rail(py, rail)?)?;
+        }
         let nodes = PyDict::new(py);
         for node in stats.nodes {
             let described = PyDict::new(py);
@@ -172,6 +218,9 @@ impl Client {
             stats.is_openlake.map(|is_openlake| if is_openlake { "openlake" } else { "s3" }),
         )?;
         all.set_item("transports", transports)?;
+        all.set_item("unavailable", unavailable)?;
+        all.set_item("devices", devices)?;
+        all.set_item("gpu_direct_bytes", stats.gpu_direct_bytes)?;
         all.set_item("unverified_bytes", stats.unverified_bytes)?;
         all.set_item("requests", stats.requests)?;
         all.set_item("retries", stats.retries)?;

@@ -9,6 +9,7 @@ use std::ffi::c_void;
 
 /// kDLCPU, kDLCUDAHost and kDLROCMHost.
 const HOST_DEVICES: [i32; 3] = [1, 3, 11];
+const CUDA_DEVICE: i32 = 2;
 const READ_ONLY: u64 = 1;
 const IS_COPIED: u64 = 2;
 
@@ -17,7 +18,7 @@ const IS_COPIED: u64 = 2;
 struct Tensor {
     data: *mut c_void,
     device_type: i32,
-    _device_id: i32,
+    device_id: i32,
     dimensions: i32,
     _type_code: u8,
     bits: u8,
@@ -43,8 +44,8 @@ fn refuse<T>(message: impl Into<String>) -> PyResult<T> {
     Err(PyValueError::new_err(message.into()))
 }
 
-/// The address and length of a contiguous tensor in host memory. They are valid as long as the capsule lives.
-pub(crate) fn host_bytes(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> PyResult<(usize, usize)> {
+/// The address, length and CUDA device of a contiguous tensor. They are valid as long as the capsule lives.
+pub(crate) fn locate(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> PyResult<(usize, usize, Option<u32>)> {
     let tensor = if capsule.is_valid_checked(Some(c"dltensor_versioned")) {
         let pointer = capsule.pointer_checked(Some(c"dltensor_versioned"))?;
         // SAFETY: a capsule of this name holds a DLManagedTensorVersioned, whose version comes first in every revision.
@@ -61,9 +62,10 @@ pub(crate) fn host_bytes(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> Py
         // SAFETY: a capsule of this name holds a DLManagedTensor, which starts with its DLTensor.
         unsafe { pointer.cast::<Tensor>().as_ref() }
     };
-    if !HOST_DEVICES.contains(&tensor.device_type) {
+    let cuda_device = (tensor.device_type == CUDA_DEVICE).then_some(tensor.device_id as u32);
+    if cuda_device.is_none() && !HOST_DEVICES.contains(&tensor.device_type) {
         return refuse(format!(
-            "buffer is on DLPack device type {}, expected host memory",
+            "buffer is on DLPack device type {}, expected host memory or a CUDA device",
             tensor.device_type
         ));
     }
@@ -88,5 +90,6 @@ pub(crate) fn host_bytes(capsule: &Bound<'_, PyCapsule>, is_written: bool) -> Py
     Ok((
         tensor.data as usize + tensor.byte_offset as usize,
         elements as usize * (element_bits / 8),
+        cuda_device,
     ))
 }

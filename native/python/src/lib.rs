@@ -4,6 +4,7 @@
 
 mod client;
 mod dlpack;
+mod gpu;
 mod memory;
 mod new_bytes;
 mod operation;
@@ -13,5 +14,6 @@ use pyo3::prelude::*;
 #[pymodule]
 fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<client::Client>()?;
+    module.add_class::<gpu::GpuBuffer>()?;
     module.add("__version__", env!("CARGO_PKG_VERSION"))
 }

@@ -1,6 +1,8 @@
 //! Borrows the memory of a Python object, by the buffer protocol or from a DLPack capsule.
 
 use crate::dlpack;
+use crate::gpu::{GpuBuffer, open_gpu};
+use openlake_client::{Buffer, BufferMut, DeviceSpan, Gpu};
 use pyo3::exceptions::PyValueError;
 use pyo3::ffi::PyObject;
 use pyo3::prelude::*;
@@ -29,10 +31,11 @@ unsafe extern "C" {
     fn PyBuffer_Release(view: *mut View);
 }
 
-/// Contiguous host memory that cannot be freed or resized while this value lives.
+/// Contiguous memory that cannot be freed or resized while this value lives.
 pub(crate) struct Memory<'py> {
     address: usize,
     length: usize,
+    gpu: Option<&'static Gpu>,
     /// Boxed because an exporter may point into it.
     view: Option<Box<View>>,
     _owner: Bound<'py, PyAny>,
@@ -40,11 +43,20 @@ pub(crate) struct Memory<'py> {
 
 impl<'py> Memory<'py> {
     pub(crate) fn borrow(object: Bound<'py, PyAny>, is_written: bool) -> PyResult<Memory<'py>> {
-        if object.is_instance_of::<PyCapsule>() {
-            let (address, length) = dlpack::host_bytes(object.cast::<PyCapsule>()?, is_written)?;
+        let located = if object.is_instance_of::<PyCapsule>() {
+            Some(dlpack::locate(object.cast::<PyCapsule>()?, is_written)?)
+        } else {
+            object.cast::<GpuBuffer>().ok().map(|buffer| buffer.get().locate())
+        };
+        if let Some((address, length, ordinal)) = located {
+            let gpu = ordinal
+                .filter(|_| length > 0)
+                .map(|ordinal| open_gpu(object.py(), ordinal))
+                .transpose()?;
             return Ok(Memory {
                 address,
                 length,
+                gpu,
                 view: None,
                 _owner: object,
             });
@@ -70,6 +82,7 @@ impl<'py> Memory<'py> {
         let memory = Memory {
             address: view.address as usize,
             length: view.length as usize,
+            gpu: None,
             view: Some(view),
             _owner: object,
         };
@@ -79,23 +92,35 @@ impl<'py> Memory<'py> {
         Ok(memory)
     }
 
-    pub(crate) fn as_slice(&self) -> &[u8] {
+    fn device_span(&self) -> Option<DeviceSpan<'_>> {
+        // SAFETY: the export keeps the range allocated, and only `as_target` makes it writable.
+        self.gpu
+            .map(|gpu| unsafe { DeviceSpan::new(gpu, self.address as u64, self.length) })
+    }
+
+    pub(crate) fn as_source(&self) -> Buffer<'_> {
+        if let Some(span) = self.device_span() {
+            return Buffer::Device(span);
+        }
         if self.length == 0 {
-            return &[];
+            return Buffer::Host(&[]);
         }
         // SAFETY: the export keeps the bytes valid. As for a write to a file, the caller must not change them during the call.
-        unsafe { std::slice::from_raw_parts(self.address as *const u8, self.length) }
+        Buffer::Host(unsafe { std::slice::from_raw_parts(self.address as *const u8, self.length) })
     }
 
     /// # Safety
     ///
     /// The memory was borrowed for writing, and no other slice of the same bytes is in use.
-    pub(crate) unsafe fn as_mut_slice(&mut self) -> &mut [u8] {
+    pub(crate) unsafe fn as_target(&mut self) -> BufferMut<'_> {
+        if let Some(span) = self.device_span() {
+            return BufferMut::Device(span);
+        }
         if self.length == 0 {
-            return &mut [];
+            return BufferMut::Host(&mut []);
         }
         // SAFETY: the export keeps the bytes valid, and the caller guarantees the rest.
-        unsafe { std::slice::from_raw_parts_mut(self.address as *mut u8, self.length) }
+        BufferMut::Host(unsafe { std::slice::from_raw_parts_mut(self.address as *mut u8, self.length) })
     }
 }
 

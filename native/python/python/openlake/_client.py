@@ -58,9 +58,13 @@ class Client:
         concurrency: int | None = None,
         timeout_seconds: float = 30,
         max_attempts: int | None = None,
+        rdma_devices: Sequence[str] = (),
     ) -> None:
+        if isinstance(rdma_devices, str) or not all(isinstance(name, str) for name in rdma_devices):
+            raise ValueError(f"rdma_devices is {rdma_devices!r}, expected a list of names such as ['mlx5_0']")
         self._options = Options(
             transport=transport,
+            rdma_devices=tuple(rdma_devices),
             endpoint_url=endpoint_url,
             region=region,
             ca_bundle=None if ca_bundle is None else os.path.abspath(ca_bundle),
@@ -92,7 +96,7 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Closes the idle connections. A later operation opens new ones."""
+        """Closes the idle connections and RDMA endpoints, and frees their memory. A later operation opens new ones."""
         if self._last_engine is not None and self._last_engine.pid == os.getpid():
             self._last_engine.native.close()
 
@@ -159,4 +163,6 @@ class Client:
     def stats(self) -> dict[str, Any]:
         """The counters of this process: bytes by transport, why other transports are unavailable, and requests by node."""
         engine = self._engine()
-        return {"endpoint_url": engine.settings.endpoint_url, **engine.native.stats(), "unavailable": dict(engine.unavailable_transports)}
+        stats = engine.native.stats()
+        stats["unavailable"].update(engine.settings.unavailable_transports)
+        return {"endpoint_url": engine.settings.endpoint_url, **stats}

@@ -1,5 +1,6 @@
 """The part of a client that belongs to one process: its connections and its credentials."""
 
+import multiprocessing.util
 import os
 import threading
 from collections.abc import Callable
@@ -9,6 +10,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from . import _native
 from ._errors import denied, failed
 from ._settings import Options, open_session, resolve
+from ._transports import prepare_environment
 
 Progress = Callable[[int], object]
 
@@ -16,15 +18,16 @@ Progress = Callable[[int], object]
 class Engine:
     def __init__(self, options: Options) -> None:
         self.pid = os.getpid()
-        self.unavailable_transports = dict.fromkeys(("verbs", "shm", "tcp"), "this build transfers data only over HTTP")
-        if reason := self.unavailable_transports.get(options.transport):
-            raise failed(f"transport {options.transport!r} is unavailable: {reason}", "TransportUnavailable")
         try:
             self._session = open_session(options)
             self.settings = resolve(options, self._session)
         except BotoCoreError as error:
             raise ValueError(f"the AWS configuration is invalid: {error}") from error
         self.native = _native.Client(self.settings)
+        if self.settings.transport != "http":
+            prepare_environment()
+            # An open endpoint would leave its file in /dev/shm. Unlike atexit, this also runs in a worker process, and only for its own.
+            multiprocessing.util.Finalize(self, self.native.close, exitpriority=0)
         self._anonymous = options.anonymous
         self._applied: object = None
         # Reentrant, because a signal handler may use the client.

@@ -10,6 +10,8 @@ import botocore.config
 import botocore.httpsession
 import botocore.session
 
+from ._transports import choose
+
 TRANSPORTS = ("auto", "http", "verbs", "tcp", "shm")
 _MAX_CONCURRENCY = 1024
 _MAX_ATTEMPTS = 1000
@@ -26,6 +28,7 @@ class Options:
     """The arguments as given. They are all that a pickled client contains."""
 
     transport: str
+    rdma_devices: tuple[str, ...]
     endpoint_url: str | None
     region: str | None
     ca_bundle: str | None
@@ -41,6 +44,8 @@ class Options:
     def __post_init__(self) -> None:
         if self.transport not in TRANSPORTS:
             raise ValueError(f"transport is {self.transport!r}, expected one of {', '.join(TRANSPORTS)}")
+        if self.anonymous and self.transport not in ("auto", "http"):
+            raise ValueError(f"transport is {self.transport!r}, expected auto or http with anonymous=True")
         if (self.aws_access_key_id is None) != (self.aws_secret_access_key is None):
             raise ValueError("only one of aws_access_key_id and aws_secret_access_key is set, expected both or neither")
         if self.aws_access_key_id is None and self.aws_session_token is not None:
@@ -57,6 +62,9 @@ class Options:
 class Settings:
     """What the extension module needs."""
 
+    transport: str
+    unavailable_transports: dict[str, str]
+    rdma_devices: tuple[str, ...]
     endpoint_url: str
     region: str
     ca_pem: str | None = field(repr=False)
@@ -85,7 +93,11 @@ def resolve(options: Options, session: botocore.session.Session) -> Settings:
     addressing_style = (session.get_config_variable("s3") or {}).get("addressing_style")
     max_attempts = options.max_attempts or session.get_config_variable("max_attempts") or 10
     _check_count("max_attempts", max_attempts, _MAX_ATTEMPTS)
+    transport, unavailable_transports = choose(options.transport, endpoint_url, options.anonymous)
     return Settings(
+        transport=transport,
+        unavailable_transports=unavailable_transports,
+        rdma_devices=options.rdma_devices,
         endpoint_url=endpoint_url,
         region=region,
         ca_pem=_read_ca_bundle(session.get_config_variable("ca_bundle")) if endpoint_url.startswith("https:") else None,
