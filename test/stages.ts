@@ -219,7 +219,7 @@ function systemTests(): readonly Job[] {
     ...files(withNodes('upgrade', 'all', 'python', 'previous release'), /^test\/upgrade\//),
     ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images'), images),
     ...files(
-      withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'block devices', 'virtual machine', 'rdma kernel'),
+      withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,
     ),
     ...files(withNodes('all clients', 'all', 'root', 's3 clients', 'large s3 clients'), /^test\/clients\//, allClients).map((job) => ({
@@ -240,7 +240,7 @@ function pythonPackage(): readonly Job[] {
   return [
     ...commands({ stage: 'python', suite: 'standard', needs: ['python package'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
     ...commands(
-      withNodes('python', 'standard', 'python package'),
+      withNodes('python', 'standard', 'python package', 'libfabric'),
       Object.fromEntries(paths.map((path) => [path, [...python, ...pytest, path]])),
     ),
   ];

@@ -13,7 +13,7 @@ from proxy import Proxy
 
 from openlake import Client
 
-TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http").split(",")
+TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,tcp,shm").split(",")
 
 
 def pytest_terminal_summary(terminalreporter):

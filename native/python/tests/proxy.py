@@ -3,7 +3,7 @@
 import http.client
 import json
 import threading
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import urlsplit
 
@@ -16,6 +16,7 @@ class Exchange:
     body: bytes
     status: int | None = None
     reply: bytes = b""
+    reply_headers: dict = field(default_factory=dict)
     truncated: bool = False
 
 
@@ -23,6 +24,17 @@ def flip_middle_bit(data):
     changed = bytearray(data)
     changed[len(data) // 2] ^= 1
     return bytes(changed)
+
+
+def forward(address, exchange):
+    upstream = http.client.HTTPConnection(address)
+    try:
+        upstream.request(exchange.method, exchange.path, exchange.body or None, exchange.headers)
+        response = upstream.getresponse()
+        exchange.status, exchange.reply = response.status, response.read()
+        exchange.reply_headers = {name.lower(): value for name, value in response.getheaders()}
+    finally:
+        upstream.close()
 
 
 class Proxy(ThreadingHTTPServer):
@@ -54,31 +66,22 @@ class Handler(BaseHTTPRequestHandler):
     def log_message(self, *args):
         pass
 
-    def forward(self, exchange):
-        upstream = http.client.HTTPConnection(self.server.upstream)
-        try:
-            upstream.request(exchange.method, exchange.path, exchange.body or None, exchange.headers)
-            response = upstream.getresponse()
-            exchange.status, exchange.reply = response.status, response.read()
-            return {name.lower(): value for name, value in response.getheaders()}
-        finally:
-            upstream.close()
-
     def serve(self):
-        proxy, headers = self.server, {}
+        proxy = self.server
         body = self.rfile.read(int(self.headers.get("content-length", 0)))
         exchange = Exchange(self.command, self.path, {name.lower(): value for name, value in self.headers.items()}, body)
         if not self.path.startswith("/?openlake"):
             proxy.exchanges.append(exchange)
             proxy.before(exchange)
             if exchange.status is None:
-                headers = self.forward(exchange)
+                forward(proxy.upstream, exchange)
             proxy.after(exchange)
         elif proxy.product == "openlake":
-            headers = self.forward(exchange)
+            forward(proxy.upstream, exchange)
             exchange.reply = json.dumps({**json.loads(exchange.reply), "nodes": proxy.nodes}).encode()
         else:
             exchange.status, exchange.reply = 200, b"<ListAllMyBucketsResult/>"
+        headers = exchange.reply_headers
         headers.pop("transfer-encoding", None)
         if self.command != "HEAD":
             headers["content-length"] = len(exchange.reply)

@@ -67,6 +67,8 @@ def test_the_client_follows_a_bucket_to_its_region(proxy, cluster, bucket_url):
     ("options", "message"),
     [
         ({"transport": "udp"}, "transport is 'udp'"),
+        ({"transport": "tcp", "anonymous": True}, "expected auto or http"),
+        ({"rdma_devices": "mlx5_0"}, "rdma_devices is 'mlx5_0'"),
         ({"endpoint_url": "lake:9000"}, "endpoint_url is 'lake:9000'"),
         ({"concurrency": 0}, "concurrency is 0"),
         ({"timeout_seconds": -1}, "timeout_seconds is -1"),

@@ -1,0 +1,235 @@
+/* A stand-in for libcuda.so.1 that enforces the rules of the CUDA driver API and of GPUDirect RDMA.
+ *
+ * - The CPU cannot access a tensor: its address is unmapped, and its bytes are elsewhere.
+ * - A copy or a kernel runs only when its stream is synchronized.
+ * - A remote write lands at the allocation's address, and the GPU sees it only after a flush, unless the device orders writes.
+ * - A call that breaks a rule fails, and is counted as a violation.
+ */
+#define _GNU_SOURCE
+#include <pthread.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum { NEEDS_FLUSH, ORDERS_WRITES, NO_GPUDIRECT, CANNOT_FLUSH, LOSES_WRITES, DEVICES };
+enum { TENSOR = 1, ALLOCATION, PINNED };
+enum { LEGACY_STREAM = 1, MAX_RANGES = 4096, MAX_STREAMS = 65536, CONTEXT_BASE = 1000 };
+
+typedef struct { int kind, device, sync_memops; char *address, *seen; size_t length; } Range;
+/* Without a source it is a kernel that sets the bytes to `value`. */
+typedef struct Work { char *target; const char *source; size_t length; int value; struct Work *next; } Work;
+typedef struct { int exists, device; Work *first; } Stream;
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static Range ranges[MAX_RANGES];
+/* The first DEVICES are the legacy streams. */
+static Stream streams[MAX_STREAMS];
+static size_t stream_count = DEVICES;
+static int is_initialized;
+static __thread int contexts[8], depth;
+int violations, pending, pageable_copies, flushes, allocations;
+
+static void unlock(int *unused) { (void)unused; pthread_mutex_unlock(&mutex); }
+#define LOCK __attribute__((cleanup(unlock), unused)) int held = pthread_mutex_lock(&mutex)
+#define REQUIRE(rule) do { if (!(rule)) { fprintf(stderr, "%s violates %s\n", __func__, #rule); violations++; return 1; } } while (0)
+#define INITIALIZED LOCK; REQUIRE(is_initialized)
+#define IN_CONTEXT INITIALIZED; REQUIRE(depth > 0)
+#define CURRENT contexts[depth - 1]
+
+static Range *find(const char *address) {
+  for (Range *range = ranges; range < ranges + MAX_RANGES; range++)
+    if (range->kind && range->address <= address && address < range->address + range->length) return range;
+  return NULL;
+}
+
+static Range *add(int kind, int device, char *address, char *seen, size_t length) {
+  Range *range = ranges;
+  while (range->kind) if (++range == ranges + MAX_RANGES) abort();
+  *range = (Range){kind, device, 0, address, seen, length};
+  return range;
+}
+
+static char *map(size_t length, int protection) { return mmap(NULL, length, protection, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0); }
+static char *as_seen(Range *range, char *address) { return range ? range->seen + (address - range->address) : address; }
+static int fits(Range *range, char *address, size_t length) { return !range || address + length <= range->address + range->length; }
+
+static void enqueue(Stream *stream, Work work) {
+  Work **last = &stream->first;
+  while (*last) last = &(*last)->next;
+  *(*last = malloc(sizeof work)) = work;
+  pending++;
+}
+
+static void drain(Stream *stream) {
+  for (Work *work; (work = stream->first); free(work), pending--) {
+    if (work->source) memcpy(work->target, work->source, work->length);
+    else memset(work->target, work->value, work->length);
+    stream->first = work->next;
+  }
+}
+
+static int is_in_use(Range *range) {
+  for (size_t index = 0; index < stream_count; index++)
+    for (Work *work = streams[index].first; work; work = work->next)
+      if ((uintptr_t)work->target - (uintptr_t)range->seen < range->length ||
+          (uintptr_t)work->source - (uintptr_t)range->seen < range->length)
+        return 1;
+  return 0;
+}
+
+static Stream *stream_of(size_t handle) {
+  size_t index = handle - 16;
+  if (handle == LEGACY_STREAM) return &streams[CURRENT];
+  return index < stream_count && streams[index].exists && streams[index].device == CURRENT ? &streams[index] : NULL;
+}
+
+int cuInit(unsigned flags) { LOCK; REQUIRE(flags == 0); is_initialized = 1; return 0; }
+int cuGetErrorName(int code, const char **name) { (void)code; *name = "CUDA_ERROR_INVALID_VALUE"; return 0; }
+int cuDeviceGetCount(int *count) { INITIALIZED; *count = DEVICES; return 0; }
+int cuDeviceGet(int *device, int ordinal) { INITIALIZED; *device = ordinal; return ordinal < 0 || ordinal >= DEVICES; }
+int cuDeviceGetPCIBusId(char *text, int size, int device) { INITIALIZED; snprintf(text, size, "FFFF:%02X:00.0", device); return 0; }
+int cuDevicePrimaryCtxRetain(size_t *context, int device) { INITIALIZED; *context = CONTEXT_BASE + device; return 0; }
+int cuCtxPopCurrent_v2(size_t *context) { IN_CONTEXT; *context = CONTEXT_BASE + contexts[--depth]; return 0; }
+
+int cuCtxPushCurrent_v2(size_t context) {
+  INITIALIZED;
+  REQUIRE(context - CONTEXT_BASE < DEVICES && depth < 8);
+  contexts[depth++] = context - CONTEXT_BASE;
+  return 0;
+}
+
+int cuDeviceGetAttribute(int *value, int attribute, int device) {
+  INITIALIZED;
+  REQUIRE(attribute == 116 || attribute == 117 || attribute == 118 || attribute == 124);
+  if (attribute == 116) *value = device != NO_GPUDIRECT;
+  else if (attribute == 117) *value = device == NEEDS_FLUSH || device == LOSES_WRITES;
+  else *value = device != ORDERS_WRITES ? 0 : attribute == 118 ? 100 : 1;
+  return 0;
+}
+
+int cuMemAlloc_v2(char **address, size_t length) {
+  IN_CONTEXT;
+  REQUIRE(length > 0);
+  /* Only the documented alignment. */
+  *address = map(length + 256, PROT_READ | PROT_WRITE) + 256;
+  add(ALLOCATION, CURRENT, *address, CURRENT == ORDERS_WRITES ? *address : map(length, PROT_READ | PROT_WRITE), length);
+  allocations++;
+  return 0;
+}
+
+int cuMemFree_v2(char *address) {
+  IN_CONTEXT;
+  Range *range = find(address);
+  REQUIRE(range && range->kind == ALLOCATION && range->address == address && !is_in_use(range));
+  if (range->seen != address) munmap(range->seen, range->length);
+  munmap(address - 256, range->length + 256);
+  range->kind = 0;
+  return 0;
+}
+
+int cuMemHostRegister_v2(char *address, size_t length, unsigned flags) {
+  IN_CONTEXT;
+  REQUIRE(flags < 16 && length > 0 && !find(address) && !find(address + length - 1));
+  add(PINNED, CURRENT, address, address, length);
+  allocations++;
+  return 0;
+}
+
+int cuMemHostUnregister(char *address) {
+  IN_CONTEXT;
+  Range *range = find(address);
+  REQUIRE(range && range->kind == PINNED && range->address == address && !is_in_use(range));
+  range->kind = 0;
+  return 0;
+}
+
+int cuPointerSetAttribute(const unsigned *value, int attribute, char *address) {
+  IN_CONTEXT;
+  Range *range = find(address);
+  REQUIRE(attribute == 6 && range);
+  range->sync_memops = *value;
+  return 0;
+}
+
+int cuMemGetHandleForAddressRange(int *file, char *address, size_t length, int type, unsigned long long flags) {
+  IN_CONTEXT;
+  Range *range = find(address);
+  size_t page = sysconf(_SC_PAGESIZE);
+  REQUIRE(type == 1 && flags == 0 && range && range->kind == ALLOCATION && fits(range, address, length));
+  REQUIRE(range->device == ORDERS_WRITES && range->sync_memops && (uintptr_t)address % page == 0 && length % page == 0);
+  *file = memfd_create("dma-buf", MFD_CLOEXEC);
+  return 0;
+}
+
+int cuStreamCreate(size_t *handle, unsigned flags) {
+  IN_CONTEXT;
+  REQUIRE(flags == 1 && stream_count < MAX_STREAMS);
+  streams[stream_count] = (Stream){1, CURRENT, NULL};
+  *handle = 16 + stream_count++;
+  return 0;
+}
+
+int cuStreamDestroy_v2(size_t handle) {
+  IN_CONTEXT;
+  Stream *stream = stream_of(handle);
+  REQUIRE(stream && handle != LEGACY_STREAM && !stream->first);
+  stream->exists = 0;
+  return 0;
+}
+
+int cuStreamSynchronize(size_t handle) {
+  IN_CONTEXT;
+  Stream *stream = stream_of(handle);
+  REQUIRE(stream);
+  drain(stream);
+  return 0;
+}
+
+int cuMemcpyAsync(char *target, char *source, size_t length, size_t handle) {
+  IN_CONTEXT;
+  Stream *stream = stream_of(handle);
+  Range *to = find(target), *from = find(source);
+  REQUIRE(stream && fits(to, target, length) && fits(from, source, length));
+  enqueue(stream, (Work){as_seen(to, target), as_seen(from, source), length, 0, NULL});
+  if (!to || !from) {
+    pageable_copies++;
+    drain(stream);
+  }
+  return 0;
+}
+
+int cuFlushGPUDirectRDMAWrites(int target, int scope) {
+  IN_CONTEXT;
+  REQUIRE(target == 0 && (scope == 100 || scope == 200) && (CURRENT == NEEDS_FLUSH || CURRENT == LOSES_WRITES));
+  for (Range *range = ranges; range < ranges + MAX_RANGES; range++) {
+    if (range->kind != ALLOCATION || range->device != CURRENT) continue;
+    REQUIRE(range->sync_memops);
+    /* A page that no remote write has reached keeps what the GPU wrote. */
+    static const char zeros[4096];
+    for (size_t at = 0; CURRENT == NEEDS_FLUSH && at < range->length; at += sizeof zeros) {
+      size_t count = range->length - at < sizeof zeros ? range->length - at : sizeof zeros;
+      if (memcmp(range->address + at, zeros, count)) memcpy(range->seen + at, range->address + at, count);
+    }
+  }
+  flushes++;
+  return 0;
+}
+
+/* The rest is not CUDA. This marker lets the TCP and shared memory providers play the NIC. */
+int openlakeCpuAddressesDeviceMemory(void) { return 1; }
+
+char *tensor_new(int device, size_t length) {
+  LOCK;
+  return add(TENSOR, device, map(length, PROT_NONE), map(length, PROT_READ | PROT_WRITE), length)->address;
+}
+
+char *tensor_bytes(char *address) { LOCK; return find(address)->seen; }
+
+void tensor_fill_on_legacy_stream(char *address, int value) {
+  LOCK;
+  Range *range = find(address);
+  enqueue(&streams[range->device], (Work){range->seen, NULL, range->length, value, NULL});
+}

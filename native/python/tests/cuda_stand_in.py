@@ -1,0 +1,59 @@
+"""Builds and loads the stand-in for the CUDA driver, and makes DLPack tensors on its devices."""
+
+import ctypes
+import subprocess
+from pathlib import Path
+
+NEEDS_FLUSH, ORDERS_WRITES, NO_GPUDIRECT, CANNOT_FLUSH, LOSES_WRITES = range(5)
+
+_new_capsule = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p)(("PyCapsule_New", ctypes.pythonapi))
+# A capsule does not copy its name.
+_NAME = b"dltensor"
+
+
+class Cuda:
+    def __init__(self, folder):
+        self.folder = folder
+        path, source = folder / "libcuda.so.1", Path(__file__).with_suffix(".c")
+        subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", "-Wl,-soname,libcuda.so.1", "-o", path, source], check=True)
+        # The client's dlopen finds a loaded library by its soname.
+        self.library = ctypes.CDLL(str(path))
+        self.library.tensor_new.restype = self.library.tensor_bytes.restype = ctypes.c_void_p
+
+    def count(self, name):
+        return ctypes.c_int.in_dll(self.library, name).value
+
+
+class _ManagedTensor(ctypes.Structure):
+    _fields_ = [
+        ("data", ctypes.c_void_p),
+        ("device_type", ctypes.c_int32),
+        ("device_id", ctypes.c_int32),
+        ("dimensions", ctypes.c_int32),
+        ("type_code", ctypes.c_uint8),
+        ("bits", ctypes.c_uint8),
+        ("lanes", ctypes.c_uint16),
+        ("shape", ctypes.POINTER(ctypes.c_int64)),
+        ("rest", ctypes.c_uint64 * 4),
+    ]
+
+
+class Tensor:
+    """With `kernel_value`, the producer still has a kernel to run that sets all bytes to it."""
+
+    def __init__(self, cuda, device, size, kernel_value=None):
+        self._library, self._device, self._size, self._kernel_value = cuda.library, device, size, kernel_value
+        self._address = ctypes.c_void_p(self._library.tensor_new(device, ctypes.c_size_t(size)))
+        self._managed = _ManagedTensor(self._address, 2, device, 1, 1, 8, 1, ctypes.pointer(ctypes.c_int64(size)))
+
+    def __dlpack_device__(self):
+        return (2, self._device)
+
+    def __dlpack__(self, *, stream=None):
+        if stream == 1 and self._kernel_value is not None:
+            self._library.tensor_fill_on_legacy_stream(self._address, self._kernel_value)
+            self._kernel_value = None
+        return _new_capsule(ctypes.addressof(self._managed), _NAME, None)
+
+    def content(self):
+        return ctypes.string_at(self._library.tensor_bytes(self._address), self._size)
