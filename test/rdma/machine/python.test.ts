@@ -19,12 +19,12 @@ test('the check moves bytes by verbs to host memory and to each GPU', async (con
   const driver = path.join(scratch.folder, 'libcuda.so.1');
   run('cc', '-O1', '-shared', '-fPIC', '-pthread', '-o', driver, STAND_IN);
   const [python, standard, installed] = [realpathSync(packagePython), sysconfig('stdlib'), sysconfig('purelib')];
-  const extensions = path.join(standard, 'lib-dynload');
-  const binaries = readdirSync(extensions).filter((name) => /^_(ssl|hashlib|uuid)\./.test(name));
-  const linked = [python, ...binaries.map((name) => path.join(extensions, name))];
-  const libraries = linked.flatMap((file) => run('ldd', file).match(/\/\S+/g) ?? []);
+  const entries = (folder: string): string[] => readdirSync(folder).map((name) => path.join(folder, name));
+  const modules = entries(standard).filter((entry) => !/^(site-packages|test|config-.*)$/.test(path.basename(entry)));
+  const linked = [python, ...entries(path.join(standard, 'lib-dynload'))];
+  const libraries = new Set(linked.flatMap((file) => run('ldd', file).match(/\/\S+/g) ?? []));
   await using machine = await bootRdmaMachine(scratch.folder, [], {
-    files: [python, standard, packageFolder, driver, ...libraries, ...BOTOCORE.map((name) => path.join(installed, name))],
+    files: [python, ...modules, packageFolder, driver, ...libraries, ...BOTOCORE.map((name) => path.join(installed, name))],
     start: '/bin/busybox cat /dev/ttyS1 | /bin/busybox sh > /dev/ttyS1 2>&1 &',
   });
   const { config } = machine;
