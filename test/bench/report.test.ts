@@ -62,11 +62,11 @@ test('a floor counts the bytes that the shape must move', async () => {
     digestUs: async (algorithm) => (algorithm === 'md5' ? 1000 : 500),
   };
   const floor = async (work: string): Promise<readonly number[]> => Object.values(await floorOf(named(work), costs));
-  assert.deepEqual(await floor('GET 16 MiB'), [100, 0.75 * 400, 10, 0]);
-  assert.deepEqual(await floor('PUT 16 MiB, signed'), [300, 1.5 * 400, 2 * 20, 1500]);
+  assert.deepEqual(await floor('GET 16 MiB'), [100, 0.5 * 400, 10, 0]);
+  assert.deepEqual(await floor('PUT 16 MiB, signed'), [300, 1.5 * 400, 2 * 20, 500]);
   assert.deepEqual(await floor('PUT 16 MiB, without MD5'), [300, 1.5 * 400, 2 * 20, 0]);
-  assert.deepEqual(await floor('PUT 16 MiB, unsigned, 8 + 4'), [300, 1.125 * 400, 1.5 * 20, 1000]);
-  assert.deepEqual(await floor('GET 4 KiB'), [7, (0.75 * 400) / 256, 0, 0]);
+  assert.deepEqual(await floor('PUT 16 MiB, unsigned, 8 + 4'), [300, 1.125 * 400, 1.5 * 20, 1000 / 2]);
+  assert.deepEqual(await floor('GET 4 KiB'), [7, (0.5 * 400) / 256, 0, 0]);
 });
 
 test('a row lines up with the header, and never rounds up to its goal', () => {
@@ -101,7 +101,7 @@ test('Markdown has a table for each part of the run, with comparisons and failur
   assert.ok(
     text.includes('\n| LIST of 1,000 keys | 4 | request | 2.00 ms | - | - | 20.0 us | 12,345/s | 310 us | 36.0 ms | - | - | - |\n'),
   );
-  assert.ok(text.includes('\n| GET 4 KiB | request | 10.0 us | 2.00 us | 3.00 us | 5.00 us | 20.0 us | 5.0 x |\n'));
+  assert.ok(text.includes('\n| GET 4 KiB | request | 10.0 us | 2.00 us | 3.00 us | 5.00 us | 20.0 us | 5.0 x | 150.0 x |\n'));
 });
 
 test('the chart is well-formed, and its bars are in proportion to the ratios of the main table', () => {
