@@ -1,9 +1,10 @@
 /** Measures the selected rows: starts the stores for each group of rows, and alternates between them so that drift affects all alike. */
+import { statfsSync } from 'node:fs';
 import { messageOf } from '../../node/text/message-of.ts';
 import { type Costs, floorOf } from './floor-model.ts';
 import { measuredCosts } from './floors.ts';
 import { type Figures, medians } from './measure.ts';
-import type { Options } from './options.ts';
+import { NEEDED_DISK_GIB, type Options } from './options.ts';
 import { cancellation } from './processes.ts';
 import { type Role, Side } from './side.ts';
 import { type RunningStore, startMinio, startOpenLake } from './stores.ts';
@@ -57,6 +58,9 @@ async function measureRow({ options, folder }: Run, workload: Workload, all: rea
 /** Yields each row when it is measured. Throws if OpenLake does not start, or the run is cancelled. */
 export async function* compare(run: Run, selected: readonly Workload[]): AsyncGenerator<Row> {
   const { options, folder, say } = run;
+  const { bavail, bsize } = statfsSync(folder);
+  const freeGib = Math.floor((bavail * bsize) / 1024 ** 3);
+  if (freeGib < NEEDED_DISK_GIB) say(`$TMPDIR has ${freeGib} GiB free, and a full run needs ${NEEDED_DISK_GIB} GiB: large PUTs may fail`);
   const costs = options.floors ? measuredCosts(folder) : undefined;
   for (const group of Map.groupBy(selected, ({ table, setup }) => JSON.stringify([table, setup])).values()) {
     const setup = group[0]?.setup;

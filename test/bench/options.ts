@@ -3,6 +3,8 @@ import { parseArgs } from 'node:util';
 import { numberOption } from '../../node/cli/option-values.ts';
 import { MINIMUM_KEYS, type Scale, type Selection } from './workloads.ts';
 
+export const NEEDED_DISK_GIB = 20;
+
 export const HELP = `Usage: npm run bench -- [OPTIONS]
 
 Measures the server CPU time per request or MiB of four OpenLake nodes and four MinIO servers, with one drive each and 2 + 2.
@@ -26,7 +28,7 @@ All servers share one CPU and the client has another. The stores alternate in ea
   --markdown FILE    write all tables as Markdown
   --json             print JSON at the end; rows then go to standard error
 
-Drives are directories in $TMPDIR, which needs 20 GiB. Exit codes: 0 success, 1 a row failed or was cut off, 2 usage error.`;
+Drives are directories in $TMPDIR, which needs ${NEEDED_DISK_GIB} GiB. Exit codes: 0 success, 1 a row failed or was cut off, 2 usage error.`;
 
 export type Options = Selection &
   Scale & {

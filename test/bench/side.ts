@@ -32,16 +32,13 @@ export class Side {
     const warmUp = ['put', '--prefix', 'warm-up/', '--count', '32', '--retries', '10', '--keep'];
     await this.#once('warm-up', () => generate(store, warmUp, fillSeconds));
     const { feature } = workload;
-    if (feature !== undefined) {
-      await this.#once(feature, () => this.#createBucket(feature));
-      // MinIO also fails the first concurrent writes to a new bucket.
-      await this.#once(`warm-up ${feature}`, () => generate(store, [...warmUp, '--bucket', bucketOf(feature)], fillSeconds));
-    }
+    if (feature !== undefined) await this.#once(feature, () => this.#createBucket(feature));
     for (const words of fillsOf(workload)) await this.#once(words.join(' '), () => fill(store, this.#withRetries(words), fillSeconds));
   }
 
   async round(row: Workload, seconds: number, folder: string): Promise<Figures> {
     const { store } = this;
+    await store.emptyTrash?.();
     const workload = { ...row, words: this.#withRetries(row.words) };
     if (workload.client === 's5cmd') return await measureS5cmd(store, workload, folder);
     if (workload.uncached !== true || store.evictPageCache === undefined) return await measure(store, workload, seconds);

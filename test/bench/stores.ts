@@ -20,7 +20,11 @@ const DRIVE_BYTES = 8 * 1024 ** 3;
 const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 
 /** Disposing of it kills its servers and removes its drives. */
-export type RunningStore = Store & AsyncDisposable & { readonly evictPageCache?: () => Promise<void> };
+export type RunningStore = Store &
+  AsyncDisposable & {
+    readonly evictPageCache?: () => Promise<void>;
+    readonly emptyTrash?: () => Promise<void>;
+  };
 
 export function clientEnvironment(accessKey: string, secretKey: string, ca: CertificateAuthority | undefined): Store['env'] {
   const bundle = ca === undefined ? {} : { AWS_CA_BUNDLE: ca.file };
@@ -96,6 +100,9 @@ for folder, _, names in os.walk(sys.argv[1]):
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 `;
 
+/** MinIO keeps overwritten objects for five minutes, which is 20 GiB in a run. On a full disk, it answers 503 SlowDownWrite. */
+const EMPTY_TRASH = 'rm -rf "$1"/server*/.minio.sys/tmp/.trash/*; sync --file-system "$1"';
+
 /** Needs the benchmark's network namespace. Each server is pinned from its start, so that Go sizes its scheduler for one CPU. */
 export async function startMinio(parent: string, setup: Setup): Promise<RunningStore> {
   await using stack = new AsyncDisposableStack();
@@ -146,6 +153,9 @@ export async function startMinio(parent: string, setup: Setup): Promise<RunningS
     pids: servers.map(({ pid }) => pid),
     evictPageCache: async () => {
       await runPinned(CLIENT_PROCESSOR, ['python3', '-c', EVICT, folder], { env: process.env, limitSeconds: 60 });
+    },
+    emptyTrash: async () => {
+      await runPinned(CLIENT_PROCESSOR, ['sh', '-c', EMPTY_TRASH, 'sh', folder], { env: process.env, limitSeconds: 60 });
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
