@@ -1,7 +1,7 @@
 /** `npm run bench:latency`: the tail latency of small GETs on a quiet store and beside bulk work. See `--help`. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, mkdtempDisposableSync, rmSync } from 'node:fs';
-import { constants as osConstants, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatLatency } from '../../node/cli/bench-report.ts';
@@ -15,7 +15,7 @@ import { KIB, MIB, wordsOf } from './loads.ts';
 import { fill, GENERATOR, generate, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
 import { median } from './median.ts';
 import { enterNetworkNamespace } from './network.ts';
-import { cancellation, DIES_WITH_PARENT, pause, startPinned, waitForStart } from './processes.ts';
+import { type Child, cancellation, DIES_WITH_PARENT, exitCodeOf, pause, startPinned, waitForStart } from './processes.ts';
 import { CLIENT_PROCESSOR, pin, SERVER_PROCESSOR } from './processor-time.ts';
 import { clientEnvironment } from './stores.ts';
 
@@ -23,7 +23,8 @@ const HELP = `Usage: npm run bench:latency -- [OPTIONS]
 
 Measures the latency of cached 4 KiB GETs (8 connections, 2 + 2): on a quiet store, beside 16 MiB GETs, beside 16 MiB PUTs
 (4 connections each), while the cleaner compacts the log, and while a blank drive heals. Figures are medians of rounds of 1.5 s.
-A round counts only if the nodes' metrics show that the background work advanced during it and after it.
+A round counts only if the nodes' metrics show that the background work advanced during it and after it. A row beside 16 MiB
+requests fails if their generator ends, or if a node responds with a 5xx status.
 
 The nodes share one CPU, and the clients have another, where the small load has priority (real-time priority as root, without which
 the clients' scheduling adds to the tail). With one node, the data plane decides the tail, as on a core of its own. With four nodes,
@@ -117,8 +118,10 @@ type Background = {
   /** Counts the bytes of the work. */
   readonly series: RegExp;
   readonly verb: string;
-  /** Starts the work. What it adds to the stack ends with the row. */
-  readonly start: (cluster: Cluster, stack: AsyncDisposableStack) => Promise<void> | void;
+  /** Starts work that the nodes continue by themselves. */
+  readonly trigger?: (cluster: Cluster) => Promise<void>;
+  /** The arguments of a generator that runs throughout the row. */
+  readonly load?: readonly string[];
 };
 
 function generatorCommand(store: Store, words: readonly string[]): readonly string[] {
@@ -126,11 +129,9 @@ function generatorCommand(store: Store, words: readonly string[]): readonly stri
 }
 
 /** Runs at idle priority, so that the small load's generator preempts it. */
-function largeLoad(words: readonly string[]): Background['start'] {
-  return (cluster, stack) => {
-    const command = ['chrt', '--idle', '0', ...generatorCommand(cluster, [...words, '--duration', '60m'])];
-    stack.use(startPinned(CLIENT_PROCESSOR, command, { ...testEnvironment(process.env), ...cluster.env }));
-  };
+function startLargeLoad(cluster: Cluster, words: readonly string[]): Child {
+  const command = ['chrt', '--idle', '0', ...generatorCommand(cluster, [...words, '--duration', '60m'])];
+  return startPinned(CLIENT_PROCESSOR, command, { ...testEnvironment(process.env), ...cluster.env });
 }
 
 const BACKGROUNDS: Readonly<Record<string, Background>> = {
@@ -138,19 +139,19 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
     title: 'beside 16 MiB GETs',
     series: /^openlake_drive_transfer_bytes_total\{.*direction="read"/,
     verb: 'read from drives',
-    start: largeLoad(['get', '--prepared', ...LARGE]),
+    load: ['get', '--prepared', ...LARGE],
   },
   put: {
     title: 'beside 16 MiB PUTs',
     series: /^openlake_drive_transfer_bytes_total\{.*direction="write"/,
     verb: 'written to drives',
-    start: largeLoad(['put', ...large('uploads/', 8)]),
+    load: ['put', ...large('uploads/', 8)],
   },
   cleaner: {
     title: 'while the cleaner runs',
     series: /^openlake_drive_operations_total\{.*kind="compacted_bytes"/,
     verb: 'copied',
-    start: async (cluster) => {
+    trigger: async (cluster) => {
       // Overwrites a third of the objects with one byte, faster than the cleaner can follow.
       const overwrite = ['put', '--keep', ...wordsOf({ ...LOGGED, sizeBytes: 1 }), '--count', String(LOGGED.objects * 0.4)];
       await generate(cluster, overwrite, FILL_SECONDS);
@@ -160,7 +161,7 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
     title: 'while a drive heals',
     series: /^openlake_heal_bytes_total\{/,
     verb: 'healed',
-    start: (cluster) => cluster.replaceDrive(),
+    trigger: (cluster) => cluster.replaceDrive(),
   },
 };
 
@@ -186,9 +187,7 @@ async function quietRounds(cluster: Cluster, count: number): Promise<readonly Ro
 }
 
 /** Reads metrics only between rounds, because rendering them takes milliseconds of the nodes' CPU. */
-async function roundsBeside(cluster: Cluster, { start, series }: Background, count: number): Promise<readonly Round[]> {
-  await using stack = new AsyncDisposableStack();
-  await start(cluster, stack);
+async function roundsWhileAdvancing(cluster: Cluster, series: RegExp, count: number): Promise<readonly Round[]> {
   // Refills the caches, which a restart or another data set has emptied.
   await smallGets(cluster, 500);
   const startBytes = await cluster.metric(series);
@@ -209,6 +208,32 @@ async function roundsBeside(cluster: Cluster, { start, series }: Background, cou
   }
   if (rounds.length === 0) throw new Error('the background work did not last for one round');
   return rounds;
+}
+
+const SERVER_ERRORS = /^openlake_s3_request_errors_total\{/;
+
+/** Throws if the generator has ended or requests have failed: the rounds then ran beside a lighter load than their title says. */
+async function checkLargeLoad(cluster: Cluster, generator: Child, errorsBefore: number): Promise<void> {
+  if (generator.hasEnded()) {
+    const code = await generator.ended;
+    throw new Error(`the bulk generator exited with ${code ?? 'a signal'} ${generator.output.stderr}${generator.output.stdout}`.trim());
+  }
+  // The generator reports failed requests only when it ends.
+  const errors = (await cluster.metric(SERVER_ERRORS)) - errorsBefore;
+  if (errors > 0) throw new Error(`${errors} requests failed with a 5xx status`);
+}
+
+async function roundsBeside(cluster: Cluster, { trigger, load, series }: Background, count: number): Promise<readonly Round[]> {
+  await trigger?.(cluster);
+  if (load === undefined) return await roundsWhileAdvancing(cluster, series, count);
+  const errorsBefore = await cluster.metric(SERVER_ERRORS);
+  await using generator = startLargeLoad(cluster, load);
+  try {
+    return await roundsWhileAdvancing(cluster, series, count);
+  } finally {
+    // Also after an error, which it may explain.
+    await checkLargeLoad(cluster, generator, errorsBefore);
+  }
 }
 
 function medianOf(rounds: readonly Round[], figure: Exclude<keyof Round, 'name'>): number {
@@ -314,22 +339,12 @@ async function main(): Promise<number> {
   }
   // Without a namespace, the nodes still listen only on loopback.
   enterNetworkNamespace();
-  let received: NodeJS.Signals | undefined;
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => {
-      received ??= signal;
-      cancellation.abort(new Error(`received ${signal}`));
-    });
-  }
-  let isComplete = true;
-  try {
+  return await exitCodeOf(say, async () => {
+    let isComplete = true;
     for (const nodes of options.shapes) isComplete = (await measureShape(nodes, options)) && isComplete;
-  } catch (error) {
-    say(messageOf(cancellation.signal.aborted ? cancellation.signal.reason : error));
-    return received === undefined ? 1 : 128 + osConstants.signals[received];
-  }
-  say(`finished in ${Math.round(performance.now() / 1000)} s`);
-  return isComplete ? 0 : 1;
+    say(`finished in ${Math.round(performance.now() / 1000)} s`);
+    return isComplete;
+  });
 }
 
 process.exitCode = await main();

@@ -8,7 +8,7 @@ import { isPeerInstalled } from '../provision/bench-peer.mjs';
 import { type Settings, WORKLOADS } from './loader/comparisons.ts';
 import { formatComparison } from './loader/report.ts';
 import { enterNetworkNamespace } from './network.ts';
-import { cancellation } from './processes.ts';
+import { cancellation, exitCodeOf } from './processes.ts';
 
 const HELP = `Usage: npm run bench:loader -- [options] [WORKLOAD ...]
 
@@ -69,28 +69,27 @@ function parseOptions(): Options {
   };
 }
 
-/** Returns the exit code. A workload that fails does not end the run. */
-async function run(options: Options): Promise<number> {
-  const noNamespace = enterNetworkNamespace();
-  const noMinio = isPeerInstalled() ? noNamespace && `it needs a network namespace: ${noNamespace}` : 'it is not installed';
-  if (noMinio !== undefined && options.names.includes('get')) console.error(`bench:loader: skipping MinIO, because ${noMinio}`);
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => cancellation.abort(new Error(`received ${signal}`)));
-  }
+function say(text: string): void {
+  console.error(`bench:loader: ${text}`);
+}
+
+/** Returns whether every workload succeeded. One that fails does not end the run. */
+async function run(options: Options, withMinio: boolean): Promise<boolean> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-bench-'));
-  const settings = { ...options, folder: folder.path, withMinio: noMinio === undefined };
+  const settings = { ...options, folder: folder.path, withMinio };
   console.log(`Medians of ${options.rounds} rounds on ${cpus()[0]?.model.trim() ?? 'an unknown CPU'}. Ratios refer to the first row.`);
-  let code = 0;
+  let isComplete = true;
   for (const [name, workload] of WORKLOADS) {
-    if (!options.names.includes(name) || cancellation.signal.aborted) continue;
+    if (!options.names.includes(name)) continue;
     try {
       for (const comparison of await workload(settings)) console.log(`\n${formatComparison(comparison)}`);
     } catch (error) {
-      console.error(`bench:loader: ${name}: ${messageOf(error)}`);
-      code = 1;
+      cancellation.signal.throwIfAborted();
+      say(`${name}: ${messageOf(error)}`);
+      isComplete = false;
     }
   }
-  return cancellation.signal.aborted ? 1 : code;
+  return isComplete;
 }
 
 async function main(): Promise<number> {
@@ -98,12 +97,17 @@ async function main(): Promise<number> {
   try {
     options = parseOptions();
   } catch (error) {
-    console.error(`bench:loader: ${messageOf(error)}\nTry 'npm run bench:loader -- --help'.`);
+    say(`${messageOf(error)}\nTry 'npm run bench:loader -- --help'.`);
     return 2;
   }
-  if (!options.help) return await run(options);
-  console.log(HELP);
-  return 0;
+  if (options.help) {
+    console.log(HELP);
+    return 0;
+  }
+  const noNamespace = enterNetworkNamespace();
+  const noMinio = isPeerInstalled() ? noNamespace && `it needs a network namespace: ${noNamespace}` : 'it is not installed';
+  if (noMinio !== undefined && options.names.includes('get')) say(`skipping MinIO, because ${noMinio}`);
+  return await exitCodeOf(say, () => run(options, noMinio === undefined));
 }
 
 process.exitCode = await main();

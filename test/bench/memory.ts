@@ -1,11 +1,10 @@
 /** `npm run bench:memory`: checks that nodes stay within `io.memory` under a long mixed load, and that metrics explain their memory. */
-import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../node/text/message-of.ts';
 import { evaluate, formatChecks, formatPeak, largest, MIB, mebibytes, percent, type Reading } from './memory/readings.ts';
 import type { Totals } from './memory/soak.ts';
 import { enterNetworkNamespace } from './network.ts';
-import { cancellation } from './processes.ts';
+import { exitCodeOf } from './processes.ts';
 
 const HELP = `Usage: npm run bench:memory -- [options]
 
@@ -57,29 +56,21 @@ function minuteReporter(minutes: number): (readings: readonly Reading[], totals:
   };
 }
 
-/** Returns the exit code. */
-async function run(minutes: number, memoryBytes: number): Promise<number> {
-  let received: NodeJS.Signals | undefined;
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => {
-      received ??= signal;
-      cancellation.abort(new Error(`received ${signal}`));
-    });
-  }
+function say(text: string): void {
+  console.error(`bench:memory: ${text}`);
+}
+
+/** Returns whether all bounds hold. */
+async function run(minutes: number, memoryBytes: number): Promise<boolean> {
   // Loaded only now, because it is slow to load and this process has replaced itself once.
   const { soak } = await import('./memory/soak.ts');
   const keys = Math.round(memoryBytes / BUDGET_BYTES_PER_KEY);
   console.log(`Four nodes with io.memory of ${mebibytes(memoryBytes)}: writing ${keys} keys, then ${minutes} minutes of mixed load`);
-  try {
-    const onReadings = minuteReporter(minutes);
-    const readings = await soak({ memoryBytes, keys, metadataBytes: METADATA_BYTES, length: { minutes }, readEveryMs: 1000, onReadings });
-    const checks = evaluate(readings, memoryBytes);
-    console.log(`\n${formatChecks(checks)}\n\nAt the peak: ${formatPeak(readings)}`);
-    return checks.every(({ holds }) => holds) ? 0 : 1;
-  } catch (error) {
-    console.error(`bench:memory: ${messageOf(cancellation.signal.aborted ? cancellation.signal.reason : error)}`);
-    return received === undefined ? 1 : 128 + constants.signals[received];
-  }
+  const onReadings = minuteReporter(minutes);
+  const readings = await soak({ memoryBytes, keys, metadataBytes: METADATA_BYTES, length: { minutes }, readEveryMs: 1000, onReadings });
+  const checks = evaluate(readings, memoryBytes);
+  console.log(`\n${formatChecks(checks)}\n\nAt the peak: ${formatPeak(readings)}`);
+  return checks.every(({ holds }) => holds);
 }
 
 async function main(): Promise<number> {
@@ -87,7 +78,7 @@ async function main(): Promise<number> {
   try {
     options = parseOptions();
   } catch (error) {
-    console.error(`bench:memory: ${messageOf(error)}\nTry 'npm run bench:memory -- --help'.`);
+    say(`${messageOf(error)}\nTry 'npm run bench:memory -- --help'.`);
     return 2;
   }
   if (options.help) {
@@ -96,7 +87,7 @@ async function main(): Promise<number> {
   }
   // It keeps other programs from taking the ports of the stopped node. Without one, the nodes use the machine's loopback.
   enterNetworkNamespace();
-  return await run(options.minutes, options.memoryBytes);
+  return await exitCodeOf(say, () => run(options.minutes, options.memoryBytes));
 }
 
 process.exitCode = await main();

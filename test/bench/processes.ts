@@ -1,11 +1,36 @@
 /** The child processes of a benchmark: pinned to a CPU, bounded in time, and never left behind. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { constants } from 'node:os';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { messageOf } from '../../node/text/message-of.ts';
 
 /** Aborting it ends every wait and every client with its reason, so that the callers unwind and dispose of their servers. */
 export const cancellation: AbortController = new AbortController();
+
+/** An exit code above this one reports a signal, as in a shell. */
+export const SIGNAL_EXIT_BASE = 128;
+
+/**
+ * Runs a benchmark, which SIGINT, SIGTERM and SIGHUP cancel, and passes its error to `say`. Returns the exit code: that of the first
+ * signal, otherwise 0 if `succeeds` returns true, and 1 if not.
+ */
+export async function exitCodeOf(say: (text: string) => void, succeeds: () => Promise<boolean>): Promise<number> {
+  let received: NodeJS.Signals | undefined;
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => {
+      received ??= signal;
+      cancellation.abort(new Error(`received ${signal}`));
+    });
+  }
+  const hasSucceeded = await succeeds().catch((error: unknown) => {
+    say(messageOf(cancellation.signal.aborted ? cancellation.signal.reason : error));
+    return false;
+  });
+  if (received !== undefined) return SIGNAL_EXIT_BASE + constants.signals[received];
+  return hasSucceeded ? 0 : 1;
+}
 
 /** The kernel kills a command behind these words when this process ends, even by SIGKILL. */
 export const DIES_WITH_PARENT: readonly string[] = ['setpriv', '--pdeathsig', 'KILL'];

@@ -1,13 +1,13 @@
 /** `npm run bench`: compares OpenLake with MinIO, prints each row when it is measured, and cleans up however it ends. See `--help`. */
 import { accessSync, constants, mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { cpus, constants as osConstants, release, tmpdir } from 'node:os';
+import { cpus, release, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../node/text/message-of.ts';
 import { isPeerInstalled, MINIO_VERSION } from '../provision/bench-peer.mjs';
 import { formatChart } from './chart.ts';
 import { enterNetworkNamespace } from './network.ts';
 import { HELP, type Options, parseOptions } from './options.ts';
-import { cancellation } from './processes.ts';
+import { cancellation, exitCodeOf, SIGNAL_EXIT_BASE } from './processes.ts';
 import { formatMarkdown, formatRow, HEADER, type Row, ratioOf } from './table.ts';
 import { selectWorkloads, type Workload } from './workloads.ts';
 
@@ -49,30 +49,23 @@ function report(options: Options, rows: readonly Row[], cutOff: readonly string[
 
 /** Returns the exit code. */
 async function run(options: Options, selected: readonly Workload[]): Promise<number> {
-  let received: NodeJS.Signals | undefined;
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => {
-      received ??= signal;
-      cancellation.abort(new Error(`received ${signal}`));
-    });
-  }
   const late = new Error(`reached the time limit of ${options.minutes} minutes (--minutes)`);
   setTimeout(() => cancellation.abort(late), options.minutes * 60_000 * (1 - CLEANUP_SHARE)).unref();
-  // Loaded only now, because it is slow to load and this process has replaced itself once.
-  const { compare } = await import('./compare.ts');
   const print = options.json ? console.error : console.log;
   const rows: Row[] = [];
-  try {
+  const code = await exitCodeOf(say, async () => {
+    // Loaded only now, because it is slow to load and this process has replaced itself once.
+    const { compare } = await import('./compare.ts');
     using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-bench-'));
     for await (const row of compare({ options, folder: folder.path, say }, selected)) {
       if (rows.at(-1)?.workload.table !== row.workload.table) print(`\n${HEADER}`);
       rows.push(row);
       print(formatRow(row, rows));
     }
-  } catch (error) {
-    say(messageOf(cancellation.signal.aborted ? cancellation.signal.reason : error));
-  }
-  if (received !== undefined) return 128 + osConstants.signals[received];
+    return true;
+  });
+  // After an error or the time limit, the rows measured so far are still reported.
+  if (code > SIGNAL_EXIT_BASE) return code;
   const cutOff = selected.slice(rows.length).map(({ work }) => work);
   if (cutOff.length > 0) say(`not measured: ${cutOff.join('; ')}`);
   report(options, rows, cutOff);
