@@ -60,6 +60,8 @@ struct Line {
     key_id: [u8; 8],
     tls_id: Option<[u8; 8]>,
     outgoing: Outgoing,
+    /// Whether the task that sends `outgoing` still runs.
+    is_sending: Cell<bool>,
     pending: Rc<Pending>,
     /// The memory regions that are exposed for responses.
     exposed: Rc<ExposedRegions>,
@@ -139,6 +141,17 @@ impl Link {
         });
         home.runtime.spawn(link.clone().run());
         link
+    }
+
+    /// Refuses further requests, and waits until the kernel has the queued frames, including held notices. It waits neither for credit
+    /// nor for a peer that is silent.
+    pub async fn flush(&self, reason: &str) {
+        let Some(line) = self.line.borrow().clone() else { return };
+        self.reason.replace(reason.to_owned());
+        line.outgoing.close();
+        while line.is_sending.get() && !self.silent.get() {
+            self.change.wait().await;
+        }
     }
 
     /// Ends the link: requests that wait end as `Lost`.

@@ -13,6 +13,7 @@ use crate::notify::Notify;
 use crate::rdma::remote_memory::RemoteMemory;
 use crate::serve::Sessions;
 use crate::{Clock, ClusterLayout, Fences, PeerEvent, PeerStatus, PeerTls, Port, SharedPort, SlotId, Versions};
+use futures_util::future::join_all;
 use openlake_drive::Ballot;
 use openlake_fabric::Regions;
 use openlake_io::Runtime;
@@ -27,6 +28,9 @@ use std::time::Duration;
 const WATCH_EVERY: Duration = Duration::from_millis(250);
 /// A check that is this late means that this core stalled, not the peers.
 const STALL: Duration = Duration::from_secs(1);
+/// Why requests fail after `close` or `shutdown`.
+const SHUTTING_DOWN: &str = "this node is shutting down";
+
 /// The inputs of a core's mesh. Everything in an `Arc` is shared by the node's cores.
 #[derive(Clone)]
 pub struct MeshOptions {
@@ -214,13 +218,21 @@ impl Mesh {
         self.home.remove_drive(slot);
     }
 
-    /// Stops listening and closes all links.
+    /// Sends what the links have queued, such as commit marks that wait for another request, and then shuts down.
+    pub async fn close(&self) {
+        // The links stay in the mesh meanwhile, so that `watch` detects a peer that has stopped receiving.
+        let links: Vec<Rc<Link>> = self.links.borrow().values().cloned().collect();
+        join_all(links.iter().map(|link| link.flush(SHUTTING_DOWN))).await;
+        self.shutdown();
+    }
+
+    /// Stops listening and closes all links at once. Queued frames are lost.
     pub fn shutdown(&self) {
         self.home.closed.set(true);
         self.sessions.stop.notify();
         self.sessions.close(|_| true);
         let links = std::mem::take(&mut *self.links.borrow_mut());
-        links.values().for_each(|link| link.close("this node is shutting down"));
+        links.values().for_each(|link| link.close(SHUTTING_DOWN));
         let slots: Vec<SlotId> = self.home.drives.borrow().keys().copied().collect();
         slots.into_iter().for_each(|slot| self.home.remove_drive(slot));
     }

@@ -10,10 +10,6 @@ use openlake_io::Runtime;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::time::Duration;
-
-/// Longer than a link holds a commit mark (native/peer/src/link/piggyback.rs).
-const LAST_MARKS: Duration = Duration::from_millis(5);
 
 /// Runs a core until it is stopped. A panic ends the core, and not the process.
 pub(crate) fn run(core: usize, node: &Arc<Node>) {
@@ -48,9 +44,7 @@ async fn live(core: usize, runtime: Runtime, node: Arc<Node>) {
     report_opened(&node, core, runtime.remote(), records);
     let _ = stopped.await;
     if let Some(mesh) = data_core::serving().and_then(|serving| serving.mesh) {
-        // Commit marks that wait for another request must leave before their links close.
-        runtime.sleep(LAST_MARKS).await;
-        mesh.shutdown();
+        mesh.close().await;
     }
     join_all(data_core::owned_drives().iter().map(|owned| owned.drive.close())).await;
 }

@@ -154,6 +154,7 @@ impl Link {
                 Schedule::of_requests(peer.version),
                 self.change.clone(),
             ),
+            is_sending: Cell::new(true),
             pending: Rc::new(Pending::new(self.change.clone())),
             exposed: incoming.exposed(),
             stream,
@@ -169,12 +170,14 @@ impl Link {
             Some(old) => self.home.runtime.spawn(retire(self.home.runtime.clone(), old)),
             None => self.home.emit(&PeerEvent::Connected { node: self.node }),
         }
-        let (runtime, sending) = (self.home.runtime.clone(), line.clone());
+        let (runtime, sending, change) = (self.home.runtime.clone(), line.clone(), self.change.clone());
         self.home.runtime.spawn(async move {
             // A connection that cannot send is of no use: its other half ends too.
             if sending.outgoing.run(&runtime, &sending.stream).await.is_err() {
                 sending.stream.shutdown();
             }
+            sending.is_sending.set(false);
+            change.notify();
         });
         self.home.runtime.spawn(self.clone().serve(line, incoming));
     }
