@@ -170,6 +170,11 @@ impl Shared {
     pub(crate) fn lock_upload(&self, upload: [u8; 16]) -> MutexGuard<'_, ()> {
         lock(&self.upload_locks, &upload)
     }
+    /// Whether `lock_upload` would wait.
+    #[cfg(test)]
+    pub(crate) fn is_upload_locked(&self, upload: [u8; 16]) -> bool {
+        mutex_of(&self.upload_locks, &upload).try_lock().is_err()
+    }
     /// Removes what is left of writes that never ended, unless another process serves the folder too.
     fn tidy(&self) {
         if !self.options.is_read_only && self.served.lock_alone() {
@@ -186,10 +191,13 @@ impl Shared {
 }
 
 fn lock<'locks>(locks: &'locks Locks, name: &[u8]) -> MutexGuard<'locks, ()> {
+    mutex_of(locks, name).lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn mutex_of<'locks>(locks: &'locks Locks, name: &[u8]) -> &'locks Mutex<()> {
     let mut hasher = DefaultHasher::new();
     name.hash(&mut hasher);
-    let lock = &locks[hasher.finish() as usize % LOCKS];
-    lock.lock().unwrap_or_else(PoisonError::into_inner)
+    &locks[hasher.finish() as usize % LOCKS]
 }
 
 fn absent_or_fault(error: io::Error) -> StoreError {

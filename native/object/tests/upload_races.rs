@@ -4,12 +4,13 @@ mod support;
 
 use bytes::Bytes;
 use futures_util::future::join;
-use openlake_object::{Condition, PartRange, StoreError};
+use openlake_drive::Space;
+use openlake_object::{BucketView, CompletePart, Condition, PartRange, Store, StoreError};
 use std::time::Duration;
 use support::body::collect;
-use support::run;
 use support::upload::{KEY, part, start};
-use support::world::World;
+use support::world::{Faults, World};
+use support::{run, run_seeded};
 
 #[test]
 fn abort_removes_parts_and_races_with_complete() {
@@ -72,6 +73,59 @@ fn a_list_of_parts_is_complete_or_returns_no_such_upload() {
         let listed = listed.map(|list| list.parts.len());
         assert!(matches!(listed, Ok(1) | Err(StoreError::NoSuchUpload)), "{listed:?}");
         assert_eq!(aborted, Ok(()));
+    });
+}
+
+/// Runs `request` while another node replaces the upload's only part, between two pages of the request's scan.
+///
+/// The first copy has no commit mark, so the first page leaves it in doubt, and the second page starts at its name. By then it is
+/// removed. If the new copy's random name sorts before it, neither page has a copy.
+fn beside_a_replacement(request: impl AsyncFn(&Store, BucketView, [u8; 16], CompletePart) + Copy + 'static) {
+    let sorts_before = |seed: u64| {
+        run_seeded(seed, move |runtime| async move {
+            let world = World::new(&runtime, seed, 1, 2, 2);
+            let (store, bucket, upload) = start(&world).await;
+            runtime.sleep(Duration::from_secs(1)).await;
+            world.faults.set(Faults {
+                lose_mark: 1000,
+                ..Faults::default()
+            });
+            let first = part(&store, bucket, upload, 1, b"part").await.expect("part");
+            runtime.sleep(Duration::from_millis(1)).await;
+            world.faults.set(Faults::default());
+            let names = || world.drive(0, |drive| drive.live_names(Space::Part));
+            let old = names();
+            // The request reads the record at 0 ms, its first page at 50 ms, and its second page at 100 ms.
+            world.delay_answers(0, Duration::from_millis(50));
+            let replace = async {
+                runtime.sleep(Duration::from_millis(85)).await;
+                part(&world.store(2), bucket, upload, 1, b"part").await.expect("part");
+                runtime.sleep(Duration::from_millis(10)).await;
+                world.delay_answers(0, Duration::ZERO);
+                names()
+            };
+            let ((), new) = join(request(&store, bucket, upload, first), replace).await;
+            assert!(new.len() == 1 && new != old, "seed {seed}: the first copy was not removed in time");
+            new < old
+        })
+    };
+    assert!((0..16).filter(|seed| sorts_before(*seed)).count() > 0, "no seed hides the new copy");
+}
+
+#[test]
+fn a_list_of_parts_shows_a_part_that_is_being_replaced() {
+    beside_a_replacement(async |store: &Store, bucket, upload, sent: CompletePart| {
+        let listed = store.list_parts(bucket, &KEY, upload, PartRange::ALL).await.expect("list").parts;
+        assert_eq!(listed.iter().map(|part| part.etag).collect::<Vec<_>>(), [sent.etag]);
+    });
+}
+
+#[test]
+fn a_complete_finds_a_part_that_is_being_replaced() {
+    beside_a_replacement(async |store: &Store, bucket, upload, sent: CompletePart| {
+        let parts = [sent];
+        let completed = store.complete_upload(bucket, &KEY, upload, &parts, Condition::None).await;
+        assert_eq!(completed.map(|info| info.size), Ok(4));
     });
 }
 

@@ -7,12 +7,13 @@ use crate::list::page::{Listing, list};
 use crate::shared::{Found, Shared, VIEW, must_be_null};
 use crate::uploads::complete::{Completion, complete};
 use crate::uploads::listing::list_uploads;
-use crate::uploads::upload::{create_upload, find_upload, remove_upload};
+use crate::uploads::part::list_parts;
+use crate::uploads::upload::{create_upload, remove_upload};
 use bytes::Bytes;
 use openlake_io::AttributeSet;
 use openlake_object::{
-    BucketQuery, BucketSettings, BucketView, ChecksumKind, CompletePart, Condition, ListPage, Metadata, MetadataChange, ObjectInfo,
-    PartInfo, PartList, PartRange, PutTarget, STORAGE_CLASS, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
+    BucketQuery, BucketSettings, BucketView, CompletePart, Condition, ListPage, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList,
+    PartRange, PutTarget, StoreError, VersionId, VersionMarker, VersionPage, VersionRow, Versioning,
 };
 
 impl Folder {
@@ -161,18 +162,7 @@ impl Folder {
     /// Parts of an upload.
     pub async fn list_parts(&self, _bucket: BucketView, key: &Bytes, upload: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
         let key = key.clone();
-        self.shared
-            .run(move |shared| {
-                // Otherwise a part that is being replaced could be missing.
-                let _lock = shared.lock_upload(upload);
-                let upload = find_upload(shared, &key, upload)?;
-                Ok(PartList {
-                    parts: upload.parts_in(range)?.into_iter().map(|part| part.info).collect(),
-                    checksum: ChecksumKind::of(&upload.metadata.encode()),
-                    storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
-                })
-            })
-            .await
+        self.shared.run(move |shared| list_parts(shared, &key, upload, range)).await
     }
     /// Turns an upload into an object.
     pub async fn complete_upload_expecting(

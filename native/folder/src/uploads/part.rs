@@ -9,7 +9,8 @@ use bytes::Bytes;
 use openlake_checksum::Algorithm;
 use openlake_drive::Ballot;
 use openlake_object::{
-    Body, Metadata, ObjectInfo, PartChecksum, PartInfo, PartRange, StoreError, VersionId, checksum_of_part, checksum_of_upload,
+    Body, ChecksumKind, Metadata, ObjectInfo, PartChecksum, PartInfo, PartList, PartRange, STORAGE_CLASS, StoreError, VersionId,
+    checksum_of_part, checksum_of_upload,
 };
 use std::sync::Arc;
 
@@ -80,6 +81,18 @@ fn keep_part(shared: &Shared, mut staged: Staged, (key, id): (&[u8], [u8; 16]), 
     Ok(kept)
 }
 
+/// A page of an upload's parts.
+pub(crate) fn list_parts(shared: &Shared, key: &[u8], id: [u8; 16], range: PartRange) -> Result<PartList, StoreError> {
+    // Otherwise a part that is being replaced could be missing.
+    let _lock = shared.lock_upload(id);
+    let upload = find_upload(shared, key, id)?;
+    Ok(PartList {
+        parts: upload.parts_in(range)?.into_iter().map(|part| part.info).collect(),
+        checksum: ChecksumKind::of(&upload.metadata.encode()),
+        storage_class: upload.metadata.get(STORAGE_CLASS).map(str::to_owned),
+    })
+}
+
 impl Upload {
     /// All parts by number.
     pub(crate) fn parts(&self) -> Result<Vec<StoredPart>, StoreError> {
@@ -90,6 +103,8 @@ impl Upload {
         let mut names = Vec::new();
         let numbered = |name: &[u8]| read_name(name).map(|(number, ..)| (number, name.to_vec()));
         self.folder.each_name(|name, _| names.extend(numbered(name))).map_err(fault)?;
+        #[cfg(test)]
+        tests::after_reading_names();
         names.sort_unstable();
         let parts = range
             .select(names, |(number, _)| *number)
@@ -142,6 +157,57 @@ fn read_name(name: &[u8]) -> Option<(u16, [u8; 16], Option<PartChecksum>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::shared::FolderOptions;
+    use crate::uploads::upload::{create_upload, remove_upload};
+    use crate::write::staged::stage;
+    use openlake_io::Entry;
+    use std::cell::Cell;
+    use std::rc::Rc;
+
+    thread_local! {
+        /// Runs once, after a listing has read the names of the parts and before it examines their files.
+        static INTERRUPTION: Cell<Option<Box<dyn FnOnce()>>> = const { Cell::new(None) };
+    }
+
+    pub(super) fn after_reading_names() {
+        if let Some(interruption) = INTERRUPTION.take() {
+            interruption();
+        }
+    }
+
+    #[test]
+    fn a_list_of_parts_shows_a_part_that_is_being_replaced() {
+        const KEY: &[u8] = b"key";
+        let name = format!("openlake-parts-{}", std::process::id());
+        let temporary = std::env::temp_dir().canonicalize().expect("a temporary folder");
+        let parent = Entry::folder_at(&temporary).expect("a temporary folder");
+        parent.create_folder(name.as_bytes()).expect("a new folder");
+        let options = FolderOptions {
+            path: temporary.join(&name),
+            bucket: "bucket".to_owned(),
+            is_read_only: false,
+        };
+        let shared = Rc::new(Shared::open(options).expect("it is a folder"));
+        let id = create_upload(&shared, KEY, &Metadata::default()).expect("an upload");
+        let send = move |shared: &Shared, etag: u8| {
+            let staged = stage(shared).expect("a file");
+            keep_part(shared, staged, (KEY, id), &file_name(1, [etag; 16], None)).expect("a part");
+        };
+        send(&shared, 1);
+        let other = shared.clone();
+        // A request that finds the upload locked waits until the listing ends.
+        INTERRUPTION.set(Some(Box::new(move || {
+            if !other.is_upload_locked(id) {
+                send(&other, 2);
+            }
+        })));
+        let listed = list_parts(&shared, KEY, id, PartRange::ALL).expect("a list").parts;
+        assert!(INTERRUPTION.take().is_none(), "the listing was interrupted");
+        remove_upload(&shared, KEY, id).expect("removed");
+        drop(shared);
+        parent.remove_folder(name.as_bytes()).expect("it is empty");
+        assert_eq!(listed.iter().map(|part| part.number).collect::<Vec<_>>(), [1]);
+    }
 
     #[test]
     fn the_name_of_a_part_holds_its_metadata() {
