@@ -16,6 +16,7 @@ import { prepareCompiler } from './c-compiler.mjs';
 import { trustContent } from './content-freshness.mjs';
 import { followCargo, formatDuration, say, startProgress } from './progress.mjs';
 import { prepareRust } from './rust-toolchain.mjs';
+import { lockTarget } from './target-lock.mjs';
 
 const workspace = dirname(fileURLToPath(import.meta.url));
 
@@ -49,13 +50,25 @@ async function compile({ env, target, profile }) {
   return library;
 }
 
+/** Keeps other builds out of a shared target folder until this process ends. */
+async function waitForTarget(target) {
+  let lock = await lockTarget(target, 0);
+  if (lock === 'busy') {
+    say(`waiting for another build in ${target}.`);
+    lock = await lockTarget(target);
+  }
+  // macOS has no flock command.
+  if (typeof lock === 'string') say(`cannot lock ${target} with flock: do not start another build there until this one ends.`);
+}
+
 /** Compiles this workspace into `output`, first installing Rust and a C compiler if the machine has none. */
 async function buildDataPlane({ output, quick }) {
   const target = process.env.CARGO_TARGET_DIR ?? join(workspace, 'target');
   const folder = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'openlake');
   const env = await prepareCompiler({ env: await prepareRust({ folder, say }), folder, say });
-  // An external target folder may hold builds of other sources. A caller that has prepared it sets OPENLAKE_TARGET_PREPARED.
+  // An external target folder may hold builds of other sources. A caller that has locked and prepared it sets OPENLAKE_TARGET_PREPARED.
   const shared = process.env.CARGO_TARGET_DIR !== undefined && process.env.OPENLAKE_TARGET_PREPARED === undefined;
+  if (shared) await waitForTarget(target);
   const noteSources = shared ? trustContent(target) : () => undefined;
   const begun = performance.now();
   // An incremental release build is faster than a quick build from scratch.

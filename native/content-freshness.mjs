@@ -98,7 +98,7 @@ function setTimes(folder, time) {
 }
 
 /**
- * Prepares a target folder that other checkouts may have used. Call it before cargo, with no other cargo at work in there, and what it
+ * Prepares a target folder that other checkouts may have used. Call it before cargo, while holding `lockTarget`, and what it
  * returns after the last cargo: it notes what was compiled, unless a source changed meanwhile.
  * @param {string} target a folder for cargo's results; need not exist
  * @returns {() => void}

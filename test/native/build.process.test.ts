@@ -1,24 +1,27 @@
 /** Which data plane the build script compiles: one that is ready soon for the first start, else the one that needs the least CPU time. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { waitUntil } from '../support/wait.ts';
 
 const script = join(import.meta.dirname, '../../native/build.mjs');
 
-test('the first start compiles quickly, and an existing release build is kept', (context) => {
+/** A folder with a stand-in for cargo, whose `commands` get the profile in `$2` and write `$library`. */
+function withCargo(context: TestContext, commands: string): { readonly folder: string; readonly env: NodeJS.ProcessEnv } {
   const folder = mkdtempSync(join(tmpdir(), 'openlake-build-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
-  // Stands in for cargo: its library says which profile it was asked for.
   const library = join(folder, 'libopenlake_addon.so');
   const artifact = JSON.stringify({ reason: 'compiler-artifact', target: { name: 'openlake_addon' }, filenames: [library] });
   const cargo = `#!/bin/sh
 [ "$1" = build ] || { echo 'cargo 1.95.0'; exit; }
 while [ "$1" != --profile ]; do shift; done
-printf %s "$2" > '${library}'
+library='${library}'
 mkdir -p "$CARGO_TARGET_DIR/$2"
+${commands}
 echo '${artifact}'
 `;
   mkdirSync(join(folder, 'bin'));
@@ -27,7 +30,13 @@ echo '${artifact}'
     ...process.env,
     PATH: `${join(folder, 'bin')}${delimiter}${process.env['PATH']}`,
     CARGO_TARGET_DIR: join(folder, 'target'),
+    OPENLAKE_TARGET_PREPARED: undefined,
   };
+  return { folder, env };
+}
+
+test('the first start compiles quickly, and an existing release build is kept', (context) => {
+  const { folder, env } = withCargo(context, 'printf %s "$2" > "$library"');
   const output = join(folder, 'openlake.node');
   const build = (...words: readonly string[]): string => {
     execFileSync(process.execPath, [script, '--output', output, ...words], { env, stdio: 'ignore' });
@@ -37,4 +46,25 @@ echo '${artifact}'
   assert.equal(build('--quick'), 'quick');
   assert.equal(build(), 'release');
   assert.equal(build('--quick'), 'release');
+});
+
+test('concurrent builds in one target folder each get the data plane of their own sources', async (context) => {
+  // The first build's cargo runs as long as its library has a `.busy` file beside it.
+  const commands = `printf %s "$SOURCES" > "$library"
+[ "$SOURCES" = second ] || { touch "$library.busy"; while [ -e "$library.busy" ]; do sleep 0.05; done; }`;
+  const { folder, env } = withCargo(context, commands);
+  const busy = join(folder, 'libopenlake_addon.so.busy');
+  const start = (sources: string) => {
+    const output = join(folder, `${sources}.node`);
+    const child = spawn(process.execPath, [script, '--output', output], { env: { ...env, SOURCES: sources } });
+    const build = { child, log: '', result: once(child, 'close').then(() => readFileSync(output, 'utf8')) };
+    child.stderr.on('data', (chunk: Buffer) => (build.log += chunk.toString()));
+    return build;
+  };
+  const first = start('first');
+  await waitUntil('the first cargo', () => existsSync(busy) || first.child.exitCode !== null);
+  const second = start('second');
+  await waitUntil('the second build', () => second.log.includes('waiting for another build') || second.child.exitCode !== null);
+  rmSync(busy);
+  assert.deepEqual(await Promise.all([first.result, second.result]), ['first', 'second']);
 });

@@ -4,35 +4,20 @@
  *
  * One run at a time holds its lock. A concurrent run falls back to its own native/target.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { trustContent } from '../../native/content-freshness.mjs';
+import { lockTarget } from '../../native/target-lock.mjs';
 
 const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const workspace = fileURLToPath(new URL('../../native/', import.meta.url));
 const KEPT_MS = 7 * 24 * 3600 * 1000;
-
-/**
- * A process that holds the lock as long as this one lives: it ends when the other end of its input is gone. Undefined when another run
- * has the lock; a short wait lets the steps of one `npm test` follow each other.
- */
-async function lock(file) {
-  const holder = spawn('flock', ['--wait', '5', file, 'sh', '-c', 'echo held; exec cat'], { stdio: ['pipe', 'pipe', 'ignore'] });
-  const held = await new Promise((resolve) => {
-    holder.on('error', () => resolve(false));
-    holder.on('exit', () => resolve(false));
-    holder.stdout.once('data', () => resolve(true));
-  });
-  if (!held) return undefined;
-  holder.unref();
-  holder.stdin.unref();
-  holder.stdout.destroy();
-  return holder;
-}
+/** Lets the steps of one `npm test` follow each other. */
+const LOCK_WAIT_SECONDS = 5;
 
 /** Removes the folders of other compilers and lock files that were not used for a week. */
 function prune(kept) {
@@ -54,15 +39,15 @@ export async function shareCargoTarget() {
     .update(readFileSync(join(workspace, 'Cargo.lock')));
   const name = `cargo-${key.digest('hex').slice(0, 12)}`;
   const folder = join(cache, name);
-  mkdirSync(folder, { recursive: true });
-  const holder = await lock(join(folder, 'lock'));
-  if (holder === undefined) {
-    console.log('The shared cargo target directory is in use by another run: compiling in native/target.');
+  const target = join(folder, 'target');
+  const unlock = await lockTarget(target, LOCK_WAIT_SECONDS);
+  if (typeof unlock === 'string') {
+    const problem = unlock === 'busy' ? 'is in use by another run' : 'cannot be locked with flock';
+    console.log(`The shared cargo target directory ${problem}: compiling in native/target.`);
     return () => undefined;
   }
   utimesSync(folder, new Date(), new Date());
   prune(name);
-  const target = join(folder, 'target');
   process.env.CARGO_TARGET_DIR = target;
   process.env.OPENLAKE_TARGET_PREPARED = '1';
   process.env.CARGO_INCREMENTAL = '0';
@@ -70,6 +55,6 @@ export async function shareCargoTarget() {
   return () => {
     note();
     delete process.env.CARGO_TARGET_DIR;
-    holder.stdin.end();
+    unlock();
   };
 }
