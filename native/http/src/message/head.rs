@@ -98,6 +98,8 @@ pub(crate) struct Head<'head> {
     pub headers: Vec<(&'head str, &'head str)>,
     pub framing: Framing,
     pub keep_alive: bool,
+    /// Whether the response may be chunked, which HTTP/1.0 does not allow.
+    pub accepts_chunks: bool,
     pub expects_continue: bool,
 }
 
@@ -137,6 +139,7 @@ impl<'head> Head<'head> {
             headers,
             framing: Framing::None,
             keep_alive: version == 1,
+            accepts_chunks: version == 1,
             expects_continue: false,
         };
         head.validate(version)?;

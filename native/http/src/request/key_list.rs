@@ -8,6 +8,8 @@ use openlake_object::Range;
 
 /// How much of an invalid line an error repeats.
 const QUOTED_BYTES: usize = 256;
+/// Windows editors begin a UTF-8 file with it.
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// What an operation accepts.
 pub(crate) struct ListFormat {
@@ -33,6 +35,9 @@ impl ListFormat {
             let line = body[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count() + 1;
             Failure::new(code::InvalidArgument, format!("Line {line} is not UTF-8; percent-encode the key."))
         })?;
+        let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
+        // A shell's `$(cat FILE)` removes only the LF of the last CRLF.
+        let text = text.strip_suffix('\r').unwrap_or(text);
         let (count, limit, has_parameters) = (text.lines().count(), self.max_entries, self.has_parameters);
         if count > limit {
             let message = format!("The request has {count} entries; at most {limit} are allowed.");
@@ -45,9 +50,14 @@ impl ListFormat {
 
 fn parse(line: &str, has_parameters: bool) -> Result<Entry, Failure> {
     let invalid = |message: String| Failure::new(code::InvalidArgument, message);
-    let (key, parameters) = match line.find('?').or_else(|| line.find("&versionId=")) {
-        Some(_) if !has_parameters => return Err(invalid("Expected only a key, with '?' encoded as %3F and '&' as %26.".to_owned())),
-        Some(at) => (&line[..at], &line[at + 1..]),
+    // A list in UTF-16, with tabs or with CR line ends would otherwise report existing keys as missing.
+    if line.starts_with(BYTE_ORDER_MARK) || line.bytes().any(|byte| byte.is_ascii_control()) {
+        let message = "Expected UTF-8 with one key per line, and control characters and byte order marks percent-encoded.";
+        return Err(invalid(message.to_owned()));
+    }
+    let (key, parameters) = match line.split_once('?') {
+        Some(_) if !has_parameters => return Err(invalid("Expected only a key, with '?' encoded as %3F.".to_owned())),
+        Some(parts) => parts,
         None => (line, ""),
     };
     if key.is_empty() {
@@ -102,7 +112,9 @@ mod tests {
             ("k?range=0-99", "k", Some(Range::FromTo(0, 99)), None),
             ("k?range=-5&versionId=null\n", "k", Some(Range::Last(5)), Some("null")),
             ("k?versionId=null", "k", None, Some("null")),
-            ("k&versionId=null", "k", None, Some("null")),
+            ("k&versionId=null", "k&versionId=null", None, None),
+            ("\u{feff}k\r", "k", None, None),
+            ("%EF%BB%BFk%0D", "\u{feff}k\r", None, None),
         ] {
             let (key, version) = (Bytes::from(key), version.map(str::to_owned));
             assert_eq!(parsed(line.as_bytes()), Ok(vec![Entry { key, range, version }]), "{line}");
@@ -122,6 +134,10 @@ mod tests {
             "k?range=0-1&range=0-1",
             "k?versionId=",
             "k?a",
+            "k\t1",
+            "k\rl",
+            "k\0",
+            "\u{feff}k",
             long.as_str(),
         ] {
             let failure = parsed(format!("good\n{line}\n").as_bytes()).expect_err(line);

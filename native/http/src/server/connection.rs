@@ -171,6 +171,8 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
         failure_reply(&settings, &failure, path, id, to_head)
     });
     close |= !input.is_drainable(DRAIN_BYTES);
+    // Without chunks, the end of the connection ends the body.
+    close |= batch.is_some() && !head.accepts_chunks;
     input.end_expectation();
     log.describe(&reply, input, state.runtime.now().since(started));
     let (status, mut response_bytes, operation) = (reply.status, reply.body_bytes(), std::mem::take(&mut reply.operation));

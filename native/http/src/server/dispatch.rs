@@ -121,7 +121,8 @@ async fn operate_signed<'r, O: Objects>(
         Operation::CopyObject => copy_object(state, settings, &request).await,
         Operation::UploadPartCopy { number } => upload_part_copy(state, settings, &request, number).await,
         Operation::GetObjects => {
-            let outcome = Box::pin(get_objects(state, request, input)).await.map(|(reply, accepted)| {
+            let received = Box::pin(get_objects(state, request, input, head.accepts_chunks)).await;
+            let outcome = received.map(|(reply, accepted)| {
                 *batch = Some(accepted);
                 reply
             });

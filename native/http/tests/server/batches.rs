@@ -106,6 +106,30 @@ fn entries_arrive_in_order_each_with_its_own_status() {
     });
 }
 
+/// Reverse proxies may use HTTP/1.0 towards their upstream.
+#[test]
+fn an_http_1_0_client_gets_no_chunks() {
+    with_server(async |world: World| {
+        let mut client = world.client().await;
+        let large = content(1, 700 * KIB);
+        put(&mut client, "small", b"content").await;
+        put(&mut client, "large", &large).await;
+        let request = String::from_utf8(post("batch", "small\nlarge\nnone").bytes(&client.signer())).expect("text");
+        client
+            .send(request.replacen("HTTP/1.1", "HTTP/1.0\r\nconnection: keep-alive", 1))
+            .await;
+        let answer = client.read(false).await;
+        assert_eq!(answer.header("transfer-encoding"), None);
+        assert_eq!(answer.header("connection"), Some("close"));
+        let expected = [
+            found(200, b"content", b"content"),
+            found(200, &large, &large),
+            failed(404, "NoSuchKey"),
+        ];
+        assert!(parse(&client.read_to_end().await) == expected);
+    });
+}
+
 #[test]
 fn small_entries_share_chunks() {
     with_server(async |world: World| {

@@ -348,6 +348,11 @@ impl Client {
             chunks.push(chunk);
         }
     }
+    /// All bytes until the server closes the connection.
+    pub async fn read_to_end(&mut self) -> Vec<u8> {
+        while self.receive().await {}
+        self.held.split().to_vec()
+    }
     async fn take(&mut self, length: usize) -> Option<Vec<u8>> {
         while self.held.len() < length {
             self.receive().await.then_some(())?;

@@ -29,6 +29,7 @@ pub(crate) struct Batch<'r> {
     request: Request<'r>,
     shared: Shared,
     entries: Vec<Entry>,
+    is_chunked: bool,
     is_logged: bool,
 }
 
@@ -48,17 +49,21 @@ pub(crate) async fn get_objects<'r, O: Objects>(
     state: &ServerState<O>,
     request: Request<'r>,
     input: &mut Input,
+    is_chunked: bool,
 ) -> Result<(Reply<O::Reader>, Box<Batch<'r>>), Failure> {
     let received = Shared::receive(state, &request, input, &FORMAT).await;
     let (shared, body) = received.map_err(|failure| request.describe(failure))?;
     let entries = FORMAT.entries(&body)?.collect::<Result<Vec<Entry>, Failure>>()?;
     let mut reply = Reply::new(200);
     reply.header("content-type", "application/vnd.openlake.batch");
-    reply.header("transfer-encoding", "chunked");
+    if is_chunked {
+        reply.header("transfer-encoding", "chunked");
+    }
     let batch = Batch {
         request,
         shared,
         entries,
+        is_chunked,
         is_logged: input.wants_sender,
     };
     Ok((reply, Box::new(batch)))
@@ -89,7 +94,7 @@ impl Batch<'_> {
             is_logged: self.is_logged,
             is_paused: &is_paused,
             window: Window::new(state, &self.request, &self.shared, &self.entries),
-            response: Response::new(output, head, pause),
+            response: Response::new(output, head, pause, self.is_chunked),
             report: BatchReport::default(),
         };
         let sent = transfer.run(&self.entries).await;

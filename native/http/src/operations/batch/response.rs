@@ -36,6 +36,8 @@ impl Pause<'_> {
 pub(super) struct Response<'b, R> {
     output: &'b Output,
     pause: Pause<'b>,
+    /// False for HTTP/1.0, which gets the content of the chunks without their framing.
+    is_chunked: bool,
     /// What precedes the next chunk: the response head, or the end of a streamed chunk.
     prefix: Bytes,
     /// The next chunk is `parts`, then `text`.
@@ -50,10 +52,11 @@ pub(super) struct Response<'b, R> {
 }
 
 impl<'b, R: ObjectReader> Response<'b, R> {
-    pub(super) fn new(output: &'b Output, head: Bytes, pause: Pause<'b>) -> Self {
+    pub(super) fn new(output: &'b Output, head: Bytes, pause: Pause<'b>, is_chunked: bool) -> Self {
         Response {
             output,
             pause,
+            is_chunked,
             prefix: head,
             parts: Vec::new(),
             parts_bytes: 0,
@@ -110,7 +113,9 @@ impl<'b, R: ObjectReader> Response<'b, R> {
             pause: &self.pause,
         };
         self.output.send_stream(head.into(), first, reader, opened.length).await?;
-        self.prefix = Bytes::from_static(b"\r\n");
+        if self.is_chunked {
+            self.prefix = Bytes::from_static(b"\r\n");
+        }
         self.add_text(format_args!("{:016x}\n", checksum.crc.finish()));
         self.entries = 0;
         Ok(())
@@ -120,10 +125,10 @@ impl<'b, R: ObjectReader> Response<'b, R> {
     pub(super) async fn flush(&mut self, is_last: bool) -> Result<(), SendError> {
         let length = std::mem::take(&mut self.parts_bytes) + self.text.len();
         let head = self.begin_chunk(length as u64);
-        if length > 0 {
+        if self.is_chunked && length > 0 {
             self.text.extend_from_slice(b"\r\n");
         }
-        if is_last {
+        if self.is_chunked && is_last {
             self.text.extend_from_slice(b"0\r\n\r\n");
         }
         let mut parts = std::mem::take(&mut self.parts);
@@ -141,7 +146,7 @@ impl<'b, R: ObjectReader> Response<'b, R> {
     fn begin_chunk(&mut self, length: u64) -> Vec<u8> {
         self.body_bytes += length;
         let mut head = std::mem::take(&mut self.prefix).to_vec();
-        if length > 0 {
+        if self.is_chunked && length > 0 {
             head.extend_from_slice(format!("{length:x}\r\n").as_bytes());
         }
         head
