@@ -2,7 +2,8 @@
 
 use crate::errors::{Failure, code};
 use crate::message::uri::{Query, check_key, decode};
-use crate::request::{range, version_id};
+use crate::request::range;
+use crate::request::version_id;
 use bytes::Bytes;
 use openlake_object::Range;
 
