@@ -349,16 +349,29 @@ spec:
                           pattern: ^(None|Auto|[a-z0-9][-a-z0-9.]{0,126}/[A-Za-z0-9][-._A-Za-z0-9]{0,126})$
                           maxLength: 255
                           default: None
-                          description: "Device plugin resource that pods request for RDMA, or `None`. `Auto`: the `rdma/` resource that all members of a pool advertised when they were selected, if there is exactly one."
+                          description: "Device plugin resource that pods request for RDMA, or `None`. `Auto`: the shared RDMA resources that all members of a pool advertised when they were selected."
+                        resources:
+                          type: array
+                          items:
+                            type: string
+                            pattern: ^[a-z0-9][-a-z0-9.]{0,126}/[A-Za-z0-9][-._A-Za-z0-9]{0,126}$
+                            maxLength: 255
+                          minItems: 1
+                          maxItems: 16
+                          x-kubernetes-list-type: set
+                          description: Several device plugin resources that pods request, such as one per rail. Cannot be combined with `resource`.
                         count:
                           type: integer
                           minimum: 1
                           maximum: 64
                           default: 1
-                          description: Quantity of that resource that each pod requests.
+                          description: Quantity of each resource that a pod requests.
                       default:
                         resource: None
                         count: 1
+                      x-kubernetes-validations:
+                        - rule: "!has(self.resources) || self.resource == 'None'"
+                          message: expected resource or resources, not both
                   default:
                     rdma:
                       resource: None
@@ -449,6 +462,11 @@ spec:
                       minItems: 1
                       maxItems: 64
                       description: CIDR ranges of the RDMA clients that nodes may connect to, such as `10.2.0.0/16`. Defaults to any address.
+                    rdmaTrafficClass:
+                      type: integer
+                      minimum: 0
+                      maximum: 255
+                      description: "RoCE traffic class of queue pair transfers: four times the DSCP, plus the ECN bits, such as 106. Defaults to 0. libfabric uses the host's default, which `openlake fabric check` compares with this value."
                     receiveWindow:
                       type: string
                       pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
@@ -1354,8 +1372,8 @@ spec:
                     required:
                       - pool
                       - resource
-                  maxItems: 16
-                  description: RDMA device plugin resource of each pool, selected together with its members.
+                  maxItems: 256
+                  description: RDMA device plugin resources of each pool, selected together with its members.
                 certificates:
                   type: array
                   items:
