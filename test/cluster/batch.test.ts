@@ -136,6 +136,37 @@ test('the limits admit their maximum and refuse one more', async () => {
   }
 });
 
+test('a list is read as editors save it, or refused; it never names other keys', async () => {
+  await using bench = await policyBench();
+  await bench.root('PUT', '/bucket');
+  await bench.setUserPolicy(allow('s3:*'));
+  for (const key of ['k', 'l&versionId=null']) await bench.root('PUT', `/bucket/${urlEncode(key)}`, { body: key });
+  for (const line of ['k\r\n', 'k\r', '\ufeffk\r\n', 'l&versionId=null']) {
+    assert.deepEqual(await exists(bench.user, [line]), [true], JSON.stringify(line));
+  }
+  for (const body of ['k\n\n', 'k\rk\r', 'k\t1', 'k\n\ufeffk', Buffer.from('k', 'utf16le')]) {
+    const reply = await bench.user('POST', '/bucket?batch', { body });
+    assert.match(`${reply.code} ${textIn(reply, 'Message')}`, /^InvalidArgument Line [12] is /, JSON.stringify(body));
+  }
+});
+
+test('metrics count a batch as one request', async () => {
+  await using bench = await policyBench();
+  await bench.root('PUT', '/bucket');
+  const { body } = await bench.root('POST', '/bucket?batch', { body: 'a\nb' });
+  await bench.root('POST', '/bucket?exists', { body: 'a\nb' });
+  const samples = [
+    'openlake_s3_requests_total{operation="GetObjects"} 1',
+    'openlake_s3_requests_total{operation="HeadObjects"} 1',
+    'openlake_s3_request_errors_total{operation="GetObjects"} 0',
+    `openlake_s3_response_bytes_total{operation="GetObjects"} ${body.length}`,
+  ];
+  await until(async () => {
+    const lines = (await (await fetch(`http://${bench.config.listen.admin}/metrics`)).text()).split('\n');
+    return samples.every((sample) => lines.includes(sample));
+  }, 'the batches are counted');
+});
+
 test('versions, delete markers, tags and listing permissions decide each entry as they do its GET', async () => {
   await using bench = await policyBench();
   await bench.root('PUT', '/bucket', VERSIONED);

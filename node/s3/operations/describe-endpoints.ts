@@ -19,12 +19,13 @@ export const describeEndpoints = {
   parameters: [],
   handler: async (request, service) => {
     const config = service.network?.();
-    const acceptsTokens = config !== undefined && config.network?.rdma !== 'off';
+    // libfabric is loaded for the first token, so only the configuration can rule out RDMA.
+    const mayAcceptTokens = config !== undefined && config.network?.rdma !== 'off';
     const description = {
       product: 'openlake',
       features: (await service.primitives.clusterVersion()) >= BATCH_CLUSTER_VERSION ? ['batch', 'exists'] : [],
       nodes: nodeEndpoints(config, originOf(request)),
-      ...(acceptsTokens ? { rdma: { quarantineMs: RDMA_QUARANTINE_MS } } : {}),
+      ...(mayAcceptTokens ? { rdma: { quarantineMs: RDMA_QUARANTINE_MS } } : {}),
     };
     return { status: 200, headers: { 'content-type': 'application/json' }, body: JSON.stringify(description) };
   },

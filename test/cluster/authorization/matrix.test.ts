@@ -74,6 +74,9 @@ function decisionOf({ status, code, body }: Reply, { errors = [] }: Pick<Case, '
   // DeleteObjects reports the error of a key in a reply with 200; HEAD has no body.
   if (['AccessDenied', 'InvalidClientTokenId', 'MissingAuthenticationToken'].includes(code) || (status === 403 && code === ''))
     return 'denied';
+  // GetObjects does too, in the first line of an entry.
+  const [, failedEntry] = /^([45]\d\d 0 0 \w+)\n/.exec(body.toString()) ?? [];
+  if (failedEntry !== undefined) return failedEntry === '403 0 0 AccessDenied' ? 'denied' : failedEntry;
   // What S3 answers for a bucket policy outside its owner's account.
   if (status === 405) return 'denied';
   return (status < 300 && code === '') || errors.includes(status) ? 'allowed' : `${status} ${code} ${element('Message', { body })}`;
@@ -112,10 +115,11 @@ async function checkMatrix(scenario: Scenario, choose: (signings: readonly Signi
 describe('the matrix', { concurrency: 4 }, () => {
   test('has a row for every operation', async () => {
     const { cases } = await account.scenario((names) => randomPolicies(new Dice(random(seed)), names, true));
-    const [, hot = ''] = /const HOT: [^=]*= \[(.*?)\]/s.exec(readSource('native/http/src/metrics/kind.rs')) ?? [];
+    // The operations of the data plane precede `Control`.
+    const [, native = ''] = /const ALL: [^=]*= \[(.*?)RequestKind::Control/s.exec(readSource('native/http/src/metrics/kind.rs')) ?? [];
     const registered = [...operations, ...apis.flatMap((api) => api.operations)].map(({ name }) => name);
     const rows = [...cases, ...account.iamCases, ...stsCases].map(({ name }) => name.replace(/,.*/, ''));
-    assert.deepEqual(new Set(rows), new Set([...registered, ...(hot.match(/(?<=::)\w+/g) ?? [])]));
+    assert.deepEqual(new Set(rows), new Set([...registered, ...(native.match(/(?<=::)\w+/g) ?? [])]));
   });
 
   for (const [name, policiesOf] of Object.entries(fixedPolicies)) {

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type Context, type Permission, SETTLED } from './evaluator.ts';
-import type { Request } from './signing.ts';
+import { encodePath, type Request } from './signing.ts';
 
 export type Case = {
   /** The operation, and after a comma the variant. */
@@ -166,7 +166,13 @@ function versionCases({ name: bucket, objectVersion }: Bucket): readonly Case[] 
       return { name: variant, request: more.body === undefined ? request : withBody(request, more.body), permissions };
     };
     const retention = xml('Retention', `<Mode>GOVERNANCE</Mode><RetainUntilDate>${UNTIL}</RetainUntilDate>`);
+    const batch = (name: string, operation: string): Case => {
+      const body = encodePath(OBJECT) + (versionId === undefined ? '' : `?versionId=${versionId}`);
+      return { ...of(name, '', 'GetObject~'), request: { method: 'POST', bucket, query: { [operation]: '' }, body } };
+    };
     return [
+      batch('GetObjects', 'batch'),
+      ...(versionId === undefined ? [batch('HeadObjects', 'exists')] : []),
       of('GetObject', '', 'GetObject~'),
       of('HeadObject', '', 'GetObject~'),
       of('GetObjectAttributes', 'attributes', 'GetObject~ GetObject~Attributes', { headers: { 'x-amz-object-attributes': 'ETag' } }),

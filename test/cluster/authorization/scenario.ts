@@ -95,7 +95,9 @@ export class Account implements AsyncDisposable {
       const reply = await this.client.send(...parts).catch((cause: unknown) => {
         throw new Error(`No reply to ${JSON.stringify(parts[0])}. The logs end with:\n${this.#logs()}`, { cause });
       });
-      if (attempt === 10 || (reply.status !== 503 && reply.code !== 'ConcurrentModification')) return reply;
+      // GetObjects has the status of its entry in the body.
+      const isBusy = reply.status === 503 || reply.code === 'ConcurrentModification' || reply.body.toString().startsWith('503 0 0 ');
+      if (attempt === 10 || !isBusy) return reply;
     }
   }
 
