@@ -19,6 +19,7 @@ const HANDLE_DMA_BUF: c_int = 1;
 const HOST_REGISTER_PORTABLE: c_uint = 1;
 const STREAM_NON_BLOCKING: c_uint = 1;
 const STREAM_LEGACY: usize = 1;
+const CAPTURE_MODE_RELAXED: c_int = 2;
 
 macro_rules! driver {
     ($($name:ident($($argument:ty),*);)*) => {
@@ -66,7 +67,7 @@ driver! {
     cuStreamSynchronize(usize);
     cuMemcpyAsync(u64, u64, usize, usize);
     cuFlushGPUDirectRDMAWrites(c_int, c_int);
-    openlakeCpuAddressesDeviceMemory();
+    cuThreadExchangeStreamCaptureMode(*mut c_int);
 }
 
 macro_rules! call {
@@ -159,12 +160,19 @@ impl Gpu {
         }))
     }
 
-    /// Leaves the thread's current context as it was.
+    /// Leaves the thread's current context and capture mode as they were.
     fn in_context(&self, work: impl FnOnce(&Driver) -> Result<()>) -> Result<()> {
-        let mut popped = 0;
+        let (mut popped, mut mode) = (0, CAPTURE_MODE_RELAXED);
         // SAFETY: the context is never released.
         unsafe { call!(self.driver, cuCtxPushCurrent_v2(self.context)) }?;
+        // In the default mode, an allocation or a wait would invalidate a CUDA graph that another thread is capturing.
+        // SAFETY: `mode` is writable.
+        let relaxed = unsafe { call!(self.driver, cuThreadExchangeStreamCaptureMode(&raw mut mode)) };
         let result = work(self.driver);
+        if relaxed.is_ok() {
+            // SAFETY: `mode` is writable.
+            let _ = unsafe { call!(self.driver, cuThreadExchangeStreamCaptureMode(&raw mut mode)) };
+        }
         // SAFETY: `popped` is writable.
         let restored = unsafe { call!(self.driver, cuCtxPopCurrent_v2(&raw mut popped)) };
         result.and(restored)
@@ -182,11 +190,6 @@ impl Gpu {
     pub fn wait_for_producers(&self) -> Result<()> {
         // SAFETY: this stream exists in every context.
         self.in_context(|driver| unsafe { call!(driver, cuStreamSynchronize(STREAM_LEGACY)) })
-    }
-
-    /// True only for the stand-in of the tests, which lets the software providers exercise the direct path.
-    pub(crate) fn is_addressable_by_cpu(&self) -> bool {
-        self.driver.openlakeCpuAddressesDeviceMemory.is_some()
     }
 
     fn needs_flush(&self) -> bool {

@@ -110,11 +110,11 @@ impl Rail {
     /// The best path into `gpu`. Only one that has passed its probe is returned.
     fn place(&self, gpu: &'static Gpu, endpoint: &Arc<Endpoint>) -> Place {
         let probe = |place: Place| -> Result<()> {
-            if !matches!(self.binding(), Some(Binding::Nic(_))) && !gpu.is_addressable_by_cpu() {
+            if !matches!(self.binding(), Some(Binding::Nic(_))) {
                 return fail("it needs an RDMA NIC");
             }
             gpu.check_remote_writes()?;
-            // SAFETY: the endpoint is on a NIC, or the memory is not really on a GPU.
+            // SAFETY: the endpoint is on a NIC.
             unsafe { Slot::new(PROBE_BYTES, place, Some(gpu), Some(endpoint)) }?.probe()
         };
         let choose = || {
@@ -163,10 +163,26 @@ impl Rail {
     }
 
     fn slot(&self, need: Need, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
-        let place = match (need.gpu, endpoint) {
-            (Some(gpu), Some(endpoint)) if need.allows_direct => self.place(gpu, endpoint),
-            _ => Place::Host,
+        let (gpu, place) = match (need.gpu, endpoint) {
+            (Some(gpu), Some(endpoint)) if need.allows_direct => (gpu, self.place(gpu, endpoint)),
+            _ => return self.slot_in(Place::Host, need, endpoint),
         };
+        match self.slot_in(place, need, endpoint) {
+            // Jobs fill their GPU, and its BAR1 aperture can be small. Neither is a fault of the NIC.
+            Err(error) if place != Place::Host => {
+                let reason = format!("{}, for some requests: {}", place.name(), error.0);
+                if let Some((_, reasons)) = lock(&self.gpus).get_mut(&gpu.ordinal)
+                    && !reasons.contains(&reason)
+                {
+                    reasons.push(reason);
+                }
+                self.slot_in(Place::Host, need, endpoint)
+            }
+            result => result,
+        }
+    }
+
+    fn slot_in(&self, place: Place, need: Need, endpoint: Option<&Arc<Endpoint>>) -> Result<Slot> {
         let ordinal = |gpu: Option<&Gpu>| gpu.map(|gpu| gpu.ordinal);
         let is_alike = |slot: &Slot| slot.place == place && ordinal(slot.gpu) == ordinal(need.gpu) && is_on(slot, endpoint);
         let idle = {

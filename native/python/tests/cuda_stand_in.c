@@ -3,6 +3,7 @@
  * - The CPU cannot access a tensor: its address is unmapped, and its bytes are elsewhere.
  * - A copy or a kernel runs only when its stream is synchronized.
  * - A remote write lands at the allocation's address, and the GPU sees it only after a flush, unless the device orders writes.
+ * - Memory that is registered with a NIC cannot be freed.
  * - A call that breaks a rule fails, and is counted as a violation.
  */
 #define _GNU_SOURCE
@@ -16,11 +17,14 @@
 
 enum { NEEDS_FLUSH, ORDERS_WRITES, NO_GPUDIRECT, CANNOT_FLUSH, LOSES_WRITES, DEVICES };
 enum { TENSOR = 1, ALLOCATION, PINNED };
+enum { OUT_OF_MEMORY = 2, CAPTURE_MODE_RELAXED = 2, GPU_PAGE_BYTES = 65536 };
 enum { LEGACY_STREAM = 1, MAX_RANGES = 4096, MAX_STREAMS = 65536, CONTEXT_BASE = 1000 };
 
-typedef struct { int kind, device, sync_memops; char *address, *seen; size_t length; } Range;
+typedef struct { int kind, device, sync_memops, registrations; char *address, *seen; size_t length; } Range;
 /* Without a source it is a kernel that sets the bytes to `value`. */
 typedef struct Work { char *target; const char *source; size_t length; int value; struct Work *next; } Work;
+/* The content of a dma-buf file. */
+typedef struct { char *address; size_t length; } Export;
 typedef struct { int exists, device; Work *first; } Stream;
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -29,14 +33,17 @@ static Range ranges[MAX_RANGES];
 static Stream streams[MAX_STREAMS];
 static size_t stream_count = DEVICES;
 static int is_initialized;
-static __thread int contexts[8], depth;
+static __thread int contexts[8], depth, capture_mode;
 int violations, pending, pageable_copies, flushes, allocations;
+/* Set by tests. `is_capturing`: another thread captures a graph in the global mode. */
+int is_capturing, is_full, is_losing_writes;
 
 static void unlock(int *unused) { (void)unused; pthread_mutex_unlock(&mutex); }
 #define LOCK __attribute__((cleanup(unlock), unused)) int held = pthread_mutex_lock(&mutex)
 #define REQUIRE(rule) do { if (!(rule)) { fprintf(stderr, "%s violates %s\n", __func__, #rule); violations++; return 1; } } while (0)
 #define INITIALIZED LOCK; REQUIRE(is_initialized)
 #define IN_CONTEXT INITIALIZED; REQUIRE(depth > 0)
+#define OUTSIDE_CAPTURE IN_CONTEXT; REQUIRE(!is_capturing || capture_mode == CAPTURE_MODE_RELAXED)
 #define CURRENT contexts[depth - 1]
 
 static Range *find(const char *address) {
@@ -48,13 +55,15 @@ static Range *find(const char *address) {
 static Range *add(int kind, int device, char *address, char *seen, size_t length) {
   Range *range = ranges;
   while (range->kind) if (++range == ranges + MAX_RANGES) abort();
-  *range = (Range){kind, device, 0, address, seen, length};
+  *range = (Range){kind, device, 0, 0, address, seen, length};
   return range;
 }
 
 static char *map(size_t length, int protection) { return mmap(NULL, length, protection, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0); }
 static char *as_seen(Range *range, char *address) { return range ? range->seen + (address - range->address) : address; }
 static int fits(Range *range, char *address, size_t length) { return !range || address + length <= range->address + range->length; }
+
+static int has_dma_buf(int device) { return device == ORDERS_WRITES || device == LOSES_WRITES; }
 
 static void enqueue(Stream *stream, Work work) {
   Work **last = &stream->first;
@@ -87,12 +96,25 @@ static Stream *stream_of(size_t handle) {
 }
 
 int cuInit(unsigned flags) { LOCK; REQUIRE(flags == 0); is_initialized = 1; return 0; }
-int cuGetErrorName(int code, const char **name) { (void)code; *name = "CUDA_ERROR_INVALID_VALUE"; return 0; }
 int cuDeviceGetCount(int *count) { INITIALIZED; *count = DEVICES; return 0; }
 int cuDeviceGet(int *device, int ordinal) { INITIALIZED; *device = ordinal; return ordinal < 0 || ordinal >= DEVICES; }
 int cuDeviceGetPCIBusId(char *text, int size, int device) { INITIALIZED; snprintf(text, size, "FFFF:%02X:00.0", device); return 0; }
 int cuDevicePrimaryCtxRetain(size_t *context, int device) { INITIALIZED; *context = CONTEXT_BASE + device; return 0; }
 int cuCtxPopCurrent_v2(size_t *context) { IN_CONTEXT; *context = CONTEXT_BASE + contexts[--depth]; return 0; }
+
+int cuGetErrorName(int code, const char **name) {
+  *name = code == OUT_OF_MEMORY ? "CUDA_ERROR_OUT_OF_MEMORY" : "CUDA_ERROR_INVALID_VALUE";
+  return 0;
+}
+
+int cuThreadExchangeStreamCaptureMode(int *mode) {
+  INITIALIZED;
+  int previous = capture_mode;
+  REQUIRE(*mode >= 0 && *mode <= CAPTURE_MODE_RELAXED);
+  capture_mode = *mode;
+  *mode = previous;
+  return 0;
+}
 
 int cuCtxPushCurrent_v2(size_t context) {
   INITIALIZED;
@@ -106,13 +128,15 @@ int cuDeviceGetAttribute(int *value, int attribute, int device) {
   REQUIRE(attribute == 116 || attribute == 117 || attribute == 118 || attribute == 124);
   if (attribute == 116) *value = device != NO_GPUDIRECT;
   else if (attribute == 117) *value = device == NEEDS_FLUSH || device == LOSES_WRITES;
-  else *value = device != ORDERS_WRITES ? 0 : attribute == 118 ? 100 : 1;
+  else if (attribute == 118) *value = device == ORDERS_WRITES ? 100 : 0;
+  else *value = has_dma_buf(device);
   return 0;
 }
 
 int cuMemAlloc_v2(char **address, size_t length) {
-  IN_CONTEXT;
+  OUTSIDE_CAPTURE;
   REQUIRE(length > 0);
+  if (is_full) return OUT_OF_MEMORY;
   /* Only the documented alignment. */
   *address = map(length + 256, PROT_READ | PROT_WRITE) + 256;
   add(ALLOCATION, CURRENT, *address, CURRENT == ORDERS_WRITES ? *address : map(length, PROT_READ | PROT_WRITE), length);
@@ -121,9 +145,9 @@ int cuMemAlloc_v2(char **address, size_t length) {
 }
 
 int cuMemFree_v2(char *address) {
-  IN_CONTEXT;
+  OUTSIDE_CAPTURE;
   Range *range = find(address);
-  REQUIRE(range && range->kind == ALLOCATION && range->address == address && !is_in_use(range));
+  REQUIRE(range && range->kind == ALLOCATION && range->address == address && !is_in_use(range) && !range->registrations);
   if (range->seen != address) munmap(range->seen, range->length);
   munmap(address - 256, range->length + 256);
   range->kind = 0;
@@ -131,7 +155,7 @@ int cuMemFree_v2(char *address) {
 }
 
 int cuMemHostRegister_v2(char *address, size_t length, unsigned flags) {
-  IN_CONTEXT;
+  OUTSIDE_CAPTURE;
   REQUIRE(flags < 16 && length > 0 && !find(address) && !find(address + length - 1));
   add(PINNED, CURRENT, address, address, length);
   allocations++;
@@ -139,7 +163,7 @@ int cuMemHostRegister_v2(char *address, size_t length, unsigned flags) {
 }
 
 int cuMemHostUnregister(char *address) {
-  IN_CONTEXT;
+  OUTSIDE_CAPTURE;
   Range *range = find(address);
   REQUIRE(range && range->kind == PINNED && range->address == address && !is_in_use(range));
   range->kind = 0;
@@ -159,9 +183,10 @@ int cuMemGetHandleForAddressRange(int *file, char *address, size_t length, int t
   Range *range = find(address);
   size_t page = sysconf(_SC_PAGESIZE);
   REQUIRE(type == 1 && flags == 0 && range && range->kind == ALLOCATION && fits(range, address, length));
-  REQUIRE(range->device == ORDERS_WRITES && range->sync_memops && (uintptr_t)address % page == 0 && length % page == 0);
+  REQUIRE(has_dma_buf(range->device) && range->sync_memops && (uintptr_t)address % page == 0 && length % page == 0);
   *file = memfd_create("dma-buf", MFD_CLOEXEC);
-  return 0;
+  Export export = {address, length};
+  return write(*file, &export, sizeof export) != sizeof export;
 }
 
 int cuStreamCreate(size_t *handle, unsigned flags) {
@@ -181,7 +206,7 @@ int cuStreamDestroy_v2(size_t handle) {
 }
 
 int cuStreamSynchronize(size_t handle) {
-  IN_CONTEXT;
+  OUTSIDE_CAPTURE;
   Stream *stream = stream_of(handle);
   REQUIRE(stream);
   drain(stream);
@@ -209,7 +234,7 @@ int cuFlushGPUDirectRDMAWrites(int target, int scope) {
     REQUIRE(range->sync_memops);
     /* A page that no remote write has reached keeps what the GPU wrote. */
     static const char zeros[4096];
-    for (size_t at = 0; CURRENT == NEEDS_FLUSH && at < range->length; at += sizeof zeros) {
+    for (size_t at = 0; CURRENT == NEEDS_FLUSH && !is_losing_writes && at < range->length; at += sizeof zeros) {
       size_t count = range->length - at < sizeof zeros ? range->length - at : sizeof zeros;
       if (memcmp(range->address + at, zeros, count)) memcpy(range->seen + at, range->address + at, count);
     }
@@ -218,8 +243,25 @@ int cuFlushGPUDirectRDMAWrites(int target, int scope) {
   return 0;
 }
 
-/* The rest is not CUDA. This marker lets the TCP and shared memory providers play the NIC. */
-int openlakeCpuAddressesDeviceMemory(void) { return 1; }
+/* The rest is not CUDA. First the part of the kernel driver that a NIC calls. */
+int gpu_owns(char *address) { LOCK; Range *range = find(address); return range && range->kind != PINNED; }
+
+/* `file` is a dma-buf in which the memory begins at `offset`, or -1 for peer memory. */
+int gpu_register(char *address, size_t length, int file, size_t offset) {
+  LOCK;
+  Range *range = find(address);
+  Export export;
+  REQUIRE(range && range->kind == ALLOCATION && range->device != NO_GPUDIRECT && range->sync_memops && fits(range, address, length));
+  if (file < 0) REQUIRE((uintptr_t)address % GPU_PAGE_BYTES == 0);
+  else REQUIRE(pread(file, &export, sizeof export, 0) == sizeof export && export.address + offset == address);
+  REQUIRE(file < 0 || offset + length <= export.length);
+  range->registrations++;
+  return 0;
+}
+
+void gpu_deregister(char *address) { LOCK; find(address)->registrations--; }
+
+int thread_is_untouched(void) { return depth == 0 && capture_mode == 0; }
 
 char *tensor_new(int device, size_t length) {
   LOCK;

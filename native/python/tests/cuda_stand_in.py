@@ -11,17 +11,36 @@ _new_capsule = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.c_void_p, ctypes.c_cha
 _NAME = b"dltensor"
 
 
-class Cuda:
-    def __init__(self, folder):
-        self.folder = folder
-        path, source = folder / "libcuda.so.1", Path(__file__).with_suffix(".c")
-        subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", "-Wl,-soname,libcuda.so.1", "-o", path, source], check=True)
-        # The client's dlopen finds a loaded library by its soname.
+def compile_library(path, source, *options):
+    """The client's dlopen finds a loaded library by its soname."""
+    command = ["cc", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", f"-Wl,-soname,{path.name}", "-o", path]
+    subprocess.run([*command, Path(__file__).with_name(source), *options], check=True)
+    return path
+
+
+def build_driver(folder):
+    return compile_library(folder / "libcuda.so.1", "cuda_stand_in.c")
+
+
+class StandIn:
+    def __init__(self, path):
         self.library = ctypes.CDLL(str(path))
-        self.library.tensor_new.restype = self.library.tensor_bytes.restype = ctypes.c_void_p
 
     def count(self, name):
         return ctypes.c_int.in_dll(self.library, name).value
+
+    def set(self, **values):
+        for name, value in values.items():
+            ctypes.c_int.in_dll(self.library, name).value = value
+
+
+class Cuda(StandIn):
+    def __init__(self, path):
+        super().__init__(path)
+        self.library.tensor_new.restype = self.library.tensor_bytes.restype = ctypes.c_void_p
+
+    def assert_rules_kept(self):
+        assert (self.count("violations"), self.count("pending"), self.library.thread_is_untouched()) == (0, 0, 1)
 
 
 class _ManagedTensor(ctypes.Structure):

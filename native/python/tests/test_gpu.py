@@ -1,12 +1,9 @@
-"""GPU memory, against a stand-in for the CUDA driver that enforces its rules."""
+"""GPU memory, against a stand-in for the CUDA driver that enforces its rules. test_gpu_direct.py has the paths that need a NIC."""
 
-import os
 import random
-import subprocess
-import sys
 
 import pytest
-from cuda_stand_in import CANNOT_FLUSH, LOSES_WRITES, NEEDS_FLUSH, NO_GPUDIRECT, ORDERS_WRITES, Cuda, Tensor
+from cuda_stand_in import NEEDS_FLUSH, ORDERS_WRITES, Cuda, Tensor, build_driver
 from proxy import flip_middle_bit
 
 from openlake import Client, OpenLakeError
@@ -17,36 +14,35 @@ DATA = random.Random(3).randbytes(25 * MIB + 7)
 
 @pytest.fixture(scope="session")
 def driver(new_folder):
-    return Cuda(new_folder())
+    return Cuda(build_driver(new_folder()))
 
 
 @pytest.fixture
 def cuda(driver):
+    driver.set(violations=0)
     yield driver
-    assert (driver.count("violations"), driver.count("pending")) == (0, 0)
+    driver.set(is_capturing=False)
+    driver.assert_rules_kept()
 
 
-@pytest.mark.parametrize(
-    ("device", "obstacle"),
-    [
-        (NEEDS_FLUSH, None),
-        (ORDERS_WRITES, None),
-        (NO_GPUDIRECT, "does not support GPUDirect RDMA"),
-        (CANNOT_FLUSH, "neither orders nor flushes"),
-        (LOSES_WRITES, "delivered other bytes"),
-    ],
-)
-def test_a_tensor_round_trips_over_the_best_path_that_works(cuda, client, transport, bucket_url, device, obstacle):
-    url, tensor = client.put_from(f"{bucket_url}/object", DATA).url, Tensor(cuda, device, len(DATA) + 3)
+def test_without_a_nic_a_tensor_round_trips_through_pinned_memory(cuda, client, transport, bucket_url):
+    url, tensor = client.put_from(f"{bucket_url}/object", DATA).url, Tensor(cuda, ORDERS_WRITES, len(DATA) + 3)
     assert client.get_into(url, tensor) == len(DATA)
     assert tensor.content() == DATA + bytes(3)
     assert client.get(client.put_from(url, [b"head", tensor]).url) == b"head" + DATA + bytes(3)
     stats = client.stats()
-    assert stats["gpu_direct_bytes"] == (0 if obstacle or transport == "http" else len(DATA))
+    assert (stats["gpu_direct_bytes"], stats["unverified_bytes"]) == (0, 0)
     if transport != "http":
-        [gpu] = [each["gpus"][device] for each in stats["devices"].values() if each["gpus"]]
-        assert gpu["path"] == ("pinned host memory" if obstacle else "peer memory")
-        assert (obstacle or "dma-buf") in gpu["unavailable"][-1]
+        [gpu] = [each["gpus"][ORDERS_WRITES] for each in stats["devices"].values()]
+        assert gpu["path"] == "pinned host memory" and "needs an RDMA NIC" in gpu["unavailable"][-1]
+
+
+def test_transfers_leave_the_graph_capture_of_another_thread_valid(cuda, client, bucket_url):
+    url, tensor = client.put_from(f"{bucket_url}/object", DATA[:MIB]).url, Tensor(cuda, NEEDS_FLUSH, MIB)
+    cuda.set(is_capturing=True)
+    client.get_into(url, tensor)
+    client.close()
+    assert tensor.content() == DATA[:MIB]
 
 
 def test_one_request_fills_tensors_and_host_buffers(cuda, client, bucket_url):
@@ -64,17 +60,14 @@ def test_transfers_wait_for_the_kernels_of_the_producer(cuda, client, bucket_url
     assert target.content() == b"\7" * 1000 + b"\x09"
 
 
-@pytest.mark.parametrize("device", [NEEDS_FLUSH, NO_GPUDIRECT])
-def test_memory_is_allocated_and_pinned_once(cuda, client, bucket_url, device):
-    url, tensor = client.put_from(f"{bucket_url}/object", DATA[:MIB]).url, Tensor(cuda, device, MIB - 9)
+def test_memory_is_allocated_and_pinned_once(cuda, client, bucket_url):
+    url, tensor = client.put_from(f"{bucket_url}/object", DATA[:MIB]).url, Tensor(cuda, NEEDS_FLUSH, MIB - 9)
     client.get_into(url, tensor)
     before = (cuda.count("allocations"), cuda.count("pageable_copies"))
     for offset in range(1, 9):
         client.get_into(url, tensor, offset)
         assert tensor.content() == DATA[offset : offset + MIB - 9]
-    stats = client.stats()
     assert (cuda.count("allocations"), cuda.count("pageable_copies")) == before
-    assert stats["unverified_bytes"] == max(0, stats["gpu_direct_bytes"] - (MIB - 9))
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
@@ -88,17 +81,3 @@ def test_corruption_on_the_way_to_a_gpu_is_found(cuda, proxy, proxied, bucket_ur
 def test_one_call_uses_one_gpu(cuda, bucket_url):
     with pytest.raises(ValueError, match="CUDA devices 0 and 1"):
         Client("http").put_from(f"{bucket_url}/object", [Tensor(cuda, 0, 1), Tensor(cuda, 1, 1)])
-
-
-def test_the_check_reports_each_path_and_leaves_nothing(cuda, client, bucket_url):
-    def check(*words):
-        command = [sys.executable, "-m", "openlake", "check", "--size-mib=1", *words]
-        return subprocess.run(command, env={**os.environ, "LD_LIBRARY_PATH": str(cuda.folder)}, capture_output=True, text=True)
-
-    done = check(bucket_url, "--transport=tcp", "--transport=http")
-    assert (done.returncode, done.stdout.count("ok: read"), "violates" in done.stderr) == (0, 12, False), done
-    assert "peer memory" in done.stdout and "IOMMU" in done.stdout
-    assert list(client.list(bucket_url)) == []
-    assert check("--transport=shm").returncode == 0
-    refused = check("--transport=verbs", "--rdma-device=none")
-    assert refused.returncode == 1 and "transport 'verbs' is unavailable" in refused.stdout

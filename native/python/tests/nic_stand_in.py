@@ -1,0 +1,28 @@
+"""Builds the stand-in for two RDMA NICs, with a sysfs tree that puts each behind a PCIe switch with some of the GPUs."""
+
+import subprocess
+
+from cuda_stand_in import build_driver, compile_library
+
+
+def nearest_nic(gpu):
+    """The opposite of the order in which equally near NICs take turns."""
+    return f"nic{1 - gpu % 2}"
+
+
+def _link(link, target):
+    target.mkdir(parents=True)
+    link.parent.mkdir(parents=True, exist_ok=True)
+    link.symlink_to(target)
+
+
+def build_host(folder):
+    """Returns the value of LD_PRELOAD for a process that has the NICs and the GPUs."""
+    for nic in ("nic0", "nic1"):
+        _link(folder / f"sys/class/infiniband/{nic}/device", folder / f"sys/devices/switch-of-{nic}/nic")
+    for gpu in range(5):
+        _link(folder / f"sys/bus/pci/devices/ffff:{gpu:02x}:00.0", folder / f"sys/devices/switch-of-{nearest_nic(gpu)}/gpu{gpu}")
+    real = subprocess.run(["cc", "-print-file-name=libfabric.so"], capture_output=True, text=True, check=True).stdout.strip()
+    driver = build_driver(folder)
+    fabric = compile_library(folder / "libfabric.so.1", "nic_stand_in.c", f'-DROOT="{folder}"', f'-DREAL_LIBRARY="{real}"', driver, "-ldl")
+    return f"{driver}:{fabric}"
