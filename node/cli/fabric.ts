@@ -27,6 +27,8 @@ data through each device to this host, which tests no cable or switch. In a pod:
   --json         print JSON
   --help         show this help`;
 
+const NEXT_STEP = 'No cable or switch was tested. From a client, run: python -m openlake check s3://BUCKET/ --transport verbs';
+
 const HEADINGS: Readonly<Record<Finding['kind'], string>> = { stops: 'No RDMA', slows: 'Slow', excludes: 'Not used' };
 
 type Report = {
@@ -66,7 +68,7 @@ function formatReport({ machine, tools, qos, probes, findings }: Report, require
   const problems = findings.map(({ kind, what, remedy }) => `\n${HEADINGS[kind]}: ${what}.\n  ${remedy}`);
   const names = usableDevices(machine, requirements).map(({ name }) => name);
   const proven = provenDevices(names, probes).join(', ');
-  const summary = findings.some(isFatal) ? [] : [`\nRDMA is available over ${proven}: a test transfer succeeded on each.`];
+  const summary = findings.some(isFatal) ? [] : [`\nRDMA is available over ${proven}: a test transfer succeeded on each.`, NEXT_STEP];
   return [...ports, ...classes, library, ...problems, ...summary].join('\n');
 }
 

@@ -89,7 +89,7 @@ function withoutDevices({ idle, inPod }: Machine): readonly Finding[] {
     ];
   const remedy = inPod
     ? 'on the host, check /sys/class/infiniband; if it lists devices, set their resource name in transport.rdma.resource'
-    : 'S3 over RDMA still works over TCP, which is no faster than HTTP';
+    : 'RDMA needs an InfiniBand or RoCE NIC; without one, clients use HTTP and nodes use TCP';
   return [{ kind: 'stops', what: 'this host has no RDMA device', remedy }];
 }
 
@@ -98,6 +98,7 @@ function isUsable(port: Port): boolean {
 }
 
 function diagnoseDevice({ name, ports, isOpen }: Device, { inPod }: Machine): readonly Omit<Finding, 'kind'>[] {
+  if (ports.length === 0) return [{ what: `${name} has no port`, remedy: 'look for errors of its driver in dmesg' }];
   if (!isOpen)
     return [
       {

@@ -17,6 +17,15 @@ def _has_rdma_nic() -> bool:
     return False
 
 
+def policy_obstacle(endpoint_url: str, anonymous: bool) -> str | None:
+    """Why `auto` avoids a NIC that works."""
+    if anonymous:
+        return "anonymous requests cannot use RDMA"
+    if endpoint_url.startswith("https:"):
+        return "the endpoint uses TLS, and RDMA is not encrypted; pass transport='verbs' to accept that"
+    return None
+
+
 def choose(transport: str, endpoint_url: str, anonymous: bool) -> tuple[str, dict[str, str]]:
     """The transport for the extension module, and the reason for each one that `auto` has ruled out."""
     if transport != "auto":
@@ -24,10 +33,8 @@ def choose(transport: str, endpoint_url: str, anonymous: bool) -> tuple[str, dic
     unavailable = {"shm": _NOT_AUTOMATIC, "tcp": _NOT_AUTOMATIC}
     if not _has_rdma_nic():
         unavailable["verbs"] = f"{_DEVICES} has no InfiniBand or RoCE device; in a pod, request one from the device plugin"
-    elif anonymous:
-        unavailable["verbs"] = "anonymous requests cannot use RDMA"
-    elif endpoint_url.startswith("https:"):
-        unavailable["verbs"] = "the endpoint uses TLS, and RDMA is not encrypted; pass transport='verbs' to accept that"
+    elif obstacle := policy_obstacle(endpoint_url, anonymous):
+        unavailable["verbs"] = obstacle
     return "http" if "verbs" in unavailable else "auto", unavailable
 
 
