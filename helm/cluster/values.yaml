@@ -9,6 +9,7 @@ annotations: {}
 
 # See docs/reference/custom-resources.md. spec.version defaults to the chart's appVersion, so a chart upgrade also upgrades the nodes
 # unless you set it. These defaults select four GPU nodes with RDMA and one mounted drive each, with 2 data + 2 parity shards.
+# The pods get an RDMA NIC only with spec.transport.rdma.resource or resources; see docs/operating/rdma.md.
 spec:
   pools:
     - name: p0
