@@ -1,7 +1,7 @@
 //! The operations of the client. Each validates its URLs, and names the URL in its errors.
 
 use crate::call::{Call, lock};
-use crate::config::{Config, Credentials};
+use crate::config::{Config, Credentials, Endpoint};
 use crate::discovery;
 use crate::error::{Error, Result};
 use crate::list::{Page, list_page};
@@ -73,6 +73,16 @@ impl Client {
         check_header("the session token", credentials.session_token.as_deref().unwrap_or_default())?;
         self.session.set_credentials(credentials);
         Ok(())
+    }
+
+    /// The names and addresses of the cluster's nodes. A forked child may call this on the inherited client.
+    pub fn known_nodes(&self) -> Vec<(String, Endpoint)> {
+        self.session.nodes.listed()
+    }
+
+    /// Gives a new client the nodes that another has found, so that it can start while the endpoint is down.
+    pub fn inherit_nodes(&self, nodes: Vec<(String, Endpoint)>) {
+        self.session.nodes.update(nodes);
     }
 
     fn run<T>(&self, call: &Call<'_>, location: Location<'_>, operation: impl FnOnce(&Arc<Session>) -> Result<T>) -> Result<T> {

@@ -42,6 +42,11 @@ impl Endpoint {
         Ok(Endpoint { is_secure, name, port })
     }
 
+    /// The inverse of `parse`.
+    pub fn url(&self) -> String {
+        format!("{}://{}", if self.is_secure { "https" } else { "http" }, self.host())
+    }
+
     /// The value of a Host header.
     pub(crate) fn host(&self) -> String {
         let (open, close) = if self.name.contains(':') { ("[", "]") } else { ("", "") };

@@ -1,7 +1,7 @@
 //! Finds out whether the endpoint is an OpenLake cluster, which nodes it has, and which of them are reachable.
 
 use crate::call::{Call, lock};
-use crate::config::Endpoint;
+use crate::config::{Endpoint, Transport};
 use crate::connection::Wait;
 use crate::error::{Error, Kind, Result};
 use crate::request::Request;
@@ -28,20 +28,28 @@ pub(crate) fn features(session: &Arc<Session>, call: &Call<'_>) -> Result<Featur
         probe_nodes(session);
         return Ok(features);
     }
+    // Nodes that the client has inherited stand in for an endpoint that is down.
+    await_probes(session, call)?;
     let features = discover(session, call)?;
+    await_probes(session, call)?;
+    Ok(features)
+}
+
+fn await_probes(session: &Arc<Session>, call: &Call<'_>) -> Result<()> {
     probe_nodes(session);
     let began = blocking::now();
     while session.nodes.is_probing() && blocking::now().since(began) < FIRST_PROBES {
         call.sleep(Duration::from_millis(1))?;
     }
-    Ok(features)
+    Ok(())
 }
 
 fn known_features(session: &Arc<Session>) -> Option<Features> {
     let mut known = lock(&session.features);
     let (features, requested_at) = known.as_mut()?;
     let now = blocking::now();
-    let interval = if features.is_openlake { CLUSTER_REFRESH } else { OTHER_REFRESH };
+    let is_other_store = !features.is_openlake && !features.is_guess;
+    let interval = if is_other_store { OTHER_REFRESH } else { CLUSTER_REFRESH };
     if now.since(*requested_at) >= interval {
         *requested_at = now;
         let session = Arc::clone(session);
@@ -72,15 +80,19 @@ fn read_description(response: &mut Response<'_>) -> Result<Value> {
 
 fn discover(session: &Session, call: &Call<'_>) -> Result<Features> {
     let was_openlake = lock(&session.features).is_some_and(|(features, _)| features.is_openlake);
-    let description = match session.send(call, &request(), &mut read_description) {
-        Ok(description) => description,
+    let needs_cluster = !matches!(session.config.transport, Transport::Auto | Transport::Http);
+    let (description, is_guess) = match session.send(call, &request(), &mut read_description) {
+        Ok(description) => (description, false),
         Err(error) if was_openlake || error.is_node_failure() || error.kind == Kind::Cancelled => return Err(error),
-        Err(_) => Value::Null,
+        // Neither says what the server is, and this transport cannot go on as with another store.
+        Err(error) if needs_cluster && matches!(error.kind, Kind::Denied | Kind::Transient) => return Err(error),
+        Err(error) => (Value::Null, error.kind == Kind::Transient),
     };
     let items = |name: &str| description[name].as_array().cloned().unwrap_or_default();
     let has = |feature: &str| items("features").iter().any(|item| item.as_str() == Some(feature));
     let features = Features {
         is_openlake: !description.is_null(),
+        is_guess,
         batch: has("batch"),
         exists: has("exists"),
     };

@@ -1,6 +1,10 @@
 //! The head of an HTTP/1.1 response.
 
 use std::io;
+use std::mem::MaybeUninit;
+
+/// 2 KiB of user metadata can be more than a thousand headers.
+const MAX_HEADERS: usize = 1200;
 
 /// How the end of a body is found (RFC 9112, section 6.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,10 +28,9 @@ impl Head {
     /// Parses the start of the response to a request with `method`. `None`: the head is incomplete.
     pub fn parse(bytes: &[u8], method: &str) -> io::Result<Option<Head>> {
         let invalid = |message: String| io::Error::new(io::ErrorKind::InvalidData, message);
-        // 2 KiB of user metadata can make many headers.
-        let mut headers = [httparse::EMPTY_HEADER; 256];
-        let mut response = httparse::Response::new(&mut headers);
-        let parsed = response.parse(bytes);
+        let mut headers = [const { MaybeUninit::uninit() }; MAX_HEADERS];
+        let mut response = httparse::Response::new(&mut []);
+        let parsed = httparse::ParserConfig::default().parse_response_with_uninit_headers(&mut response, bytes, &mut headers);
         let httparse::Status::Complete(length_bytes) = parsed.map_err(|error| invalid(format!("malformed response header: {error}")))?
         else {
             return Ok(None);

@@ -75,6 +75,7 @@ pub(crate) fn get_many<A: Allocator>(
             }) {
                 Ok(received) => entries = received,
                 Err(error) if ends_operation(&error) => return Err(error),
+                Err(error) if error.code == "NoSuchBucket" => entries.resize_with(group.len(), || Some(Err(error.clone()))),
                 // One unreadable object aborts the whole response. Single requests find out which one it is.
                 Err(_) => {}
             }

@@ -108,6 +108,8 @@ impl Target {
 pub(crate) struct Nodes {
     endpoint: Arc<Target>,
     nodes: Mutex<Vec<Arc<Target>>>,
+    /// All members, including those outside the subset. Requests never lock it, so a forked child hardly ever inherits it locked.
+    listed: Mutex<Vec<(String, Endpoint)>>,
     turn: AtomicUsize,
 }
 
@@ -129,6 +131,7 @@ impl Nodes {
 
     /// Replaces the list of nodes. Those that stay keep their health and connections.
     pub(crate) fn update(&self, mut listed: Vec<(String, Endpoint)>) {
+        lock(&self.listed).clone_from(&listed);
         let mut nodes = lock(&self.nodes);
         nodes.retain(|node| listed.iter().any(|(_, address)| node.address.as_ref() == Some(address)));
         listed.retain(|(_, address)| nodes.iter().all(|node| node.address.as_ref() != Some(address)));
@@ -140,6 +143,11 @@ impl Nodes {
                 ..Target::default()
             }));
         }
+    }
+
+    /// The argument of the last `update`. It never waits, because the thread that holds the lock does not exist in a forked child.
+    pub(crate) fn listed(&self) -> Vec<(String, Endpoint)> {
+        self.listed.try_lock().map(|listed| listed.clone()).unwrap_or_default()
     }
 
     /// The nodes for which the caller must call `finish_probe`.

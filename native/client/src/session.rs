@@ -24,6 +24,8 @@ const MAX_BACKOFF: Duration = Duration::from_secs(4);
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Features {
     pub(crate) is_openlake: bool,
+    /// The server was overloaded or failing, and counts as another store until it is asked again.
+    pub(crate) is_guess: bool,
     pub(crate) batch: bool,
     pub(crate) exists: bool,
 }

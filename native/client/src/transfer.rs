@@ -119,7 +119,8 @@ fn download_as_batch(
 }
 
 fn ranged_request<'a>(source: Source<'a>, version_id: Option<&str>, piece: &Piece<'_>) -> Request<'a> {
-    let range = format!("bytes={}-{}", piece.start, piece.end() - 1);
+    // MinIO ignores a range that ends beyond a signed 64-bit integer.
+    let range = format!("bytes={}-{}", piece.start, (piece.end() - 1).min(i64::MAX as u64));
     let mut request = Request::for_object("GET", source.location).header("range", range);
     if let Some(version) = source.version.filter(|version| !version.etag.is_empty()) {
         request = request.header("if-match", format!("\"{}\"", version.etag));

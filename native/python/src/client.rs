@@ -86,6 +86,20 @@ impl Client {
         self.client.set_credentials(credentials).map_err(|error| raise(py, &error))
     }
 
+    fn known_nodes(&self) -> Vec<(String, String)> {
+        let nodes = self.client.known_nodes();
+        nodes.into_iter().map(|(name, address)| (name, address.url())).collect()
+    }
+
+    fn inherit_nodes(&self, py: Python<'_>, nodes: Vec<(String, String)>) -> PyResult<()> {
+        let parsed = nodes
+            .into_iter()
+            .map(|(name, url)| Endpoint::parse(&url).map(|address| (name, address)));
+        let parsed = parsed.collect::<Result<_, _>>().map_err(|error| raise(py, &error))?;
+        self.client.inherit_nodes(parsed);
+        Ok(())
+    }
+
     fn get(&self, py: Python<'_>, watch: Py<PyAny>, url: &str) -> PyResult<Py<PyAny>> {
         run(py, &watch, 0, |call| self.client.get(call, url, &BytesAllocator)).map(NewBytes::into_object)
     }

@@ -52,6 +52,7 @@ class Proxy(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.nodes = []
         self.exchanges = []
+        self.discovery_status = 200
         self.before = self.after = lambda exchange: None
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
@@ -76,6 +77,8 @@ class Handler(BaseHTTPRequestHandler):
             if exchange.status is None:
                 forward(proxy.upstream, exchange)
             proxy.after(exchange)
+        elif proxy.discovery_status != 200:
+            exchange.status = proxy.discovery_status
         elif proxy.product == "openlake":
             forward(proxy.upstream, exchange)
             exchange.reply = json.dumps({**json.loads(exchange.reply), "nodes": proxy.nodes}).encode()

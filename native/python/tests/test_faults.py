@@ -1,7 +1,9 @@
 """Damaged transfers, concurrent overwrites, and nodes that die or hang."""
 
 import contextlib
+import multiprocessing
 import os
+import pickle
 import random
 import signal
 import socket
@@ -122,7 +124,7 @@ def test_an_unreachable_endpoint_is_named(cluster):
 def wait_for_nodes(client, url, expected):
     def have_state():
         assert client.get(url) == b"data"
-        return {name for name, node in client.stats()["nodes"].items() if node["up"]} == {f"p0-{index}" for index in expected}
+        return {name for name, node in client.stats()["nodes"].items() if node["up"]} == {f"node-{index}" for index in expected}
 
     wait_until(f"the client to use the nodes {expected}", have_state)
 
@@ -138,12 +140,23 @@ def test_requests_are_spread_over_kept_connections(client, bucket_url):
     assert after["connections"] - before["connections"] < 10
 
 
-def test_the_client_survives_the_loss_of_its_endpoint_and_returns_to_it(client, cluster, bucket_url):
+def read_small(client, url):
+    assert client.get(url) == b"data"
+
+
+@pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+def test_the_client_and_its_workers_survive_the_loss_of_their_endpoint(client, cluster, bucket_url):
     url = client.put_from(f"{bucket_url}/small", b"data").url
     wait_for_nodes(client, url, range(4))
     cluster.kill_node(0)
     assert client.get(client.put_from(f"{bucket_url}/large", DATA).url) == DATA
     wait_for_nodes(client, url, [1, 2, 3])
+    worker = multiprocessing.get_context("fork").Process(target=read_small, args=(client, url))
+    worker.start()
+    worker.join()
+    assert worker.exitcode == 0
+    with pickle.loads(pickle.dumps(client)) as copy:
+        read_small(copy, url)
     cluster.start_node(0)
     wait_for_nodes(client, url, range(4))
 

@@ -136,9 +136,21 @@ def test_many_objects_come_in_order_in_batches_or_single_requests(proxy, proxied
     assert proxied.get_many([]) == proxied.exists([]) == []
 
 
-def test_errors_have_the_types_of_file_errors(client, bucket_url):
+def test_a_missing_bucket_needs_no_request_for_each_key(cluster):
+    client = Client("http", concurrency=2)
+    results = client.get_many([f"s3://no-such-bucket/{index}" for index in range(100)], return_exceptions=True)
+    assert all(isinstance(result, FileNotFoundError) and f"/{index}: " in str(result) for index, result in enumerate(results))
+    assert client.stats()["requests"] < 20
+
+
+def test_an_object_may_have_hundreds_of_metadata_headers(s3, bucket):
+    s3.put_object(Bucket=bucket, Key="object", Body=b"data", Metadata={f"{index:x}": "v" for index in range(400)})
+    assert Client("http").get(f"s3://{bucket}/object") == b"data"
+
+
+def test_errors_have_the_types_of_file_errors(client, transport, bucket_url):
     url = f"{bucket_url}/missing"
-    stranger = Client("http", aws_access_key_id="unknown", aws_secret_access_key="wrong")
+    stranger = Client(transport, aws_access_key_id="unknown", aws_secret_access_key="wrong")
     for actor, expected in [(client, FileNotFoundError), (stranger, PermissionError), (Client("http", anonymous=True), PermissionError)]:
         for operation, *arguments in [("get",), ("stat",), ("get_into", bytearray(1)), ("get_into", bytearray(13 * MIB))]:
             with pytest.raises(expected, match=url):
@@ -156,6 +168,7 @@ def test_bad_arguments_are_named(client, bucket_url):
         "offset is -1": lambda: client.get_into(url, bytearray(1), -1),
         "read-only": lambda: client.get_into(url, b"constant"),
         "buffer is a str": lambda: client.put_from(url, "text"),
+        "dtype object": lambda: client.get_into(url, numpy.empty(1, object)),
         "urls is the string": lambda: client.exists(url),
     }.items():
         with pytest.raises(ValueError, match=message):

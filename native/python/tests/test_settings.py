@@ -1,9 +1,15 @@
 """Endpoints, credentials, regions and TLS."""
 
+import base64
+import contextlib
 import datetime
+import hashlib
 import json
 import os
+import ssl
 import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import botocore.session
 import pytest
@@ -115,3 +121,102 @@ def test_tls_reaches_every_node_and_verifies_the_certificate(new_folder, tmp_pat
         with pytest.raises(OpenLakeError) as raised:
             Client("http", ca_bundle=tmp_path / "other.crt").get(url)
         assert raised.value.code == "TlsError"
+
+
+def openssl(*words, stdin=b""):
+    return subprocess.run(["openssl", *words], input=stdin, check=True, capture_output=True).stdout
+
+
+def self_signed(path, address="127.0.0.1"):
+    """Writes a certificate that is marked as a CA, and its key, to one file."""
+    key = openssl("genrsa", "2048")
+    path.write_bytes(key)
+    extensions = ["-addext", f"subjectAltName=IP:{address}", "-addext", "basicConstraints=critical,CA:TRUE"]
+    path.write_bytes(openssl("req", "-x509", "-config", os.devnull, "-key", path, "-subj", "/CN=server", *extensions) + key)
+    return path
+
+
+@contextlib.contextmanager
+def https_server(certificate, documents):
+    class Handler(BaseHTTPRequestHandler):
+        def log_message(self, *args):
+            pass
+
+        def do_GET(self):
+            body = json.dumps(documents.get(self.path)).encode()
+            self.send_response(200)
+            self.send_header("content-length", len(body))
+            self.send_header("connection", "close")
+            self.end_headers()
+            self.wfile.write(body)
+
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate)
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        try:
+            yield f"https://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def test_a_self_signed_certificate_must_be_in_the_bundle_and_name_the_server(tmp_path, monkeypatch):
+    own, misnamed = self_signed(tmp_path / "own.pem"), self_signed(tmp_path / "misnamed.pem", "127.0.0.2")
+    monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(own))
+    with https_server(own, {"/bucket/key": 7}) as url:
+        assert Client(endpoint_url=url, anonymous=True).get("s3://bucket/key") == b"7"
+        with pytest.raises(OpenLakeError, match="UnknownIssuer"):
+            Client(endpoint_url=url, anonymous=True, ca_bundle=misnamed).get("s3://bucket/key")
+    with https_server(misnamed, {}) as url, pytest.raises(OpenLakeError, match="not valid for name"):
+        Client(endpoint_url=url, anonymous=True, ca_bundle=misnamed).get("s3://bucket/key")
+
+
+def base64url(data):
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+def policy(**statement):
+    return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **statement}]})
+
+
+@pytest.fixture
+def identity_provider(cluster, tmp_path):
+    """A registered OIDC provider: its ARN, and a token of it."""
+    key, documents = self_signed(tmp_path / "provider.pem"), {}
+    modulus = bytes.fromhex(openssl("rsa", "-in", key, "-noout", "-modulus").decode().split("=")[1])
+    thumbprint = hashlib.sha1(openssl("x509", "-in", key, "-outform", "DER")).hexdigest()
+    with https_server(key, documents) as issuer:
+        documents["/.well-known/openid-configuration"] = {"issuer": issuer, "jwks_uri": f"{issuer}/keys"}
+        documents["/keys"] = {"keys": [{"kty": "RSA", "n": base64url(modulus), "e": "AQAB"}]}
+        iam = botocore.session.Session().create_client("iam")
+        provider = iam.create_open_id_connect_provider(Url=issuer, ClientIDList=["openlake"], ThumbprintList=[thumbprint])
+        claims = {"iss": issuer, "aud": "openlake", "sub": "trainer", "exp": 2**32}
+        signed = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "RS256"}, claims))
+        signature = openssl("dgst", "-sha256", "-sign", key, stdin=signed.encode())
+        yield provider["OpenIDConnectProviderArn"], f"{signed}.{base64url(signature)}"
+
+
+def test_a_web_identity_reads_the_prefix_of_its_role(identity_provider, s3, bucket, bucket_url, tmp_path, monkeypatch):
+    (provider, token), iam, data = identity_provider, botocore.session.Session().create_client("iam"), os.urandom(13 << 20)
+    trust = policy(Principal={"Federated": provider}, Action="sts:AssumeRoleWithWebIdentity")
+    role = iam.create_role(RoleName=bucket, AssumeRolePolicyDocument=trust)["Role"]["Arn"]
+    reading = policy(Action="s3:GetObject", Resource=f"arn:aws:s3:::{bucket}/open/*")
+    iam.put_role_policy(RoleName=bucket, PolicyName="read", PolicyDocument=reading)
+    for key, body in {"open/large": data, "open/small": b"data", "closed": b"secret"}.items():
+        s3.put_object(Bucket=bucket, Key=key, Body=body)
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+    monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
+    monkeypatch.setenv("AWS_ROLE_ARN", role)
+    monkeypatch.setenv("AWS_WEB_IDENTITY_TOKEN_FILE", str(tmp_path / "token"))
+    client, large = Client("http", concurrency=2), f"{bucket_url}/open/large"
+    with pytest.raises(OpenLakeError, match="CredentialsError"):
+        client.get(large)
+    (tmp_path / "token").write_text(token.rsplit(".", 1)[0] + ".AAAA")
+    with pytest.raises(PermissionError, match="InvalidIdentityToken"):
+        client.get(large)
+    (tmp_path / "token").write_text(token)
+    assert client.get(large) == data
+    results = client.get_many([f"{bucket_url}/open/small", f"{bucket_url}/closed"] * 4, return_exceptions=True)
+    assert results[::2] == [b"data"] * 4 and all(isinstance(result, PermissionError) for result in results[1::2])
+    assert len(client.stats()["nodes"]) == 4

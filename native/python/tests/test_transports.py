@@ -49,6 +49,16 @@ def test_another_store_never_gets_a_token(proxy, rdma, url):
 
 
 @openlake_proxy
+def test_an_overloaded_cluster_is_not_mistaken_for_another_store(proxy, rdma, url):
+    proxy.discovery_status = 503
+    with pytest.raises(OpenLakeError, match="503"):
+        rdma.get(url)
+    assert Client("http", endpoint_url=proxy.url, max_attempts=1).get(url) == DATA
+    proxy.discovery_status = 200
+    assert rdma.get(url) == DATA
+
+
+@openlake_proxy
 def test_concurrent_requests_have_their_own_tokens_and_no_bodies(proxy, rdma, url):
     together = threading.Barrier(3)
     proxy.before = lambda exchange: TOKEN in exchange.headers and together.wait(300)

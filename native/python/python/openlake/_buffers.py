@@ -19,6 +19,9 @@ _LEGACY_DEFAULT_STREAM = 1
 
 def export(buffer: Buffer) -> object:
     """The buffer itself, or its DLPack capsule."""
+    # NumPy would export the pointers, and overwriting them crashes the interpreter.
+    if getattr(getattr(buffer, "dtype", None), "hasobject", False):
+        raise ValueError(f"buffer has dtype {buffer.dtype}, which refers to Python objects, expected plain memory")
     # NumPy has both protocols, and exports more of its dtypes as a buffer.
     if not hasattr(buffer, "__dlpack__") or hasattr(buffer, "__array_interface__"):
         return buffer

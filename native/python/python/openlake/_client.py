@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Literal, overload
 
 from ._buffers import Buffer, export, export_all
-from ._engine import Engine, Progress
+from ._engine import Engine, KnownNodes, Progress
 from ._settings import Options
 
 
@@ -78,16 +78,20 @@ class Client:
             max_attempts=max_attempts,
         )
         self._last_engine: Engine | None = Engine(self._options)
+        self._pickled_nodes: KnownNodes | None = None
+
+    def _known_nodes(self) -> KnownNodes | None:
+        return self._pickled_nodes if self._last_engine is None else self._last_engine.known_nodes()
 
     def _engine(self) -> Engine:
         engine = self._last_engine
         # A forked child shares the parent's sockets, and may have inherited its locks in any state.
         if engine is None or engine.pid != os.getpid():
-            engine = self._last_engine = Engine(self._options)
+            engine = self._last_engine = Engine(self._options, self._known_nodes())
         return engine
 
     def __getstate__(self) -> dict[str, object]:
-        return {**self.__dict__, "_last_engine": None}
+        return {**self.__dict__, "_last_engine": None, "_pickled_nodes": self._known_nodes()}
 
     def __enter__(self) -> Client:
         return self

@@ -4,6 +4,7 @@ import multiprocessing.util
 import os
 import threading
 from collections.abc import Callable
+from dataclasses import dataclass
 
 from botocore.exceptions import BotoCoreError, ClientError
 
@@ -15,8 +16,16 @@ from ._transports import prepare_environment
 Progress = Callable[[int], object]
 
 
+@dataclass(frozen=True)
+class KnownNodes:
+    """The names and URLs of the nodes that a client has found behind an endpoint."""
+
+    endpoint_url: str
+    nodes: list[tuple[str, str]]
+
+
 class Engine:
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, known: KnownNodes | None = None) -> None:
         self.pid = os.getpid()
         try:
             self._session = open_session(options)
@@ -24,6 +33,9 @@ class Engine:
         except BotoCoreError as error:
             raise ValueError(f"the AWS configuration is invalid: {error}") from error
         self.native = _native.Client(self.settings)
+        # The environment of this process may name another store.
+        if known is not None and known.endpoint_url == self.settings.endpoint_url:
+            self.native.inherit_nodes(known.nodes)
         if self.settings.transport != "http":
             prepare_environment()
             # An open endpoint would leave its file in /dev/shm. Unlike atexit, this also runs in a worker process, and only for its own.
@@ -32,6 +44,10 @@ class Engine:
         self._applied: object = None
         # Reentrant, because a signal handler may use the client.
         self._lock = threading.RLock()
+
+    def known_nodes(self) -> KnownNodes:
+        """The only method that a forked child may call on its parent's engine."""
+        return KnownNodes(self.settings.endpoint_url, self.native.known_nodes())
 
     def start(self, progress: Progress | None = None) -> Progress:
         """Prepares an operation, and returns the function that the extension module calls periodically while it runs."""

@@ -25,7 +25,7 @@ def _check_count(name: str, value: object, limit: int) -> None:
 
 @dataclass(frozen=True)
 class Options:
-    """The arguments as given. They are all that a pickled client contains."""
+    """The arguments as given. A pickled client contains them, and no setting from the environment but its endpoint."""
 
     transport: str
     rdma_devices: tuple[str, ...]
@@ -119,7 +119,12 @@ def _configured_endpoint(session: botocore.session.Session, region: str) -> str:
 
 
 def _read_ca_bundle(configured: str | None) -> str:
-    path = configured or ssl.get_default_verify_paths().cafile or str(botocore.httpsession.get_cert_path(True))
+    path = (
+        configured
+        or os.environ.get("REQUESTS_CA_BUNDLE")
+        or ssl.get_default_verify_paths().cafile
+        or str(botocore.httpsession.get_cert_path(True))
+    )
     try:
         return Path(path).read_text(encoding="utf-8", errors="replace")
     except OSError as error:
