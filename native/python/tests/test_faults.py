@@ -19,6 +19,13 @@ MIB = 1 << 20
 DATA = random.Random(2).randbytes(33 * MIB)
 
 
+@pytest.fixture
+def direct(cluster):
+    """A client that bypasses the proxy."""
+    with Client("http") as client:
+        yield client
+
+
 def once(applies, action):
     unused = threading.Lock()
     return lambda exchange: applies(exchange) and unused.acquire(blocking=False) and action(exchange)
@@ -46,8 +53,8 @@ def overload(exchange):
 
 @pytest.mark.parametrize("fault", [corrupt_reply, truncate_reply, overload])
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_a_read_overcomes_one_fault(proxy, proxied, client, bucket_url, fault, size):
-    url, buffer = client.put_from(f"{bucket_url}/object", DATA[:size]).url, bytearray(size)
+def test_a_read_overcomes_one_fault(proxy, proxied, direct, bucket_url, fault, size):
+    url, buffer = direct.put_from(f"{bucket_url}/object", DATA[:size]).url, bytearray(size)
     proxy.after = once(has_data, fault)
     assert proxied.get_into(url, buffer) == size
     assert buffer == DATA[:size]
@@ -55,16 +62,16 @@ def test_a_read_overcomes_one_fault(proxy, proxied, client, bucket_url, fault, s
 
 
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_persistent_corruption_is_an_error(proxy, proxied, client, bucket_url, size):
-    url = client.put_from(f"{bucket_url}/object", DATA[:size]).url
+def test_persistent_corruption_is_an_error(proxy, proxied, direct, bucket_url, size):
+    url = direct.put_from(f"{bucket_url}/object", DATA[:size]).url
     proxy.after = lambda exchange: has_data(exchange) and corrupt_reply(exchange)
     with pytest.raises(OpenLakeError) as raised:
         proxied.get(url)
     assert raised.value.code == "ChecksumMismatch"
 
 
-def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, client, bucket_url):
-    url, buffer = client.put_from(f"{bucket_url}/object", DATA[:MIB]).url, bytearray(50_000)
+def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, direct, bucket_url):
+    url, buffer = direct.put_from(f"{bucket_url}/object", DATA[:MIB]).url, bytearray(50_000)
     proxy.after = once(has_data, corrupt_reply)
     proxied.get_into(url, buffer, 7)
     outcome = (buffer == DATA[7:50_007], proxied.stats()["unverified_bytes"])
@@ -72,9 +79,9 @@ def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, client, bu
 
 
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_a_corrupted_upload_is_sent_again(proxy, proxied, client, bucket_url, size):
+def test_a_corrupted_upload_is_sent_again(proxy, proxied, direct, bucket_url, size):
     proxy.before = once(lambda exchange: exchange.method == "PUT", corrupt_body)
-    assert client.get(proxied.put_from(f"{bucket_url}/object", DATA[:size]).url) == DATA[:size]
+    assert direct.get(proxied.put_from(f"{bucket_url}/object", DATA[:size]).url) == DATA[:size]
     assert proxied.stats()["retries"] == 1
 
 
@@ -87,16 +94,16 @@ def test_a_failed_multipart_upload_is_aborted(proxy, proxied, s3, bucket):
     assert proxied.exists([f"s3://{bucket}/object"]) == [False]
 
 
-def test_a_read_restarts_if_the_object_is_overwritten(proxy, client, bucket_url):
-    url, newer, buffer = client.put_from(f"{bucket_url}/object", DATA).url, DATA[::-1], bytearray(len(DATA) - 1)
-    proxy.after = once(has_data, lambda exchange: client.put_from(url, newer))
+def test_a_read_restarts_if_the_object_is_overwritten(proxy, direct, bucket_url):
+    url, newer, buffer = direct.put_from(f"{bucket_url}/object", DATA).url, DATA[::-1], bytearray(len(DATA) - 1)
+    proxy.after = once(has_data, lambda exchange: direct.put_from(url, newer))
     Client("http", endpoint_url=proxy.url, concurrency=1).get_into(url, buffer, 1)
     assert buffer == newer[1:]
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-def test_a_node_without_batches_is_read_with_single_requests(proxy, proxied, client, bucket_url):
-    url = client.put_from(f"{bucket_url}/object", b"data").url
+def test_a_node_without_batches_is_read_with_single_requests(proxy, proxied, direct, bucket_url):
+    url = direct.put_from(f"{bucket_url}/object", b"data").url
     proxy.before = lambda exchange: exchange.method == "POST" and setattr(exchange, "status", 501)
     assert proxied.get_many([url] * 70) == [b"data"] * 70
     assert proxied.exists([url]) == [True]

@@ -191,7 +191,8 @@ def identity_provider(cluster, tmp_path):
         documents["/keys"] = {"keys": [{"kty": "RSA", "n": base64url(modulus), "e": "AQAB"}]}
         iam = botocore.session.Session().create_client("iam")
         provider = iam.create_open_id_connect_provider(Url=issuer, ClientIDList=["openlake"], ThumbprintList=[thumbprint])
-        claims = {"iss": issuer, "aud": "openlake", "sub": "trainer", "exp": 2**32}
+        now = int(datetime.datetime.now().timestamp())
+        claims = {"iss": issuer, "aud": "openlake", "sub": "trainer", "iat": now, "exp": now + 3600}
         signed = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "RS256"}, claims))
         signature = openssl("dgst", "-sha256", "-sign", key, stdin=signed.encode())
         yield provider["OpenIDConnectProviderArn"], f"{signed}.{base64url(signature)}"
