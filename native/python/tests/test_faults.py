@@ -1,7 +1,9 @@
 """Damaged transfers, concurrent overwrites, and nodes that die or hang."""
 
 import contextlib
+import multiprocessing
 import os
+import pickle
 import random
 import signal
 import socket
@@ -15,6 +17,13 @@ from openlake import Client, OpenLakeError
 
 MIB = 1 << 20
 DATA = random.Random(2).randbytes(33 * MIB)
+
+
+@pytest.fixture
+def direct(cluster):
+    """A client that bypasses the proxy."""
+    with Client("http") as client:
+        yield client
 
 
 def once(applies, action):
@@ -44,8 +53,8 @@ def overload(exchange):
 
 @pytest.mark.parametrize("fault", [corrupt_reply, truncate_reply, overload])
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_a_read_overcomes_one_fault(proxy, proxied, client, bucket_url, fault, size):
-    url, buffer = client.put_from(f"{bucket_url}/object", DATA[:size]).url, bytearray(size)
+def test_a_read_overcomes_one_fault(proxy, proxied, direct, bucket_url, fault, size):
+    url, buffer = direct.put_from(f"{bucket_url}/object", DATA[:size]).url, bytearray(size)
     proxy.after = once(has_data, fault)
     assert proxied.get_into(url, buffer) == size
     assert buffer == DATA[:size]
@@ -53,16 +62,16 @@ def test_a_read_overcomes_one_fault(proxy, proxied, client, bucket_url, fault, s
 
 
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_persistent_corruption_is_an_error(proxy, proxied, client, bucket_url, size):
-    url = client.put_from(f"{bucket_url}/object", DATA[:size]).url
+def test_persistent_corruption_is_an_error(proxy, proxied, direct, bucket_url, size):
+    url = direct.put_from(f"{bucket_url}/object", DATA[:size]).url
     proxy.after = lambda exchange: has_data(exchange) and corrupt_reply(exchange)
     with pytest.raises(OpenLakeError) as raised:
         proxied.get(url)
     assert raised.value.code == "ChecksumMismatch"
 
 
-def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, client, bucket_url):
-    url, buffer = client.put_from(f"{bucket_url}/object", DATA[:MIB]).url, bytearray(50_000)
+def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, direct, bucket_url):
+    url, buffer = direct.put_from(f"{bucket_url}/object", DATA[:MIB]).url, bytearray(50_000)
     proxy.after = once(has_data, corrupt_reply)
     proxied.get_into(url, buffer, 7)
     outcome = (buffer == DATA[7:50_007], proxied.stats()["unverified_bytes"])
@@ -70,9 +79,9 @@ def test_a_range_is_verified_or_counted_as_unverified(proxy, proxied, client, bu
 
 
 @pytest.mark.parametrize("size", [100_000, len(DATA)])
-def test_a_corrupted_upload_is_sent_again(proxy, proxied, client, bucket_url, size):
+def test_a_corrupted_upload_is_sent_again(proxy, proxied, direct, bucket_url, size):
     proxy.before = once(lambda exchange: exchange.method == "PUT", corrupt_body)
-    assert client.get(proxied.put_from(f"{bucket_url}/object", DATA[:size]).url) == DATA[:size]
+    assert direct.get(proxied.put_from(f"{bucket_url}/object", DATA[:size]).url) == DATA[:size]
     assert proxied.stats()["retries"] == 1
 
 
@@ -85,16 +94,16 @@ def test_a_failed_multipart_upload_is_aborted(proxy, proxied, s3, bucket):
     assert proxied.exists([f"s3://{bucket}/object"]) == [False]
 
 
-def test_a_read_restarts_if_the_object_is_overwritten(proxy, client, bucket_url):
-    url, newer, buffer = client.put_from(f"{bucket_url}/object", DATA).url, DATA[::-1], bytearray(len(DATA) - 1)
-    proxy.after = once(has_data, lambda exchange: client.put_from(url, newer))
+def test_a_read_restarts_if_the_object_is_overwritten(proxy, direct, bucket_url):
+    url, newer, buffer = direct.put_from(f"{bucket_url}/object", DATA).url, DATA[::-1], bytearray(len(DATA) - 1)
+    proxy.after = once(has_data, lambda exchange: direct.put_from(url, newer))
     Client("http", endpoint_url=proxy.url, concurrency=1).get_into(url, buffer, 1)
     assert buffer == newer[1:]
 
 
 @pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
-def test_a_node_without_batches_is_read_with_single_requests(proxy, proxied, client, bucket_url):
-    url = client.put_from(f"{bucket_url}/object", b"data").url
+def test_a_node_without_batches_is_read_with_single_requests(proxy, proxied, direct, bucket_url):
+    url = direct.put_from(f"{bucket_url}/object", b"data").url
     proxy.before = lambda exchange: exchange.method == "POST" and setattr(exchange, "status", 501)
     assert proxied.get_many([url] * 70) == [b"data"] * 70
     assert proxied.exists([url]) == [True]
@@ -122,7 +131,7 @@ def test_an_unreachable_endpoint_is_named(cluster):
 def wait_for_nodes(client, url, expected):
     def have_state():
         assert client.get(url) == b"data"
-        return {name for name, node in client.stats()["nodes"].items() if node["up"]} == {f"p0-{index}" for index in expected}
+        return {name for name, node in client.stats()["nodes"].items() if node["up"]} == {f"node-{index}" for index in expected}
 
     wait_until(f"the client to use the nodes {expected}", have_state)
 
@@ -138,12 +147,23 @@ def test_requests_are_spread_over_kept_connections(client, bucket_url):
     assert after["connections"] - before["connections"] < 10
 
 
-def test_the_client_survives_the_loss_of_its_endpoint_and_returns_to_it(client, cluster, bucket_url):
+def read_small(client, url):
+    assert client.get(url) == b"data"
+
+
+@pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+def test_the_client_and_its_workers_survive_the_loss_of_their_endpoint(client, cluster, bucket_url):
     url = client.put_from(f"{bucket_url}/small", b"data").url
     wait_for_nodes(client, url, range(4))
     cluster.kill_node(0)
     assert client.get(client.put_from(f"{bucket_url}/large", DATA).url) == DATA
     wait_for_nodes(client, url, [1, 2, 3])
+    worker = multiprocessing.get_context("fork").Process(target=read_small, args=(client, url))
+    worker.start()
+    worker.join()
+    assert worker.exitcode == 0
+    with pickle.loads(pickle.dumps(client)) as copy:
+        read_small(copy, url)
     cluster.start_node(0)
     wait_for_nodes(client, url, range(4))
 
