@@ -33,7 +33,7 @@ export function formatComparison({ title, contenders, goals }: Comparison): stri
   if (ours === undefined) return title;
   const rows = contenders.map(({ name, times }) => [
     name,
-    ...FIGURES.map((figure) => `${times[figure].toFixed(2)} s (${(times[figure] / ours.times[figure]).toFixed(2)} x)`),
+    ...FIGURES.map((figure) => `${times[figure].toFixed(3)} s (${(times[figure] / ours.times[figure]).toFixed(2)} x)`),
   ]);
   const table = [['', ...FIGURES.map((figure) => LABELS[figure])], ...rows].map((cells) => cells.map((cell) => cell.padEnd(COLUMN)));
   return [title, ...table.map((cells) => cells.join('').trimEnd()), ...goals.map((goal) => formatGoal(goal, ours.times, peers))].join('\n');

@@ -14,7 +14,7 @@ from botocore.config import Config
 from runai_model_streamer import SafetensorsStreamer
 from s3torchconnector import S3Checkpoint, S3ClientConfig, S3MapDataset
 from s3torchconnector.dcp import S3StorageReader, S3StorageWriter
-from torch.utils.data import DataLoader
+from torch.utils.data import DataLoader, DistributedSampler
 
 import openlake
 import openlake.torch
@@ -55,8 +55,8 @@ def checked(key, data):
     return number
 
 
-def _numbers(dataset, workers):
-    return [number for batch in DataLoader(dataset, batch_size=100, num_workers=workers, collate_fn=list) for number in batch]
+def _numbers(dataset, **options):
+    return [number for batch in DataLoader(dataset, batch_size=100, collate_fn=list, **options) for number in batch]
 
 
 class OpenLake:
@@ -74,7 +74,7 @@ class OpenLake:
 
     def read_samples(self):
         dataset = openlake.torch.IterableDataset(ROOT + SAMPLES_PREFIX, lambda item: checked(item.url, item.data), client=self.client)
-        return _numbers(dataset, workers=0)
+        return _numbers(dataset)
 
 
 class Streamer:
@@ -104,7 +104,9 @@ class Connector:
             return checked(reader.key, reader.read())
 
         options = {"region": REGION, "endpoint": ENDPOINT, "s3client_config": self.config}
-        return _numbers(S3MapDataset.from_prefix(ROOT + SAMPLES_PREFIX, transform=transform, **options), workers=4)
+        dataset = S3MapDataset.from_prefix(ROOT + SAMPLES_PREFIX, transform=transform, **options)
+        # The sampler lists the prefix before the workers fork. Otherwise each of them would list it again.
+        return _numbers(dataset, sampler=DistributedSampler(dataset, num_replicas=1, rank=0, shuffle=False), num_workers=4)
 
 
 class Boto3:
