@@ -74,6 +74,12 @@ def bucket_url(bucket):
     return f"s3://{bucket}"
 
 
+@pytest.fixture
+def transports():
+    """For a test whose setup is too slow to repeat for each."""
+    return TRANSPORTS
+
+
 @pytest.fixture(params=TRANSPORTS)
 def transport(request):
     return request.param

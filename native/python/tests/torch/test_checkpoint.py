@@ -49,7 +49,7 @@ def test_tensors_move_without_a_copy(observed, prefix):
     saved, loaded = torch.randn(1000), torch.zeros(1000)
     dcp.save({"a": saved}, storage_writer=StorageWriter(prefix, client=observed))
     dcp.load({"a": loaded}, storage_reader=StorageReader(prefix, client=observed))
-    assert [buffer.data_ptr() for buffer in observed.calls[0][2]] == [saved.data_ptr()]
+    assert [buffer.data_ptr() for buffer in observed.calls[0][2][1:]] == [saved.data_ptr()]
     assert [buffer.data_ptr() for _, buffer in observed.ranges()] == [loaded.data_ptr()]
     assert torch.equal(loaded, saved)
 
@@ -175,3 +175,24 @@ def test_loads_a_checkpoint_of_the_file_system_writer(client, prefix, tmp_path, 
     assert_loads(client, prefix, 1)
     save(client, prefix, 2)
     assert_loads(client, prefix, 2)
+
+
+def test_the_file_system_reader_loads_a_copy(client, prefix, tmp_path):
+    rare = {name: torch.arange(48, dtype=torch.uint8).view(getattr(torch, name)) for name in ("float8_e4m3fn", "uint16", "complex128")}
+    dcp.save({**state(1), "rare": rare}, storage_writer=StorageWriter(prefix, client=client))
+    for url in urls(client, prefix):
+        (tmp_path / url.removeprefix(prefix)).write_bytes(client.get(url))
+    found, expected = {**state(0), "rare": {name: torch.zeros_like(tensor) for name, tensor in rare.items()}}, state(1)
+    dcp.load(found, storage_reader=dcp.FileSystemReader(tmp_path))
+    assert all(tensor.view(torch.uint8).tolist() == list(range(48)) for tensor in found.pop("rare").values())
+    assert found.pop("schedule") == expected.pop("schedule")
+    torch.testing.assert_close(found, expected, rtol=0, atol=0)
+
+
+def test_autograd_notices_a_load(client, prefix):
+    weight = torch.nn.Parameter(torch.randn(3))
+    dcp.save({"weight": torch.ones(3)}, storage_writer=StorageWriter(prefix, client=client))
+    loss = (weight * weight).sum()
+    dcp.load({"weight": weight}, storage_reader=StorageReader(prefix, client=client))
+    with pytest.raises(RuntimeError, match="modified by an inplace operation"):
+        loss.backward()

@@ -76,6 +76,7 @@ def test_a_map_dataset_fetches_a_batch_with_one_call(client, observed, prefix, s
     assert len(list(DataLoader(dataset, batch_size=10, shuffle=True))) == 5
     assert [call[0] for call in observed.calls] == ["list"] + ["get_many"] * 5
     assert dataset[-1] == list(samples.items())[-1]
+    assert MapDataset(client.list(prefix), client=client)[1] == dataset[1]
     with pytest.raises(IndexError):
         dataset[COUNT]
     loader = DataLoader(MapDataset(prefix, client=client), batch_size=7, num_workers=2, multiprocessing_context="fork")
@@ -89,3 +90,8 @@ def test_missing_objects_are_errors(client, prefix, samples):
     client.delete(list(samples)[30])
     with pytest.raises(FileNotFoundError):
         list(dataset)
+
+
+def test_a_transform_that_raises_stop_iteration_omits_no_sample(client, prefix, samples):
+    with pytest.raises(RuntimeError, match="StopIteration"):
+        list(IterableDataset(prefix, lambda sample: next(iter(sample.data)), client=client))

@@ -1,15 +1,28 @@
 """load_file and save_file, compared with the safetensors library."""
 
-import io
 import json
+import pty
 import random
+import re
 import sys
 
 import pytest
 import safetensors.torch
 import torch
+import torch.distributed.checkpoint as dcp
 
-from openlake.torch import Chunk, SafetensorsError, _transfer, load_file, load_model, read_metadata, save_file, save_model
+from openlake.torch import (
+    Chunk,
+    SafetensorsError,
+    StorageReader,
+    StorageWriter,
+    _transfer,
+    load_file,
+    load_model,
+    read_metadata,
+    save_file,
+    save_model,
+)
 
 DTYPES = """bool uint8 int8 int16 uint16 int32 uint32 int64 uint64 float16 bfloat16 float32 float64 complex64
 float8_e5m2 float8_e4m3fn float8_e5m2fnuz float8_e4m3fnuz float8_e8m0fnu float4_e2m1fn_x2""".split()
@@ -173,6 +186,11 @@ def test_a_sharded_model_by_index_and_by_prefix(client, observed, prefix):
     assert files["layer.4"] == "model-00003-of-00003.safetensors"
     assert_same({name: safetensors.torch.load(client.get(prefix + file))[name] for name, file in files.items()}, tensors)
     assert_same(load_file(prefix, client=client), tensors)
+    assert_same(load_file(prefix.rstrip("/"), client=client), tensors)
+    with pytest.raises(FileNotFoundError):
+        load_file(prefix[:-2], client=client)
+    with pytest.raises(ValueError, match="shards and their index"):
+        save_file(tensors, index, client=client)
     assert_same(load_file(index, names=["layer.4"], client=observed), {"layer.4": tensors["layer.4"]})
     assert [call[1] for call in observed.calls if call[0] == "stat"] == [index, prefix + files["layer.4"]]
     assert list(load_file(index, names=lambda name: name.endswith("1"), client=client)) == ["layer.1"]
@@ -242,16 +260,38 @@ def test_a_rank_reads_its_columns_with_one_range(client, observed, prefix):
             load_file(prefix + "file", slices={"weight": selection}, client=client)
 
 
-class Terminal(io.StringIO):
-    def isatty(self):
-        return True
+def output_on_terminal(action, monkeypatch):
+    """The size of a new pseudo-terminal is 0 by 0."""
+    reader, writer = pty.openpty()
+    with open(reader, "rb", buffering=0) as screen, open(writer, "w") as terminal, monkeypatch.context() as patch:
+        patch.setattr(sys, "stderr", terminal)
+        action()
+        print("end", file=terminal, flush=True)
+        output = b""
+        while not output.endswith(b"end\r\n"):
+            output += screen.read(4096)
+    return output.decode().removesuffix("end\r\n")
 
 
-@pytest.mark.parametrize(("stream", "progress", "is_shown"), [(Terminal, True, True), (Terminal, False, False), (io.StringIO, True, False)])
-def test_progress_is_shown_only_on_a_terminal(client, prefix, monkeypatch, stream, progress, is_shown):
-    output = stream()
-    monkeypatch.setattr(sys, "stderr", output)
-    save_file(layers(), prefix + "file", client=client, progress=progress)
-    load_file(prefix + "file", client=client, progress=progress)
-    assert [f"{verb} {prefix}file: 100%" in output.getvalue() for verb in ("Saving", "Loading")] == [is_shown] * 2
-    assert bool(output.getvalue()) == is_shown
+@pytest.mark.filterwarnings("ignore:torch.distributed is")
+def test_progress_is_shown_only_on_a_terminal(client, prefix, monkeypatch, capfd):
+    def transfer(**options):
+        save_file(layers(), prefix + "file", client=client, **options)
+        load_file(prefix + "file", client=client, **options)
+        state = {**layers(), "step": 1}
+        dcp.save(state, storage_writer=StorageWriter(prefix + "step", client=client, **options))
+        dcp.load(state, storage_reader=StorageReader(prefix + "step", client=client, **options))
+
+    last_states = [line.rpartition("\r")[2] for line in output_on_terminal(transfer, monkeypatch).split("\r\n")[:-1]]
+    for line, (verb, name) in zip(last_states, [(verb, name) for name in ("file", "step/") for verb in ("Saving", "Loading")], strict=True):
+        assert re.fullmatch(rf"{verb} \.\.\..*/{name}: 100%.*B/s\] *", line)
+    assert output_on_terminal(lambda: transfer(progress=False), monkeypatch) == ""
+    transfer()
+    assert capfd.readouterr() == ("", "")
+
+
+def test_the_default_client_follows_the_environment(prefix, monkeypatch):
+    save_file(layers(), prefix + "file")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "wrong")
+    with pytest.raises(PermissionError):
+        load_file(prefix + "file")

@@ -1,4 +1,4 @@
-"""The objects of a distributed checkpoint.
+"""The objects of a distributed checkpoint. PyTorch's FileSystemReader and its subclasses can read them too.
 
     PREFIX/.metadata         PyTorch's pickled Metadata, then a JSON list of the data objects. Written last: it commits the checkpoint.
     PREFIX/ID-N.tensors      The items of one rank, concatenated. ID is random, so a save never replaces the data of another.
@@ -13,20 +13,22 @@ import re
 from typing import NamedTuple
 
 import torch
+from torch.distributed.checkpoint.filesystem import _StorageInfo
 from torch.distributed.checkpoint.metadata import Metadata
 
 METADATA_NAME = ".metadata"
 DATA_NAME = re.compile(r"[0-9a-f]{32}-\d+\.tensors")
 _LIST_MARKER = b"\nopenlake-objects-1\n"
+_LAYOUT = "openlake_layout"
 
 
 class Location(NamedTuple):
-    """Where an item is stored. The metadata holds it as a dict, so that it can be unpickled without this package."""
+    """Where an item is stored."""
 
     name: str
     offset: int
     length: int
-    # None for bytes, and for a tensor in the format of torch.save. Otherwise the item is its elements in row-major order.
+    # Of a tensor whose elements, in row-major order, are the last bytes of the item. Other tensors need torch.load.
     dtype: torch.dtype | None = None
     shape: tuple[int, ...] = ()
 
@@ -54,13 +56,19 @@ def data_names(encoded: bytes) -> set[str]:
     return set(names)
 
 
+def entry_of(location: Location) -> object:
+    """The class is private, but cannot change: every checkpoint of FileSystemWriter pickles it. Other readers ignore the layout."""
+    entry = _StorageInfo(location.name, location.offset, location.length)
+    if location.dtype is not None:
+        setattr(entry, _LAYOUT, (location.dtype, location.shape))
+    return entry
+
+
 def location_of(entry: object) -> Location:
     """Also accepts the entries of PyTorch's FileSystemWriter and its subclasses, such as the writer of s3torchconnector."""
-    if isinstance(entry, dict):
-        return Location(**entry)
     name, offset, length = (getattr(entry, field, None) for field in ("relative_path", "offset", "length"))
     if not (isinstance(name, str) and isinstance(offset, int) and isinstance(length, int)):
         raise ValueError(f"the checkpoint has the entry {entry!r}: expected one of openlake.torch.StorageWriter or FileSystemWriter")
     if transforms := getattr(entry, "transform_descriptors", None):
         raise ValueError(f"{name} was written with the extensions {transforms}: expected none")
-    return Location(name, offset, length)
+    return Location(name, offset, length, *getattr(entry, _LAYOUT, ()))

@@ -125,7 +125,8 @@ class StorageReader(storage.StorageReader):
                 serialized.setdefault(location, []).append(item)
             else:
                 _check_block(item, location.shape)
-                raw.append((item, Stored(prefix + location.name, location.offset, location.dtype, location.shape)))
+                offset = location.offset + location.length - math.prod(location.shape) * location.dtype.itemsize
+                raw.append((item, Stored(prefix + location.name, offset, location.dtype, location.shape)))
         try:
             self._read_raw(client, planner, raw)
             # One progress bar, for the kind of item that holds the tensors.
@@ -137,7 +138,7 @@ class StorageReader(storage.StorageReader):
         return future
 
     def _read_raw(self, client: Client, planner: LoadPlanner, items: list[tuple[ReadItem, Stored]]) -> None:
-        description, in_advance = f"Loading {self.checkpoint_id}", _resolves_in_advance(planner)
+        prefix, in_advance = prefix_of(self.checkpoint_id), _resolves_in_advance(planner)
         in_place: list[tuple[ReadItem, Read]] = []
         copied: list[tuple[ReadItem, Stored]] = []
         for item, stored in items:
@@ -146,19 +147,19 @@ class StorageReader(storage.StorageReader):
                 in_place.append((item, Read(stored, item.storage_offsets, target)))
             else:
                 copied.append((item, stored))
-        read_tensors(client, [read for _, read in in_place], description, self._progress and bool(in_place))
+        read_tensors(client, [read for _, read in in_place], prefix, self._progress and bool(in_place))
         for item, read in in_place:
             planner.commit_tensor(item, read.target)
         for batch in batches(copied, lambda pair: math.prod(pair[0].lengths) * pair[1].dtype.itemsize, _BATCH_BYTES):
             reads = [Read(stored, item.storage_offsets, allocate(item.lengths, stored.dtype)) for item, stored in batch]
-            read_tensors(client, reads, description, False)
+            read_tensors(client, reads, prefix, False)
             for (item, _), read in zip(batch, reads, strict=True):
                 _commit_copy(planner, item, read.target)
 
     def _read_serialized(self, client: Client, planner: LoadPlanner, items: dict[Location, list[ReadItem]], progress: bool) -> None:
         prefix = prefix_of(self.checkpoint_id)
         locations = sorted(items, key=lambda location: (location.name, location.offset))
-        with progress_bar(f"Loading {prefix}", sum(location.length for location in locations), progress) as advance:
+        with progress_bar("Loading", prefix, sum(location.length for location in locations), progress) as advance:
 
             def fetch(group: list[Location]) -> list[tuple[Location, bytearray]]:
                 buffers = [(location, bytearray(location.length)) for location in group]

@@ -15,9 +15,10 @@ from torch.distributed.checkpoint.planner import SavePlan, SavePlanner, WriteIte
 from torch.futures import Future
 
 from .. import Client
-from ._checkpoint_format import DATA_NAME, METADATA_NAME, Location, data_names, encode_metadata, is_checkpoint_url, prefix_of
+from ._checkpoint_format import DATA_NAME, METADATA_NAME, Location, data_names, encode_metadata, entry_of, is_checkpoint_url, prefix_of
 from ._process import client_or_default, progress_bar
 from ._tensors import batches, is_plain
+from ._torch_format import preamble
 from ._transfer import size_of, write_object
 
 _log = logging.getLogger("openlake")
@@ -32,14 +33,14 @@ def _planned_bytes(item: WriteItem) -> int:
     return 0 if data is None else math.prod(data.chunk.sizes) * data.properties.dtype.itemsize
 
 
-def _part_of(data: torch.Tensor | io.BytesIO) -> bytes | torch.Tensor:
+def _serialize(data: torch.Tensor | io.BytesIO) -> list[bytes | torch.Tensor]:
     if isinstance(data, io.BytesIO):
-        return data.getvalue()
+        return [data.getvalue()]
     if is_plain(data):
-        return data
+        return [preamble(data.dtype, tuple(data.shape)), data]
     stream = io.BytesIO()
     torch.save(data.detach().cpu(), stream)
-    return stream.getvalue()
+    return [stream.getvalue()]
 
 
 class StorageWriter(storage.StorageWriter):
@@ -92,17 +93,17 @@ class StorageWriter(storage.StorageWriter):
         results: list[storage.WriteResult] = []
         written: list[str] = []
         try:
-            with progress_bar(f"Saving {prefix}", sum(map(_planned_bytes, plan.items)), self._progress) as advance:
+            with progress_bar("Saving", prefix, sum(map(_planned_bytes, plan.items)), self._progress) as advance:
                 for number, items in enumerate(batches(plan.items, _planned_bytes, _OBJECT_BYTES)):
                     name, offset = f"{stem}-{number}.tensors", 0
-                    parts = [_part_of(planner.resolve_data(item)) for item in items]
-                    write_object(client, prefix + name, parts, advance)
+                    serialized = [_serialize(planner.resolve_data(item)) for item in items]
+                    write_object(client, prefix + name, [part for parts in serialized for part in parts], advance)
                     written.append(prefix + name)
-                    for item, part in zip(items, parts, strict=True):
-                        location = Location(name, offset, size_of(part))
-                        if isinstance(part, torch.Tensor):
-                            location = location._replace(dtype=part.dtype, shape=tuple(part.shape))
-                        results.append(storage.WriteResult(item.index, location.length, location._asdict()))
+                    for item, parts in zip(items, serialized, strict=True):
+                        location = Location(name, offset, sum(map(size_of, parts)))
+                        if isinstance(tensor := parts[-1], torch.Tensor):
+                            location = location._replace(dtype=tensor.dtype, shape=tuple(tensor.shape))
+                        results.append(storage.WriteResult(item.index, location.length, entry_of(location)))
                         offset += location.length
         except Exception:
             with contextlib.suppress(OSError):
@@ -117,7 +118,7 @@ class StorageWriter(storage.StorageWriter):
         client, prefix = client_or_default(self._client), prefix_of(self.checkpoint_id)
         metadata.storage_data = {result.index: result.storage_data for of_rank in results for result in of_rank}
         metadata.storage_meta = self.storage_meta()
-        names = {entry["name"] for entry in metadata.storage_data.values()}
+        names = {entry.relative_path for entry in metadata.storage_data.values()}
         replaced: set[str] = set()
         try:
             replaced = data_names(client.get(prefix + METADATA_NAME))

@@ -9,7 +9,7 @@ from typing import Any, Literal, NamedTuple
 import torch
 import torch.utils.data
 
-from .. import Client
+from .. import Client, ObjectInfo
 from ._process import client_or_default, rank_and_world_size
 from ._tensors import batches
 
@@ -25,12 +25,20 @@ class Sample(NamedTuple):
     data: bytes
 
 
+def _url_and_size(entry: object) -> tuple[str, int]:
+    if isinstance(entry, ObjectInfo):
+        return entry.url, entry.size
+    if not isinstance(entry, str):
+        raise TypeError(f"source has {entry!r}: expected URLs, or results of Client.list")
+    return entry, _ASSUMED_SIZE_BYTES
+
+
 class _Objects:
     """URLs and sizes in flat arrays. With a list of strings, reference counting would copy every page into every forked worker."""
 
     def __init__(
         self,
-        source: str | Iterable[str],
+        source: str | Iterable[str | ObjectInfo],
         select: Callable[[str], bool] | None,
         transform: Callable[[Sample], Any] | None,
         client: Client | None,
@@ -43,7 +51,7 @@ class _Objects:
             listed = client_or_default(client).list(source)
             entries = ((entry.url, entry.size) for entry in listed if entry.size > 0 or not entry.url.endswith("/"))
         else:
-            entries = ((url, _ASSUMED_SIZE_BYTES) for url in source)
+            entries = map(_url_and_size, source)
         for url, size in entries:
             if select is None or select(url):
                 self._urls += url.encode()
@@ -57,24 +65,27 @@ class _Objects:
         return len(self.sizes)
 
     def _url(self, index: int) -> str:
-        if not -len(self) <= index < len(self):
-            raise IndexError(f"index is {index}: expected one of {len(self)} samples")
-        position = index % len(self)
+        count = len(self.sizes)
+        if not -count <= index < count:
+            raise IndexError(f"index is {index}: expected one of {count} samples")
+        position = index % count
         return self._urls[self._offsets[position] : self._offsets[position + 1]].decode()
 
     def fetch(self, indices: Iterable[int]) -> list[Sample]:
         urls = [self._url(int(index)) for index in indices]
         return [Sample(url, data) for url, data in zip(urls, client_or_default(self._client).get_many(urls), strict=True)]
 
-    def transform(self, sample: Sample) -> Any:
-        return sample if self._transform is None else self._transform(sample)
+    def transformed(self, samples: list[Sample]) -> Iterator[Any]:
+        """A generator, unlike `map`, turns a StopIteration of the transform into an error instead of omitting samples."""
+        for sample in samples:
+            yield sample if self._transform is None else self._transform(sample)
 
 
 class MapDataset(torch.utils.data.Dataset[Any]):
     """Random access to objects, for use with a sampler. A DataLoader fetches each batch with one `get_many`.
 
     Args:
-        source: A prefix, which is listed once, or the URLs of the objects.
+        source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects.
         transform: Turns a `Sample` into what the dataset returns.
         select: A predicate on URLs.
         client: By default, a client that is configured by the environment.
@@ -82,7 +93,7 @@ class MapDataset(torch.utils.data.Dataset[Any]):
 
     def __init__(
         self,
-        source: str | Iterable[str],
+        source: str | Iterable[str | ObjectInfo],
         transform: Callable[[Sample], Any] | None = None,
         *,
         select: Callable[[str], bool] | None = None,
@@ -97,14 +108,14 @@ class MapDataset(torch.utils.data.Dataset[Any]):
         return self.__getitems__([index])[0]
 
     def __getitems__(self, indices: Sequence[int]) -> list[Any]:
-        return [self._objects.transform(sample) for sample in self._objects.fetch(indices)]
+        return list(self._objects.transformed(self._objects.fetch(indices)))
 
 
 class IterableDataset(torch.utils.data.IterableDataset[Any]):
     """Streams objects and reads ahead. Each rank and each DataLoader worker gets its own share.
 
     Args:
-        source: A prefix, which is listed once, or the URLs of the objects. All ranks must see the same objects.
+        source: A prefix, which is listed once, or the URLs or `ObjectInfo` of the objects. All ranks must see the same objects.
         transform: Turns a `Sample` into what the dataset yields.
         select: A predicate on URLs.
         shuffle: Whether to permute all objects, by `seed` and the epoch of `set_epoch`.
@@ -118,7 +129,7 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
 
     def __init__(
         self,
-        source: str | Iterable[str],
+        source: str | Iterable[str | ObjectInfo],
         transform: Callable[[Sample], Any] | None = None,
         *,
         select: Callable[[str], bool] | None = None,
@@ -178,8 +189,8 @@ class IterableDataset(torch.utils.data.IterableDataset[Any]):
             for batch in batches(indices, lambda index: max(objects.sizes[index], least_bytes), batch_bytes):
                 pending.append(pool.submit(objects.fetch, batch))
                 if len(pending) > _BATCHES_IN_FLIGHT:
-                    yield from map(objects.transform, pending.popleft().result())
+                    yield from objects.transformed(pending.popleft().result())
             while pending:
-                yield from map(objects.transform, pending.popleft().result())
+                yield from objects.transformed(pending.popleft().result())
         finally:
             pool.shutdown(wait=False, cancel_futures=True)

@@ -25,7 +25,7 @@ def load_file(
     """Loads tensors, like `safetensors.torch.load_file`.
 
     Args:
-        url: A file, the `*.index.json` of a sharded model, or a prefix that ends in `/`.
+        url: A file, the `*.index.json` of a sharded model, or the prefix of its files.
         device: Where the tensors are allocated.
         names: The tensors to load, or a predicate on their names. By default, all.
         slices: The part to load of each tensor, by name or as a function of name and shape. Other tensors are loaded whole.
@@ -57,7 +57,7 @@ def load_file(
         selection = slices(name, stored.shape) if callable(slices) else (slices or {}).get(name)
         starts, lengths = block_of(name, stored.shape, selection)
         reads[name] = Read(stored, starts, allocate(lengths, stored.dtype, device))
-    read_tensors(client, list(reads.values()), f"Loading {url}", progress)
+    read_tensors(client, list(reads.values()), url, progress)
     return {name: read.target for name, read in reads.items()}
 
 
@@ -91,7 +91,7 @@ def load_model(
         if stored.shape != tuple(target.shape):
             raise RuntimeError(f"{url}: the shape of {name!r} is {list(stored.shape)}: expected {list(target.shape)}, as in the model")
         reads.append(Read(stored, [0] * target.dim(), target))
-    read_tensors(client, reads, f"Loading {url}", progress)
+    read_tensors(client, reads, url, progress)
     return missing, unexpected
 
 

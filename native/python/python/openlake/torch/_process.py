@@ -13,15 +13,20 @@ from .. import Client
 
 Progress = Callable[[int], None]
 
+# Of a progress bar without its label.
+_FIGURES_COLUMNS = 52
 
-@functools.cache
-def _default_client() -> Client:
+
+@functools.lru_cache(maxsize=1)
+def _default_client(_environment: tuple[tuple[str, str], ...]) -> Client:
     return Client()
 
 
 def client_or_default(client: Client | None) -> Client:
-    """The default client is shared, so that each call does not discover the nodes and register memory again."""
-    return _default_client() if client is None else client
+    """The default client is shared until the AWS variables change, so that each call does not discover the nodes and register memory."""
+    if client is not None:
+        return client
+    return _default_client(tuple((name, os.environ[name]) for name in os.environ if name.startswith("AWS_")))
 
 
 def rank_and_world_size() -> tuple[int, int]:
@@ -32,19 +37,32 @@ def rank_and_world_size() -> tuple[int, int]:
     return (int(rank), int(world_size)) if rank.isdecimal() and world_size.isdecimal() else (0, 1)
 
 
+def _terminal_size() -> tuple[int, int]:
+    """A pseudo-terminal whose size was never set reports 0 by 0, in which tqdm would draw nothing."""
+    try:
+        columns, lines = os.get_terminal_size(sys.stderr.fileno())
+    except (OSError, ValueError):
+        columns, lines = 0, 0
+    return columns or 80, lines or 24
+
+
 @contextlib.contextmanager
-def progress_bar(description: str, total_bytes: int, enabled: bool) -> Iterator[Progress | None]:
+def progress_bar(verb: str, url: str, total_bytes: int, enabled: bool) -> Iterator[Progress | None]:
     """Yields a thread-safe callback for byte increments, or None unless this is rank 0 and standard error is a terminal."""
     if not (enabled and sys.stderr is not None and sys.stderr.isatty() and rank_and_world_size()[0] == 0):
         yield None
         return
     from tqdm import tqdm
 
-    lock = threading.Lock()
-    with tqdm(desc=description, total=total_bytes, unit="B", unit_scale=True, unit_divisor=1024) as bar:
+    lock, (columns, lines) = threading.Lock(), _terminal_size()
+    # tqdm cuts a line at its end, which has the figures.
+    room = max(columns - _FIGURES_COLUMNS - len(verb), 12)
+    label = f"{verb} {url if len(url) <= room else '...' + url[3 - room :]}"
+    with tqdm(desc=label, total=total_bytes, unit="B", unit_scale=True, unit_divisor=1024, ncols=columns - 1, nrows=lines) as bar:
 
         def advance(count: int) -> None:
             with lock:
-                bar.update(count)
+                # A checkpoint's total omits all but tensors, and tqdm drops the bar beyond its total.
+                bar.update(min(count, total_bytes - bar.n))
 
         yield advance

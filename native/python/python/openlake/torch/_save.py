@@ -9,7 +9,7 @@ import torch
 from .. import Client
 from ._header import METADATA_KEY, check_dtype, serialize
 from ._process import client_or_default, progress_bar
-from ._shards import INDEX_NAME, SAVE_ID_KEY
+from ._shards import INDEX_NAME, INDEX_SUFFIX, SAVE_ID_KEY, check_url
 from ._tensors import batches, is_plain, shared_groups
 from ._transfer import size_of, write_object
 
@@ -28,6 +28,8 @@ def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | No
             found = f"{type(tensor).__name__} of {tensor.dtype} with layout {tensor.layout} on {tensor.device}"
             raise ValueError(f"{name!r} is a {found}: expected a dense torch.Tensor with storage")
         check_dtype(name, tensor)
+    if metadata is not None and not isinstance(metadata, Mapping):
+        raise TypeError(f"metadata is a {type(metadata).__name__}: expected a dict of strings")
     for key, value in (metadata or {}).items():
         if not isinstance(key, str) or not isinstance(value, str):
             raise TypeError(f"metadata has {key!r}: {value!r}: expected strings")
@@ -36,6 +38,9 @@ def _check(tensors: Mapping[str, torch.Tensor], metadata: Mapping[str, str] | No
 def _write(
     tensors: Mapping[str, torch.Tensor], url: str, metadata: Mapping[str, str] | None, shard_bytes: int, client: Client, progress: bool
 ) -> None:
+    check_url(url)
+    if url.endswith(INDEX_SUFFIX):
+        raise ValueError(f"url is {url!r}: expected a safetensors file, or a prefix that ends in '/' for shards and their index")
     if shard_bytes < 1:
         raise ValueError(f"max_shard_bytes is {shard_bytes}: expected a positive number")
     if url.endswith("/"):
@@ -51,7 +56,7 @@ def _write(
         objects[url + INDEX_NAME] = [json.dumps(index, indent=2).encode()]
     else:
         objects = {url: serialize(tensors, metadata)}
-    with progress_bar(f"Saving {url}", sum(size_of(part) for parts in objects.values() for part in parts), progress) as advance:
+    with progress_bar("Saving", url, sum(size_of(part) for parts in objects.values() for part in parts), progress) as advance:
         for destination, parts in objects.items():
             write_object(client, destination, parts, advance)
 

@@ -1,5 +1,6 @@
 """Finds the safetensors files of a model from the URL of a file, of an index, or of a prefix, and checks that they belong together."""
 
+import contextlib
 import re
 from collections.abc import Callable
 
@@ -8,9 +9,15 @@ from ._header import MAX_JSON_BYTES, Header, SafetensorsError, invalid, parse_js
 from ._transfer import in_parallel
 
 INDEX_NAME = "model.safetensors.index.json"
+INDEX_SUFFIX = ".index.json"
 # In the metadata of each shard that `save_file` writes. Shards are replaced one by one, so an interrupted save leaves a mixture.
 SAVE_ID_KEY = "openlake_save_id"
 _NUMBERED = re.compile(r"(.*)-\d+-of-(\d+)\.safetensors")
+
+
+def check_url(url: object) -> None:
+    if not isinstance(url, str) or not re.match(r"s3://[^/]", url):
+        raise ValueError(f"url is {url!r}: expected a string s3://BUCKET/KEY")
 
 
 def _read_index(client: Client, url: str) -> dict[str, str]:
@@ -54,11 +61,25 @@ def _resolve_prefix(client: Client, prefix: str) -> dict[str, str] | list[str]:
 
 def find_tensors(client: Client, url: str, is_wanted: Callable[[str], bool]) -> dict[str, Header]:
     """The header that describes each wanted tensor. With an index, only the files that have wanted tensors are opened."""
-    found: dict[str, str] | list[str]
-    if url.endswith("/"):
-        found = _resolve_prefix(client, url)
-    else:
-        found = _read_index(client, url) if url.endswith(".index.json") else [url]
+    check_url(url)
+    if url.endswith("/") or url.count("/") == 2:
+        return _find_in(client, url, _resolve_prefix(client, url.removesuffix("/") + "/"), is_wanted)
+    if url.endswith(INDEX_SUFFIX):
+        return _find_in(client, url, _read_index(client, url), is_wanted)
+    try:
+        return _find_in(client, url, [url], is_wanted)
+    except FileNotFoundError:
+        # The name of a model's folder is often written without the slash.
+        found = None
+        if not url.endswith(".safetensors"):
+            with contextlib.suppress(FileNotFoundError, PermissionError):
+                found = _resolve_prefix(client, url + "/")
+        if found is None:
+            raise
+    return _find_in(client, url, found, is_wanted)
+
+
+def _find_in(client: Client, url: str, found: dict[str, str] | list[str], is_wanted: Callable[[str], bool]) -> dict[str, Header]:
     index = {name: file for name, file in found.items() if is_wanted(name)} if isinstance(found, dict) else None
     files = sorted(set(found if index is None else index.values()))
     headers = dict(zip(files, in_parallel(lambda file: read_header(client, file), files), strict=True))

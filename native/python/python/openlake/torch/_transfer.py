@@ -87,8 +87,8 @@ def _ranges_of(read: Read) -> Iterator[_Range]:
     return _split(stored.offset + first * stored.dtype.itemsize, stored.dtype, strides, read.target.detach())
 
 
-def read_tensors(client: Client, reads: Sequence[Read], description: str, progress: bool) -> None:
-    """Reads all objects in parallel. `description` labels the progress bar."""
+def read_tensors(client: Client, reads: Sequence[Read], url: str, progress: bool) -> None:
+    """Reads all objects in parallel. `url` labels the progress bar."""
     # Tied weights are one tensor under several names. The last read wins, as if the reads ran in order.
     distinct = {
         (read.target.device, read.target.data_ptr() or id(read), read.target.dtype, read.target.shape, read.target.stride()): read
@@ -106,8 +106,12 @@ def read_tensors(client: Client, reads: Sequence[Read], description: str, progre
         for batch in batches(sorted(ranges, key=lambda part: part.offset), lambda part: 0 if part.is_direct else part.size, _STAGING_BYTES)
     ]
     synchronize(read.target for read in distinct.values())
+    for read in distinct.values():
+        # As after copy_, autograd then refuses a backward pass that needs the previous values.
+        if not read.target.is_inference():
+            torch.autograd.graph.increment_version(read.target)
     total_bytes = sum(part.size for _, batch in calls for part in batch)
-    with progress_bar(description, total_bytes, progress) as advance:
+    with progress_bar("Loading", url, total_bytes, progress) as advance:
         in_parallel(lambda call: _read_ranges(client, call[0], call[1], advance), calls)
 
 
