@@ -28,9 +28,10 @@ class Location(NamedTuple):
     name: str
     offset: int
     length: int
-    # Of a tensor whose elements, in row-major order, are the last bytes of the item. Other tensors need torch.load.
+    # Of a tensor whose elements lie in row-major order at a known offset of the object. Other tensors need torch.load.
     dtype: torch.dtype | None = None
     shape: tuple[int, ...] = ()
+    elements_offset: int = 0
 
 
 def is_checkpoint_url(url: object) -> bool:
@@ -60,7 +61,7 @@ def entry_of(location: Location) -> object:
     """The class is private, but cannot change: every checkpoint of FileSystemWriter pickles it. Other readers ignore the layout."""
     entry = _StorageInfo(location.name, location.offset, location.length)
     if location.dtype is not None:
-        setattr(entry, _LAYOUT, (location.dtype, location.shape))
+        setattr(entry, _LAYOUT, (location.dtype, location.shape, location.elements_offset))
     return entry
 
 

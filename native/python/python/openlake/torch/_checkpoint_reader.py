@@ -125,8 +125,7 @@ class StorageReader(storage.StorageReader):
                 serialized.setdefault(location, []).append(item)
             else:
                 _check_block(item, location.shape)
-                offset = location.offset + location.length - math.prod(location.shape) * location.dtype.itemsize
-                raw.append((item, Stored(prefix + location.name, offset, location.dtype, location.shape)))
+                raw.append((item, Stored(prefix + location.name, location.elements_offset, location.dtype, location.shape)))
         try:
             self._read_raw(client, planner, raw)
             # One progress bar, for the kind of item that holds the tensors.

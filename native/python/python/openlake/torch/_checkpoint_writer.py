@@ -18,7 +18,7 @@ from .. import Client
 from ._checkpoint_format import DATA_NAME, METADATA_NAME, Location, data_names, encode_metadata, entry_of, is_checkpoint_url, prefix_of
 from ._process import client_or_default, progress_bar
 from ._tensors import batches, is_plain
-from ._torch_format import preamble
+from ._torch_format import envelope
 from ._transfer import size_of, write_object
 
 _log = logging.getLogger("openlake")
@@ -36,10 +36,11 @@ def _planned_bytes(item: WriteItem) -> int:
 def _serialize(data: torch.Tensor | io.BytesIO) -> list[bytes | torch.Tensor]:
     if isinstance(data, io.BytesIO):
         return [data.getvalue()]
-    if is_plain(data):
-        return [preamble(data.dtype, tuple(data.shape)), data]
+    if is_plain(data) and (around := envelope(data.dtype, tuple(data.shape))):
+        return [around[0], data, around[1]]
     stream = io.BytesIO()
-    torch.save(data.detach().cpu(), stream)
+    # A copy, because torch.save writes the whole storage of a view.
+    torch.save(data.detach().to("cpu", copy=True), stream)
     return [stream.getvalue()]
 
 
@@ -101,8 +102,9 @@ class StorageWriter(storage.StorageWriter):
                     written.append(prefix + name)
                     for item, parts in zip(items, serialized, strict=True):
                         location = Location(name, offset, sum(map(size_of, parts)))
-                        if isinstance(tensor := parts[-1], torch.Tensor):
-                            location = location._replace(dtype=tensor.dtype, shape=tuple(tensor.shape))
+                        match parts:
+                            case [bytes(before), torch.Tensor() as tensor, _]:
+                                location = Location(name, offset, location.length, tensor.dtype, tuple(tensor.shape), offset + len(before))
                         results.append(storage.WriteResult(item.index, location.length, entry_of(location)))
                         offset += location.length
         except Exception:
