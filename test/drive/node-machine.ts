@@ -13,9 +13,9 @@ import { run } from './torture.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 const BOOTS = 3;
-const DISK_BYTES = 3 * 2 ** 30;
+const DISK_BYTES = 4 * 2 ** 30;
 /** The guest's address in the network that QEMU makes up. */
-const ADDRESS = '10.0.2.15';
+export const ADDRESS = '10.0.2.15';
 
 /** What a machine has besides the node. */
 export type Equipment = {
@@ -29,6 +29,8 @@ export type Equipment = {
   readonly programs?: readonly string[];
   /** Further files and folders, which have the same place there. */
   readonly files?: readonly string[];
+  /** Executables and modules among those files, whose shared libraries are copied too. */
+  readonly linked?: readonly string[];
   /** What is appended to the words of QEMU. */
   readonly devices?: readonly string[];
 };
@@ -63,10 +65,11 @@ function makeDisk(folder: string, config: NodeConfig, equipment: Equipment): str
   copyFileSync('/bin/busybox', path.join(root, 'bin/busybox'));
   copyFileSync(process.execPath, path.join(root, 'bin/node'));
   const dataPlane = 'native/openlake.node';
-  const { programs = [], files = [] } = equipment;
+  const { programs = [], files = [], linked = [] } = equipment;
   for (const program of programs) copyFileSync(program, path.join(root, 'bin', path.basename(program)));
-  for (const program of [process.execPath, path.join(checkout, dataPlane), ...programs]) copyLibraries(program, root);
-  for (const file of files) cpSync(file, path.join(root, file), { recursive: true, dereference: true });
+  for (const program of [process.execPath, path.join(checkout, dataPlane), ...programs, ...linked]) copyLibraries(program, root);
+  // Python recompiles a module whose source has another modification time.
+  for (const file of files) cpSync(file, path.join(root, file), { recursive: true, dereference: true, preserveTimestamps: true });
   cpSync(path.join(cache, equipment.kernel, 'modules'), root, { recursive: true });
   for (const part of ['package.json', 'node', dataPlane, ...nodePackages()]) {
     cpSync(path.join(checkout, part), path.join(root, 'openlake', part), { recursive: true });
@@ -92,7 +95,7 @@ function insideMachine(config: NodeConfig): NodeConfig {
   return {
     ...config,
     listen: { ...config.listen, s3: inside(config.listen.s3), admin: inside(config.listen.admin) },
-    drives: config.drives.map((drive, index) => ({ ...drive, path: `/drives/${index}`, capacity_bytes: 256 * 2 ** 20 })),
+    drives: config.drives.map((drive, index) => ({ ...drive, path: `/drives/${index}`, capacity_bytes: 512 * 2 ** 20 })),
   };
 }
 
@@ -122,7 +125,7 @@ function bootNode(folder: string, config: NodeConfig, equipment: Equipment): Nod
   ];
   const words = [
     // Without protection keys: V8 guards its machine code by them, and emulated that now and then ends in a segmentation fault.
-    ...'-accel tcg,thread=multi -cpu max,-pku -m 1024 -smp 2 -display none -no-reboot -nodefaults -serial stdio'.split(' '),
+    ...'-accel tcg,thread=multi -cpu max,-pku -m 2048 -smp 2 -display none -no-reboot -nodefaults -serial stdio'.split(' '),
     ...[...devices, ...(equipment.devices ?? [])].flatMap((device) => device.split(' ')),
     ...(equipment.initial === undefined ? [] : ['-initrd', equipment.initial]),
     '-kernel',

@@ -25,7 +25,7 @@ static void *keep_going(void *unused) {
   struct fi_cq_entry entry;
   for (;;) {
     fi_cq_read(queue, &entry, 1);
-    usleep(50);
+    usleep(1000);
   }
   return unused;
 }

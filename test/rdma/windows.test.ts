@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
 import { rawClient } from '../cluster/signed-request.ts';
 import { assertRight, startLoad } from '../cluster/steady-load.ts';
+import { reservePort } from '../support/ports.ts';
 
 const OBJECTS = 16;
 
@@ -80,4 +81,18 @@ test('an unaltered cuObject token is declined: a download arrives in the body, a
     assert.match(String(get.headers['x-amz-rdma-detail']), /cuObject/);
     assert.ok(get.body.equals(content), 'the declined upload did not replace the object');
   }
+});
+
+test('a client that has only verbs is declined by a node without a NIC at the first refusal, not after a timeout', async () => {
+  using client = rawClient(cluster.env);
+  assert.equal((await client.send('PUT', '/verbs')).status, 200);
+  assert.equal((await client.send('PUT', '/verbs/model', { body: Buffer.from('data') })).status, 200);
+  // Such a token names a port of the RDMA connection manager, on which no TCP socket listens.
+  const port = (await reservePort()).toString(16).padStart(4, '0');
+  const headers = { 'x-amz-rdma-token': `0:4:ofi1:rxm.1:0200${port}7f000001${'0'.repeat(16)}:1` };
+  const get = await client.send('GET', '/verbs/model', { headers });
+  assert.deepEqual([get.headers['x-amz-rdma-reply'], get.body.toString()], ['501', 'data']);
+  assert.match(String(get.headers['x-amz-rdma-detail']), /refuses TCP connections/);
+  const put = await client.send('PUT', '/verbs/model', { headers });
+  assert.equal(put.status, 501, 'the refusal is remembered');
 });

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import botocore.session
 import pytest
-from local_cluster import LocalCluster
+from local_cluster import LocalCluster, RunningCluster
 from proxy import Proxy
 
 from openlake import Client
@@ -44,7 +44,8 @@ def new_folder():
 
 @pytest.fixture(scope="session")
 def shared_cluster(environment, new_folder):
-    with LocalCluster(new_folder()) as cluster:
+    running = os.environ.get("OPENLAKE_TEST_CLUSTER_ENV")
+    with RunningCluster(Path(running)) if running else LocalCluster(new_folder()) as cluster:
         for name, value in cluster.env.items():
             environment.setenv(name, value)
         yield cluster

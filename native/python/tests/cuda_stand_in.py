@@ -15,7 +15,9 @@ class Cuda:
     def __init__(self, folder):
         self.folder = folder
         path, source = folder / "libcuda.so.1", Path(__file__).with_suffix(".c")
-        subprocess.run(["cc", "-O1", "-Wall", "-shared", "-fPIC", "-pthread", "-Wl,-soname,libcuda.so.1", "-o", path, source], check=True)
+        if not path.exists():
+            flags = ["-O1", "-Wall", "-shared", "-fPIC", "-pthread", "-Wl,-soname,libcuda.so.1"]
+            subprocess.run(["cc", *flags, "-o", path, source], check=True)
         # The client's dlopen finds a loaded library by its soname.
         self.library = ctypes.CDLL(str(path))
         self.library.tensor_new.restype = self.library.tensor_bytes.restype = ctypes.c_void_p

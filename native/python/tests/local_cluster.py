@@ -1,5 +1,6 @@
 """Four real nodes, started and stopped through the `openlake` command."""
 
+import contextlib
 import json
 import os
 import shlex
@@ -19,6 +20,24 @@ def wait_until(what, condition):
         time.sleep(0.2)
 
 
+def read_env(file):
+    lines = [shlex.split(line) for line in file.read_text().splitlines() if line.startswith("export ")]
+    return dict(words[1].split("=", 1) for words in lines)
+
+
+class RunningCluster(contextlib.AbstractContextManager):
+    """A cluster that the caller of pytest has started, as in test/rdma/machine. Tests cannot stop its nodes."""
+
+    def __init__(self, env_file):
+        self.env = read_env(env_file)
+
+    def __exit__(self, *exception):
+        pass
+
+    def start_killed_nodes(self):
+        pass
+
+
 class LocalCluster:
     def __init__(self, folder, resource=RESOURCE):
         self.folder = folder
@@ -28,8 +47,7 @@ class LocalCluster:
     def __enter__(self):
         try:
             self._openlake("up", "--detach", "--file", self._resource)
-            lines = [shlex.split(line) for line in (self.folder / "env").read_text().splitlines() if line.startswith("export ")]
-            self.env = dict(words[1].split("=", 1) for words in lines)
+            self.env = read_env(self.folder / "env")
             self.wait_redundant()
         except BaseException:
             self.__exit__()

@@ -4,6 +4,7 @@ import os
 import random
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from cuda_stand_in import CANNOT_FLUSH, LOSES_WRITES, NEEDS_FLUSH, NO_GPUDIRECT, ORDERS_WRITES, Cuda, Tensor
@@ -17,7 +18,8 @@ DATA = random.Random(3).randbytes(25 * MIB + 7)
 
 @pytest.fixture(scope="session")
 def driver(new_folder):
-    return Cuda(new_folder())
+    # The virtual machine has no compiler, so its test builds the library beforehand.
+    return Cuda(Path(os.environ.get("OPENLAKE_TEST_CUDA_FOLDER") or new_folder()))
 
 
 @pytest.fixture

@@ -1,15 +1,21 @@
 """Reads and writes against a real cluster."""
 
 import array
+import importlib
 import random
 
-import numpy
 import pytest
 
 from openlake import Client, ObjectInfo, OpenLakeError
 
 MIB = 1 << 20
 DATA = random.Random(1).randbytes(40 * MIB + 123)
+
+
+@pytest.fixture
+def numpy():
+    """Imported on demand, because the virtual machine lacks its libraries."""
+    return importlib.import_module("numpy")
 
 
 class OnlyDlpack:
@@ -79,7 +85,7 @@ def test_an_object_info_selects_its_version(client, s3, bucket, bucket_url):
     assert buffer == b"one"
 
 
-def test_a_sequence_of_buffers_is_concatenated(client, bucket_url):
+def test_a_sequence_of_buffers_is_concatenated(numpy, client, bucket_url):
     view = memoryview(DATA)
     many = [view[start : start + 9973] for start in range(0, len(DATA), 9973)]
     mixed = (b"a", b"", array.array("H", [0x6262]), OnlyDlpack(numpy.full((2, 1), 0x63, numpy.uint8)))
@@ -88,7 +94,7 @@ def test_a_sequence_of_buffers_is_concatenated(client, bucket_url):
 
 
 @pytest.mark.parametrize("wrap", [lambda values: values, OnlyDlpack])
-def test_arrays_must_be_contiguous_and_writable(client, bucket_url, wrap):
+def test_arrays_must_be_contiguous_and_writable(numpy, client, bucket_url, wrap):
     values = numpy.arange(24, dtype=numpy.float32).reshape(2, 3, 4)
     url = client.put_from(f"{bucket_url}/object", wrap(values)).url
     target = numpy.zeros_like(values)
@@ -147,7 +153,7 @@ def test_errors_have_the_types_of_file_errors(client, bucket_url):
         stranger.put_from(url, DATA[: 12 * MIB])
 
 
-def test_bad_arguments_are_named(client, bucket_url):
+def test_bad_arguments_are_named(numpy, client, bucket_url):
     url = f"{bucket_url}/object"
     for message, call in {
         "url is 'bucket/key'": lambda: client.get("bucket/key"),

@@ -6,6 +6,7 @@ import threading
 from dataclasses import replace
 
 import pytest
+from conftest import TRANSPORTS
 from proxy import forward
 
 from openlake import Client, OpenLakeError
@@ -16,7 +17,7 @@ TOKEN = "x-amz-rdma-token"
 openlake_proxy = pytest.mark.parametrize("proxy", ["openlake"], indirect=True)
 
 
-@pytest.fixture(params=["tcp", "shm"])
+@pytest.fixture(params=[name for name in TRANSPORTS if name != "http"])
 def rdma(request, proxy):
     with Client(request.param, endpoint_url=proxy.url, max_attempts=3, timeout_seconds=3600) as client:
         yield client
@@ -53,10 +54,12 @@ def test_concurrent_requests_have_their_own_tokens_and_no_bodies(proxy, rdma, ur
     together = threading.Barrier(3)
     proxy.before = lambda exchange: TOKEN in exchange.headers and together.wait(300)
     assert rdma.get(rdma.put_from(url, DATA * 13).url) == DATA * 13
+    # The requests on a NIC share its credit. TCP and shared memory have their own flow control.
+    allowed = range(MIB // 8, 2 * MIB) if "verbs" in rdma.stats()["transports"] else [4 * MIB]
     for method in ("PUT", "GET"):
         exchanges = [exchange for exchange in proxy.exchanges if exchange.method == method]
         assert len({exchange.headers[TOKEN] for exchange in exchanges}) == 3
-        assert all(int(exchange.headers["x-openlake-rdma-credit"]) >= 2 * MIB for exchange in exchanges)
+        assert all(int(exchange.headers["x-openlake-rdma-credit"]) in allowed for exchange in exchanges)
         assert not any(exchange.body or exchange.reply for exchange in exchanges)
 
 

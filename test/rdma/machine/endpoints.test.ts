@@ -5,7 +5,7 @@ import type { InfoView } from '../../../node/admin/schemas.ts';
 import { type RawClient, type Reply, rawClient } from '../../cluster/signed-request.ts';
 import { scratchFolder } from '../../drive/torture.ts';
 import { clusterConfigs } from '../../node/engine/node-process.ts';
-import { bootRdmaMachine, CLIENT_SETTINGS, type RdmaMachine } from './machine.ts';
+import { bootRdmaMachine, CLIENT_SETTINGS, type RdmaMachine, SHELL } from './machine.ts';
 import { patternByte } from './pair-client.ts';
 
 const BYTES = 1_000_000;
@@ -20,8 +20,7 @@ let client: RawClient;
 before(async () => {
   const [config] = await clusterConfigs(scratch.folder, { nodes: 1, drivesPerNode: 4, engine: 'auto', cores: 1 });
   assert.ok(config !== undefined);
-  const shell = '(while read -r line; do eval "$line"; done) < /dev/ttyS1 > /dev/ttyS1 &';
-  machine = await bootRdmaMachine(scratch.folder, [{ source: 'window-program.c', libraries: ['fabric', 'pthread'], start: shell }], {
+  machine = await bootRdmaMachine(scratch.folder, [{ source: 'window-program.c', libraries: ['fabric', 'pthread'], start: `${SHELL} &` }], {
     config: { ...config, network: { rdma_devices: ['rxa', 'rxc', 'va'] } },
   });
   const [credential] = config.credentials;
@@ -39,17 +38,10 @@ after(async () => {
   scratch.remove();
 });
 
-/** Runs a shell command in the machine, and waits for the output that matches. */
-async function run(command: string, output: RegExp): Promise<RegExpExecArray> {
-  const from = machine.length();
-  machine.send(command);
-  return await machine.printed(output, from);
-}
-
 /** Starts a client process, and returns the token of its empty region. */
-async function startClient(provider: string): Promise<string> {
-  const command = `${CLIENT_SETTINGS} /bin/window-program '${provider}' 10.0.0.1 rxm.1 ${BYTES} & last=$!`;
-  const [, token = ''] = await run(command, /^target (\S+)\n/m);
+async function startClient(provider: string, address = '10.0.0.2'): Promise<string> {
+  const command = `${CLIENT_SETTINGS} /bin/window-program '${provider}' ${address} rxm.1 ${BYTES} & last=$!`;
+  const [, token = ''] = await machine.run(command, /^target (\S+)\n/m);
   return token;
 }
 
@@ -77,12 +69,9 @@ const info = async (): Promise<InfoView> => JSON.parse(await admin('/v1/info')) 
 const metric = async (name: string): Promise<number> => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(await admin('/metrics'))?.[1]);
 
 /** The kernel's count for the process that pins the most, which is the node. */
-async function pinnedBytes(): Promise<number> {
-  const [text] = await run('/bin/busybox grep -hs VmPin /proc/[0-9]*/status; echo end', /[\s\S]*^end$/m);
-  return 1024 * Math.max(...Array.from(text.matchAll(/VmPin:\s*(\d+) kB/g), ([, kib]) => Number(kib)));
-}
+const pinnedBytes = async (): Promise<number> => (await machine.pinnedBytes())[0] ?? 0;
 
-test('further clients pin no further pools, and transfers register no buffers', async () => {
+test('clients at further addresses pin no further pools, and transfers register no buffers', async () => {
   await assertTransferred(await startClient(VERBS));
   const [pinned, registrations] = [await pinnedBytes(), await metric('openlake_rdma_registrations_total')];
   assert.equal(registrations, 1, "the core's arena");
@@ -90,7 +79,11 @@ test('further clients pin no further pools, and transfers register no buffers', 
   assert.ok(pinned > 32 * MIB && pinned <= 100 * MIB, `${pinned}`);
   const counted = await metric('openlake_rdma_pinned_bytes');
   assert.ok(counted >= pinned / 2 && counted <= pinned + 4 * MIB, `${counted} of ${pinned}`);
-  for (let count = 0; count < 5; count++) await assertTransferred(await startClient(VERBS));
+  for (let host = 10; host < 16; host++) {
+    // A stopped client keeps its connection, and no longer takes the machine's CPU.
+    await machine.run(`kill -STOP $last; /bin/ip address add 10.0.0.${host}/24 dev vb; echo added`, /^added$/m);
+    await assertTransferred(await startClient(VERBS, `10.0.0.${host}`));
+  }
   assert.ok((await pinnedBytes()) < pinned + 16 * MIB);
   assert.equal(await metric('openlake_rdma_registrations_total'), registrations);
   assert.equal((await info()).rdma?.devices.find(({ name }) => name === 'rxa')?.endpoints, 1);
@@ -99,7 +92,7 @@ test('further clients pin no further pools, and transfers register no buffers', 
 test('a killed client affects neither the other clients at its address nor the choice of the NIC', async () => {
   const [survivor, killed] = [await startClient(VERBS), await startClient(VERBS)];
   for (const token of [survivor, killed]) await assertTransferred(token);
-  await run('kill -9 $last; wait $last; echo killed', /^killed$/m);
+  await machine.run('kill -9 $last; wait $last; echo killed', /^killed$/m);
   await Promise.all([assertFellBack(killed), assertTransferred(survivor)]);
   await assertTransferred(survivor);
   await assertTransferred(await startClient(VERBS));
@@ -107,7 +100,7 @@ test('a killed client affects neither the other clients at its address nor the c
 });
 
 test('a client of the TCP provider is served although a NIC has a route to it', async () => {
-  await assertTransferred(await startClient('tcp;ofi_rxm'));
+  await assertTransferred(await startClient('tcp;ofi_rxm', '10.0.0.1'));
 });
 
 test('the core serves other requests while it resolves an address that no host has', async () => {
@@ -130,7 +123,7 @@ test('a device that appears later is used, or reported as needing a restart', as
     '/bin/ip address add 10.0.1.1/24 dev vc',
     '/bin/rdma link add rxc type rxe netdev vc',
   ];
-  await run(`${steps.join('; ')}; echo added`, /^added$/m);
+  await machine.run(`${steps.join('; ')}; echo added`, /^added$/m);
   await assertTransferred(await startClient(VERBS));
   assert.match((await info()).rdma?.reason ?? '', /with rxa(, rxc|; rxc appeared after)/);
 });

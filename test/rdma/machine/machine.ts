@@ -11,7 +11,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { cache } from '../../drive/machine.ts';
 import { bootServingNode, type Equipment } from '../../drive/node-machine.ts';
-import { clusterConfigs } from '../../node/engine/node-process.ts';
 
 const KERNEL = 'kernel-rdma';
 /** An emulated machine on a busy host takes its time. */
@@ -45,6 +44,9 @@ for end in va vb; do echo 1 > /proc/sys/net/ipv4/conf/$end/accept_local; /bin/ip
 /** Precedes a libfabric client, whose default completion queue exceeds the limit of Soft-RoCE. The node sets its own sizes. */
 export const CLIENT_SETTINGS = 'FI_UNIVERSE_SIZE=16';
 
+/** Runs the lines that the test sends. */
+export const SHELL = '(while read -r line; do eval "$line"; done) < /dev/ttyS1 > /dev/ttyS1 2>&1';
+
 /** A program of this folder, which the machine runs beside the node. */
 export type Program = {
   readonly source: string;
@@ -57,6 +59,10 @@ export type RdmaMachine = AsyncDisposable & {
   readonly config: NodeConfig;
   /** Waits until a program prints what the pattern asks for, behind the place `from` of all that was printed. */
   readonly printed: (pattern: RegExp, from?: number) => Promise<RegExpExecArray>;
+  /** Has the machine's {@link SHELL} run a command, and waits for the output that matches. */
+  readonly run: (command: string, output: RegExp) => Promise<RegExpExecArray>;
+  /** The kernel's count of pinned memory for each process that has any, the largest first. Needs the {@link SHELL}. */
+  readonly pinnedBytes: () => Promise<readonly number[]>;
   /** How much was printed so far. */
   readonly length: () => number;
   readonly send: (line: string) => void;
@@ -85,25 +91,20 @@ function initialFileSystem(folder: string): string {
   return archive;
 }
 
-async function loneNode(folder: string): Promise<NodeConfig> {
-  const [config] = await clusterConfigs(folder, { nodes: 1, drivesPerNode: 4, engine: 'auto', cores: 2 });
-  assert.ok(config !== undefined);
-  // Clients use the other one, so that their bytes go over the cable. TCP must not hide that the NIC is not used.
-  return { ...config, network: { rdma: 'required', rdma_devices: ['rxa'] } };
-}
-
-/** What else a machine may have. */
-export type Extras = {
-  /** Of its node; without it, one node is a cluster. */
-  readonly config?: NodeConfig;
+/** What a machine has besides its programs. */
+export type Setup = {
+  /** Of its node. */
+  readonly config: NodeConfig;
   /** Further files, which have the same place there. */
   readonly files?: readonly string[];
+  /** Those among them whose shared libraries are copied too. */
+  readonly linked?: readonly string[];
   /** Lines of the shell before the node starts. */
   readonly start?: string;
 };
 
 /** Boots a machine whose node serves. All files are in `folder`. */
-export async function bootRdmaMachine(folder: string, programs: readonly Program[], extras: Extras = {}): Promise<RdmaMachine> {
+export async function bootRdmaMachine(folder: string, programs: readonly Program[], setup: Setup): Promise<RdmaMachine> {
   let text = '';
   let serialLine: Socket | undefined;
   const listener = createServer((socket) => {
@@ -118,7 +119,7 @@ export async function bootRdmaMachine(folder: string, programs: readonly Program
   const equipment: Equipment = {
     kernel: KERNEL,
     initial: initialFileSystem(folder),
-    prepare: [DEVICES, ...programs.map(({ start }) => start), extras.start ?? ''].join('\n'),
+    prepare: [DEVICES, ...programs.map(({ start }) => start), setup.start ?? ''].join('\n'),
     programs: [
       ...programs.map((program) => build(folder, program)),
       '/bin/ip',
@@ -129,21 +130,32 @@ export async function bootRdmaMachine(folder: string, programs: readonly Program
       '/etc/libibverbs.d/rxe.driver',
       '/usr/lib/x86_64-linux-gnu/libibverbs/librxe-rdmav34.so',
       '/usr/lib/x86_64-linux-gnu/libfabric.so.1',
-      ...(extras.files ?? []),
+      ...(setup.files ?? []),
     ],
+    linked: setup.linked ?? [],
     devices: [`-chardev socket,id=line,path=${place} -serial chardev:line`],
   };
-  const config = extras.config ?? (await loneNode(folder));
+  const { config } = setup;
   const machine = await bootServingNode(folder, config, equipment);
   let isOver = false;
   void machine.ended.then(() => {
     isOver = true;
   });
-  return {
+  const self: RdmaMachine = {
     config,
     said: machine.said,
     length: () => text.length,
     send: (line) => serialLine?.write(`${line}\n`),
+    async run(command, output) {
+      const from = text.length;
+      self.send(command);
+      return await self.printed(output, from);
+    },
+    async pinnedBytes() {
+      const [lines] = await self.run('/bin/busybox grep -hs VmPin /proc/[0-9]*/status; echo end', /[\s\S]*^end$/m);
+      const all = Array.from(lines.matchAll(/VmPin:\s*(\d+) kB/g), ([, kib]) => 1024 * Number(kib));
+      return all.filter((bytes) => bytes > 0).toSorted((one, other) => other - one);
+    },
     async printed(pattern, from = 0) {
       const deadlineMs = performance.now() + OUTPUT_TIMEOUT_MS;
       for (;;) {
@@ -159,4 +171,5 @@ export async function bootRdmaMachine(folder: string, programs: readonly Program
       listener.close();
     },
   };
+  return self;
 }

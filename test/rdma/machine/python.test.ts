@@ -1,49 +1,68 @@
-/** The Python client over verbs, with Soft-RoCE in a virtual machine and the stand-in for the CUDA driver. */
+/** The Python package's own tests over verbs, with Soft-RoCE in a virtual machine and the stand-in for the CUDA driver. */
 import assert from 'node:assert/strict';
-import { readdirSync, realpathSync } from 'node:fs';
-import path from 'node:path';
-import { test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
-import { run, scratchFolder } from '../../drive/torture.ts';
+import { ENDPOINT_BYTES } from '../../../node/rdma/locked-memory.ts';
+import { scratchFolder } from '../../drive/torture.ts';
 import { clientOf } from '../../node/engine/node-process.ts';
-import { packageFolder, packagePython } from '../../provision/python-package.mjs';
-import { bootRdmaMachine } from './machine.ts';
+import type { RdmaMachine } from './machine.ts';
+import { bootPythonMachine } from './python-machine.ts';
 
-const STAND_IN = path.join(import.meta.dirname, '../../../native/python/tests/cuda_stand_in.c');
-const BOTOCORE = ['botocore', 'dateutil', 'jmespath', 'urllib3', 'six.py'];
-const sysconfig = (name: string): string => run(packagePython, '-c', `import sysconfig; print(sysconfig.get_path('${name}'))`).trim();
+const MIB = 2 ** 20;
 
-test('the check moves bytes by verbs to host memory and to each GPU', async (context) => {
-  const scratch = scratchFolder();
-  context.after(() => scratch.remove());
-  const driver = path.join(scratch.folder, 'libcuda.so.1');
-  run('cc', '-O1', '-shared', '-fPIC', '-pthread', '-o', driver, STAND_IN);
-  const [python, standard, installed] = [realpathSync(packagePython), sysconfig('stdlib'), sysconfig('purelib')];
-  const entries = (folder: string): string[] => readdirSync(folder).map((name) => path.join(folder, name));
-  const modules = entries(standard).filter((entry) => !/^(site-packages|test|config-.*)$/.test(path.basename(entry)));
-  const linked = [python, ...entries(path.join(standard, 'lib-dynload'))];
-  const libraries = new Set(linked.flatMap((file) => run('ldd', file).match(/\/\S+/g) ?? []));
-  await using machine = await bootRdmaMachine(scratch.folder, [], {
-    files: [python, ...modules, packageFolder, driver, ...libraries, ...BOTOCORE.map((name) => path.join(installed, name))],
-    start: '/bin/busybox cat /dev/ttyS1 | /bin/busybox sh > /dev/ttyS1 2>&1 &',
-  });
-  const { config } = machine;
-  await clientOf(config).send(new CreateBucketCommand({ Bucket: 'bucket' }));
-  const environment = {
-    PYTHONPATH: `${packageFolder}:${installed}`,
-    LD_LIBRARY_PATH: scratch.folder,
-    AWS_ENDPOINT_URL: `http://${config.listen.s3.replace(/^.*:/, '10.0.2.15:')}`,
-    AWS_ACCESS_KEY_ID: config.credentials[0]?.access_key,
-    AWS_SECRET_ACCESS_KEY: config.credentials[0]?.secret_key,
-    AWS_REGION: config.cluster.region,
-    AWS_EC2_METADATA_DISABLED: 'true',
-  };
-  for (const [name, value] of Object.entries(environment)) machine.send(`export ${name}='${value}'`);
-  machine.send(`${python} -m openlake check s3://bucket --transport verbs --rdma-device rxa --size-mib 2; echo "exit $?"`);
-  const [output] = await machine.printed(/^.*exit \d+/s);
-  assert.match(output, /exit 0$/);
+/** Emulation is slow, so these are only the tests that depend on the transport, and only some of those that move tens of megabytes. */
+const SELECTED = [
+  'on_verbs.py',
+  'test_transports.py',
+  ...[0, 1, 100_000].map((size) => `test_objects.py::test_objects_round_trip_with_verified_checksums[verbs-${size}]`),
+  'test_objects.py::test_an_object_info_selects_its_version',
+  'test_objects.py::test_unusual_keys_are_literal_in_every_operation',
+  'test_objects.py::test_errors_have_the_types_of_file_errors',
+  'test_gpu.py::test_one_request_fills_tensors_and_host_buffers',
+  'test_gpu.py::test_transfers_wait_for_the_kernels_of_the_producer',
+  'test_gpu.py::test_memory_is_allocated_and_pinned_once',
+];
+
+const scratch = scratchFolder();
+let machine: RdmaMachine;
+
+before(async () => {
+  machine = await bootPythonMachine(scratch.folder);
+  await clientOf(machine.config).send(new CreateBucketCommand({ Bucket: 'bucket' }));
+});
+after(async () => {
+  await machine?.[Symbol.asyncDispose]();
+  scratch.remove();
+});
+
+/** Runs a command that must succeed, and returns its output. */
+async function succeed(command: string): Promise<string> {
+  const [output, code] = await machine.run(`${command}; echo "exit $?"`, /^.*^exit (\d+)\n/ms);
+  assert.equal(code, '0', `${output}\n${machine.said()}`);
+  return output;
+}
+
+test('the check moves bytes by verbs to host memory and to each GPU', async () => {
+  const check = '$python -m openlake check s3://bucket --transport verbs --rdma-device rxa --size-mib 1';
+  const output = await succeed(`LD_LIBRARY_PATH=$OPENLAKE_TEST_CUDA_FOLDER ${check}`);
   assert.match(output, /verbs host +ok: read/);
   assert.match(output, /verbs cuda:0 +ok: .* rxa and peer memory/);
   assert.match(output, /verbs cuda:4 +ok: .* rxa and pinned host memory/);
   assert.doesNotMatch(output, /violates/);
+});
+
+test("the package's tests pass over verbs", async (context) => {
+  const output = await succeed(
+    `$python -m pytest -p no:cacheprovider --tb=short --color=no -q ${SELECTED.map((id) => `'${id}'`).join(' ')}`,
+  );
+  context.diagnostic(output);
+  assert.doesNotMatch(output, /skipped/);
+});
+
+test('afterward, both nodes pin no more than their endpoints and buffers', async () => {
+  const pinned = await machine.pinnedBytes();
+  assert.equal(pinned.length, 2);
+  // The two endpoints of a core, and the half of io.memory that may be in flight.
+  const limit = 2 * ENDPOINT_BYTES + machine.config.io.memory_bytes / 2;
+  for (const bytes of pinned) assert.ok(bytes > 32 * MIB && bytes <= limit, `${pinned}`);
 });

@@ -4,23 +4,37 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand, GetObjectCommand, HeadObjectCommand, PutObjectCommand, type S3Client } from '@aws-sdk/client-s3';
 import type { InfoView } from '../../../node/admin/schemas.ts';
+import type { NodeConfig } from '../../../node/config/schema.ts';
 import { scratchFolder } from '../../drive/torture.ts';
-import { clientOf } from '../../node/engine/node-process.ts';
-import { bootRdmaMachine, CLIENT_SETTINGS, type RdmaMachine } from './machine.ts';
+import { clientOf, clusterConfigs } from '../../node/engine/node-process.ts';
+import { bootRdmaMachine, CLIENT_SETTINGS, type Program, type RdmaMachine } from './machine.ts';
 import { PairClient, patternByte, patternSum } from './pair-client.ts';
 
 const BYTES = 1_000_000;
+
+const QUEUE_PAIR_CLASS = 106;
+const HOST_CLASS = 98;
+/** Sets the class of libfabric's connections, as docs/operating/rdma.md, "Traffic class" instructs. */
+const SET_HOST_CLASS = `
+/bin/busybox mount -t configfs configfs /sys/kernel/config
+(cd /sys/kernel/config/rdma_cm && /bin/busybox mkdir -p rxa && echo ${HOST_CLASS} > rxa/ports/1/default_roce_tos)
+`;
 
 const scratch = scratchFolder();
 let machine: RdmaMachine;
 let client: S3Client;
 
 before(async () => {
-  machine = await bootRdmaMachine(scratch.folder, [
+  const [lone] = await clusterConfigs(scratch.folder, { nodes: 1, drivesPerNode: 4, engine: 'auto', cores: 2 });
+  assert.ok(lone !== undefined);
+  // Clients use the other device, so that their bytes cross the cable. TCP must not hide that the NIC is not used.
+  const config: NodeConfig = { ...lone, network: { rdma: 'required', rdma_devices: ['rxa'], rdma_traffic_class: QUEUE_PAIR_CLASS } };
+  const programs: readonly Program[] = [
+    { source: 'class-program.c', libraries: [], start: '/bin/class-program > /dev/ttyS1 &' },
     {
       source: 'window-program.c',
       libraries: ['fabric', 'pthread'],
-      start: `${CLIENT_SETTINGS} /bin/window-program 'verbs;ofi_rxm' 10.0.0.1 rxm.1 ${BYTES} > /dev/ttyS1 || echo 'there is no window' &`,
+      start: `${CLIENT_SETTINGS} /bin/window-program 'verbs;ofi_rxm' 10.0.0.2 rxm.1 ${BYTES} > /dev/ttyS1 || echo 'there is no window' &`,
     },
     {
       source: 'pair-program.c',
@@ -28,7 +42,8 @@ before(async () => {
       // It is restarted when a test has killed it.
       start: '(while /bin/pair-program rxb; do true; done) < /dev/ttyS1 > /dev/ttyS1 &',
     },
-  ]);
+  ];
+  machine = await bootRdmaMachine(scratch.folder, programs, { config, start: SET_HOST_CLASS });
   client = clientOf(machine.config);
   await client.send(new CreateBucketCommand({ Bucket: 'bucket' }));
 });
@@ -54,6 +69,11 @@ async function withToken<T>(token: string, send: () => Promise<T>): Promise<T> {
   }
 }
 
+/** The traffic class of the node's first write on the cable, after the place `from` of the machine's output. */
+async function trafficClass(from: number): Promise<number> {
+  return Number((await machine.printed(/^class 10\.0\.0\.1 (\d+)\n/m, from))[1]);
+}
+
 /** The content of an object, over HTTP. */
 async function contentOf(key: string): Promise<Uint8Array> {
   const { Body } = await client.send(new GetObjectCommand({ Bucket: 'bucket', Key: key }));
@@ -69,6 +89,7 @@ test('objects are transferred over RoCE from and into a memory region', async ()
   const moved = await withToken(target, () => client.send(new GetObjectCommand({ Bucket: 'bucket', Key: 'window' })));
   assert.equal(moved.ContentLength, 0, 'the bytes went into the window');
   await machine.printed(/^whole$/m);
+  assert.equal(await trafficClass(0), HOST_CLASS);
   const { listen, secrets } = machine.config;
   const answer = await fetch(`http://${listen.admin}/v1/info`, { headers: { authorization: `Bearer ${secrets.admin_token}` } });
   const { rdma } = (await answer.json()) as InfoView;
@@ -92,12 +113,14 @@ test('a client with a queue pair stores an object and reads a range of it', asyn
   assert.ok(content.length === BYTES && content.every((byte, index) => byte === patternByte(index)));
 
   const get = await pairs.prepare('GET', { bytes: 700_000, offset: 200_001 });
+  const from = machine.length();
   const reading = get.ready();
   // hipObject expects the bytes only when it has sent the request, so the node may be too early.
   await sleep(200);
   assert.deepEqual(await get.arrival(), { cookie: get.cookie, sum: patternSum(200_001, 700_000) });
   const read = await reading;
   assert.equal(read.status, 200, read.body.toString());
+  assert.equal(await trafficClass(from), QUEUE_PAIR_CLASS);
 });
 
 test('client errors are distinguished, and affect no other transfer', async () => {

@@ -1,0 +1,32 @@
+/** A cluster of two storage nodes in one virtual machine. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { renderNodeConfig } from '../../../node/config/render.ts';
+import type { NodeConfig } from '../../../node/config/schema.ts';
+import { clusterConfigs } from '../../node/engine/node-process.ts';
+import type { Setup } from './machine.ts';
+
+/** `config` is the first node's. `start` starts the second one, and leaves its process ID in `$second`. */
+export async function twoNodes(folder: string, addresses: readonly [string, string]): Promise<Required<Omit<Setup, 'linked'>>> {
+  const at = (endpoint: string, id: number): string => endpoint.replace(/^.*:/, `${addresses[id]}:`);
+  const configs = await clusterConfigs(folder, { nodes: 2, drivesPerNode: 2, engine: 'auto', cores: 1 });
+  const [first, second] = configs.map((config, id): NodeConfig => {
+    const nodes = config.nodes.map((node) => ({ ...node, address: addresses[node.id] ?? '' }));
+    const listen = { ...config.listen, peer: at(config.listen.peer, id) };
+    // TCP must not hide that the NIC is not used.
+    return { ...config, node: { ...config.node, address: addresses[id] ?? '' }, nodes, listen, network: { rdma: 'required' } };
+  });
+  assert.ok(first !== undefined && second !== undefined);
+  const listen = { ...second.listen, s3: at(second.listen.s3, 1), admin: at(second.listen.admin, 1) };
+  // The machine's disk is small, and has no other folders than it needs.
+  const drives = second.drives.map((drive, index) => ({ ...drive, path: `/second/${index}`, capacity_bytes: 512 * 2 ** 20 }));
+  const file = path.join(folder, 'second.toml');
+  writeFileSync(file, renderNodeConfig({ ...second, listen, drives }), { mode: 0o600 });
+  const start = `
+/bin/busybox mkdir -p /second/0 /second/1
+/bin/node /openlake/node/main.ts --config ${file} > /second/log 2>&1 &
+second=$!
+`;
+  return { config: first, files: [file], start };
+}
