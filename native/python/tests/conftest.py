@@ -8,12 +8,10 @@ from pathlib import Path
 
 import botocore.session
 import pytest
-from local_cluster import LocalCluster, RunningCluster
+from local_cluster import TRANSPORTS, LocalCluster, RunningCluster
 from proxy import Proxy
 
 from openlake import Client
-
-TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,tcp,shm").split(",")
 
 
 def pytest_terminal_summary(terminalreporter):

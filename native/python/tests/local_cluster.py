@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 RESOURCE = ROOT / "crds/examples/minimal.yaml"
+TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,tcp,shm").split(",")
 
 
 def wait_until(what, condition):

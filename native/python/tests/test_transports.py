@@ -6,7 +6,7 @@ import threading
 from dataclasses import replace
 
 import pytest
-from conftest import TRANSPORTS
+from local_cluster import TRANSPORTS
 from proxy import forward
 
 from openlake import Client, OpenLakeError
