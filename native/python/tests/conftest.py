@@ -8,12 +8,10 @@ from pathlib import Path
 
 import botocore.session
 import pytest
-from local_cluster import LocalCluster
+from local_cluster import TRANSPORTS, LocalCluster, RunningCluster
 from proxy import Proxy
 
 from openlake import Client
-
-TRANSPORTS = os.environ.get("OPENLAKE_TEST_TRANSPORTS", "http,tcp,shm").split(",")
 
 
 def pytest_terminal_summary(terminalreporter):
@@ -44,7 +42,8 @@ def new_folder():
 
 @pytest.fixture(scope="session")
 def shared_cluster(environment, new_folder):
-    with LocalCluster(new_folder()) as cluster:
+    running = os.environ.get("OPENLAKE_TEST_CLUSTER_ENV")
+    with RunningCluster(Path(running)) if running else LocalCluster(new_folder()) as cluster:
         for name, value in cluster.env.items():
             environment.setenv(name, value)
         yield cluster

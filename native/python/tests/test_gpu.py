@@ -1,5 +1,6 @@
 """GPU memory, against a stand-in for the CUDA driver that enforces its rules. test_gpu_direct.py has the paths that need a NIC."""
 
+import os
 import random
 
 import pytest
@@ -14,7 +15,9 @@ DATA = random.Random(3).randbytes(25 * MIB + 7)
 
 @pytest.fixture(scope="session")
 def driver(new_folder):
-    return Cuda(build_driver(new_folder()))
+    # The virtual machine has no compiler, so its test builds the library beforehand.
+    prebuilt = os.environ.get("OPENLAKE_TEST_CUDA_FOLDER")
+    return Cuda(f"{prebuilt}/libcuda.so.1" if prebuilt else build_driver(new_folder()))
 
 
 @pytest.fixture
