@@ -13,13 +13,10 @@ pub(crate) const RECEIVE: u64 = 1 << 10;
 /// A write completes when its bytes are in remote memory, not when they were sent.
 pub(crate) const DELIVERY_COMPLETE: u64 = 1 << 28;
 
-/// The capability to register the memory of a GPU.
-pub(crate) const DEVICE_MEMORY: u64 = 1 << 47;
 /// `FI_CONTEXT` and `FI_CONTEXT2`: the library may use 64 bytes at each context pointer.
 pub(crate) const CONTEXTS: u64 = (1 << 59) | (1 << 52);
 /// The memory to register is a [`DmaBuf`]. Since 1.20.
 pub(crate) const REGISTER_DMA_BUF: u64 = 1 << 40;
-pub(crate) const MEMORY_CUDA: c_int = 1;
 
 /// Forms of addresses: `sockaddr_in`, `sockaddr_in6` and `sockaddr_ib`.
 pub(crate) const ADDRESS_V4: u32 = 2;
@@ -34,7 +31,6 @@ pub(crate) const MR_LOCAL: c_int = 1 << 2;
 pub(crate) const MR_VIRTUAL_ADDRESS: c_int = 1 << 4;
 pub(crate) const MR_ALLOCATED: c_int = 1 << 5;
 pub(crate) const MR_PROVIDER_KEY: c_int = 1 << 6;
-pub(crate) const MR_DEVICE_MEMORY: c_int = 1 << 10;
 pub(crate) const WAIT_NONE: c_int = 0;
 pub(crate) const WAIT_DESCRIPTOR: c_int = 3;
 pub(crate) const CQ_CONTEXT: c_int = 1;

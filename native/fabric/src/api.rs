@@ -59,8 +59,6 @@ pub(crate) enum Role {
     Initiator,
     /// Offers regions.
     Target,
-    /// Offers regions, also in GPU memory.
-    DeviceTarget,
 }
 
 /// The requirements for an endpoint.
@@ -168,10 +166,9 @@ impl Api {
 
     fn hints(&self, query: Query) -> Result<Description, FabricError> {
         let name = CString::new(query.provider).map_err(|_| FabricError("the provider name contains a NUL byte".to_owned()))?;
-        let (capabilities, device_mode) = match query.role {
-            Role::Initiator => (abi::READ | abi::WRITE, 0),
-            Role::Target => (abi::REMOTE_READ | abi::REMOTE_WRITE, 0),
-            Role::DeviceTarget => (abi::REMOTE_READ | abi::REMOTE_WRITE | abi::DEVICE_MEMORY, abi::MR_DEVICE_MEMORY),
+        let capabilities = match query.role {
+            Role::Initiator => abi::READ | abi::WRITE,
+            Role::Target => abi::REMOTE_READ | abi::REMOTE_WRITE,
         };
         // Without it, RxM would register the buffer of every transfer.
         let local_mode = if query.provider == NICS { abi::MR_LOCAL } else { 0 };
@@ -183,7 +180,7 @@ impl Api {
             hints.capabilities = abi::RMA | capabilities;
             hints.mode = abi::CONTEXTS;
             (*hints.endpoint).kind = abi::ENDPOINT_DATAGRAM_RELIABLE;
-            (*hints.domain).memory_mode = abi::MR_VIRTUAL_ADDRESS | abi::MR_ALLOCATED | abi::MR_PROVIDER_KEY | local_mode | device_mode;
+            (*hints.domain).memory_mode = abi::MR_VIRTUAL_ADDRESS | abi::MR_ALLOCATED | abi::MR_PROVIDER_KEY | local_mode;
             (*hints.transmit).operation_flags = abi::DELIVERY_COMPLETE;
             (*hints.fabric).provider = libc::strdup(name.as_ptr());
             // `find` passes one IP address as text. All other addresses go here.
@@ -257,11 +254,6 @@ impl Description {
     pub(crate) fn has_memory_mode(&self, mode: c_int) -> bool {
         // SAFETY: a description has all its attributes.
         unsafe { (*(*self.info).domain).memory_mode & mode != 0 }
-    }
-
-    pub(crate) fn has_capability(&self, capability: u64) -> bool {
-        // SAFETY: the description is valid.
-        unsafe { (*self.info).capabilities & capability != 0 }
     }
 
     pub(crate) fn open_fabric(&self) -> Result<*mut Fabric, FabricError> {

@@ -23,10 +23,6 @@ pub enum MemoryKind {
         descriptor: RawFd,
         offset: u64,
     },
-    /// On the CUDA device with this ordinal. Needs a libfabric that was built with CUDA.
-    Cuda {
-        device: u32,
-    },
 }
 
 /// Offers memory to others.

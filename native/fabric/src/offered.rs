@@ -25,8 +25,6 @@ pub enum Binding {
     Address(IpAddr),
     Tcp(IpAddr),
     Nic(Nic),
-    /// With `FI_HMEM`, which [`MemoryKind::Cuda`] needs.
-    NicWithDeviceMemory(Nic),
 }
 
 impl Binding {
@@ -40,20 +38,19 @@ impl Binding {
 
     /// Opens an endpoint with the first provider that works. Blocks.
     fn open(&self, library: &Arc<Library>, now: Instant) -> Result<Endpoint, FabricError> {
-        let (own, role, allows_nic, allows_software) = match self {
-            Binding::SharedMemory => (None, Role::Target, false, true),
+        let (own, allows_nic, allows_software) = match self {
+            Binding::SharedMemory => (None, false, true),
             Binding::Address(ip) => {
                 let is_nic = library.rescan(now).nics.iter().any(|nic| nic.ip() == *ip);
-                (Some(Address::of(*ip)), Role::Target, is_nic, true)
+                (Some(Address::of(*ip)), is_nic, true)
             }
-            Binding::Tcp(ip) => (Some(Address::of(*ip)), Role::Target, false, true),
-            Binding::Nic(nic) => (Some(nic.address), Role::Target, true, false),
-            Binding::NicWithDeviceMemory(nic) => (Some(nic.address), Role::DeviceTarget, true, false),
+            Binding::Tcp(ip) => (Some(Address::of(*ip)), false, true),
+            Binding::Nic(nic) => (Some(nic.address), true, false),
         };
         let mut failures = Vec::new();
         let providers = library.providers(self.wire());
         for provider in providers.filter(|provider| if *provider == NICS { allows_nic } else { allows_software }) {
-            let description = library.select(self.wire(), Query::new(provider, role, own, None));
+            let description = library.select(self.wire(), Query::new(provider, Role::Target, own, None));
             match description.and_then(|description| Endpoint::open(library, description)) {
                 Ok(endpoint) => return Ok(endpoint),
                 Err(FabricError(text)) => failures.push(text),

@@ -34,7 +34,6 @@ pub(crate) struct Registrations {
     domain: *mut Domain,
     is_nic: bool,
     has_virtual_addresses: bool,
-    has_device_memory: bool,
     /// Whether the local buffers of transfers must be registered.
     pub(crate) needs_local: bool,
     entries: RefCell<HashMap<u64, Entry>>,
@@ -50,7 +49,6 @@ impl Registrations {
             domain: null_mut(),
             is_nic: description.device().is_nic(),
             has_virtual_addresses: description.has_memory_mode(abi::MR_VIRTUAL_ADDRESS),
-            has_device_memory: description.has_capability(abi::DEVICE_MEMORY),
             needs_local: description.has_memory_mode(abi::MR_LOCAL),
             entries: RefCell::default(),
             numbers: Cell::new(0),
@@ -127,19 +125,6 @@ impl Registrations {
                     let attributes = abi::MemoryAttributes { memory, ..attributes };
                     (operations.register_attributes)(domain, &raw const attributes, abi::REGISTER_DMA_BUF, &raw mut region)
                 }
-                MemoryKind::Cuda { device } => {
-                    let vector = libc::iovec {
-                        iov_base: start.cast(),
-                        iov_len: length,
-                    };
-                    let attributes = abi::MemoryAttributes {
-                        memory: (&raw const vector).cast(),
-                        kind: abi::MEMORY_CUDA,
-                        device: device.into(),
-                        ..attributes
-                    };
-                    (operations.register_attributes)(domain, &raw const attributes, 0, &raw mut region)
-                }
             }
         };
         if code != 0 {
@@ -167,7 +152,6 @@ impl Registrations {
             MemoryKind::DmaBuf { .. } if self.library.api.release() < (1, 20) => {
                 format!("dma-buf needs libfabric 1.20, but this is {}", self.library.release())
             }
-            MemoryKind::Cuda { .. } if !self.has_device_memory => "CUDA memory needs an endpoint with FI_HMEM".to_owned(),
             _ => return Ok(()),
         };
         Err(FabricError(problem))

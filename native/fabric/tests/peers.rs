@@ -129,11 +129,10 @@ fn device_memory_is_not_mistaken_for_host_memory() {
     run(async |runtime, _, others| {
         let offers = offers_at(runtime, &others, 1).await;
         let mut memory = [0_u8; 8];
-        for kind in [MemoryKind::Cuda { device: 0 }, MemoryKind::DmaBuf { descriptor: -1, offset: 0 }] {
-            // SAFETY: no peer learns of the region, and the array outlives it.
-            let offered = unsafe { offers.offer_foreign(memory.as_mut_ptr(), 8, kind, Access::Write) };
-            assert!(offered.is_err(), "{kind:?}");
-        }
+        let kind = MemoryKind::DmaBuf { descriptor: -1, offset: 0 };
+        // SAFETY: no peer learns of the region, and the array outlives it.
+        let offered = unsafe { offers.offer_foreign(memory.as_mut_ptr(), 8, kind, Access::Write) };
+        assert!(offered.is_err());
     });
 }
 

@@ -153,6 +153,7 @@ async fn feed(lanes: &mut Lanes, body: &mut dyn Body) -> Result<(), StoreError> 
         && let Some(mut piece) = lanes.receive(body).await?
     {
         while let Some(blocks) = assembler.next_stripe(&mut piece) {
+            operation.coordinator.runtime.bulk_turn().await;
             lanes.add(with_parity(&operation, coding, blocks)?);
             lanes.make_room().await?;
         }
