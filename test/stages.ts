@@ -217,7 +217,7 @@ function systemTests(): readonly Job[] {
     ...files(withNodes('rdma', 'standard', 'libfabric', 's3 clients'), /^test\/rdma\/[^/]+$/),
     ...files(withNodes('package', 'standard', 'npm cache'), /^test\/package\//),
     ...files(withNodes('upgrade', 'all', 'python', 'previous release'), /^test\/upgrade\//),
-    ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images'), images),
+    ...files(withNodes('images', 'all', 'root', 'kubernetes', 'images', 'libfabric'), images),
     ...files(
       withNodes('verbs', 'all', 'root', 'libfabric', 's3 clients', 'python package', 'block devices', 'virtual machine', 'rdma kernel'),
       /^test\/rdma\/machine\//,

@@ -33,6 +33,19 @@ async function waitReady(service: Service, url: string): Promise<void> {
   throw new Error(`${service.name} does not answer at ${url} (${service.ended() ?? 'running'}):\n${readFileSync(service.logFile, 'utf8')}`);
 }
 
+/** The client has this machine's libfabric, and the node has the image's. */
+async function assertTransfersByLibfabric(ports: { readonly s3: number; readonly admin: number }): Promise<void> {
+  const load = ['--rdma', '127.0.0.1', '--size', '3MiB', '--objects', '2', '--count', '4', '--concurrency', '2', '--verify'];
+  const bench = await runProgram(process.execPath, {
+    args: ['node/cli/bench.ts', 'get', '--endpoint', `http://127.0.0.1:${ports.s3}`, ...load],
+    env: { AWS_ACCESS_KEY_ID: KEYS.accessKey, AWS_SECRET_ACCESS_KEY: KEYS.secretKey },
+  });
+  assert.equal(bench.code, 0, `${bench.stdout}${bench.stderr}`);
+  const metrics = await (await fetch(`http://127.0.0.1:${ports.admin}/metrics`)).text();
+  const transferred = [...metrics.matchAll(/^openlake_rdma_transfer_bytes_total\S* (\d+)$/gm)].map((match) => Number(match[1]));
+  assert.equal(transferred.filter((bytes) => bytes >= 6 * 1024 * 1024).length, 2, `bytes in both directions: ${transferred.join(', ')}`);
+}
+
 /** The configuration and command of a pod, for a cluster of one node with four folders as drives. */
 function podOfOneNode(ports: { readonly s3: number; readonly peer: number; readonly admin: number }): {
   readonly toml: string;
@@ -177,6 +190,7 @@ describe('images', () => {
       await client.send(new CreateBucketCommand({ Bucket: 'images' }));
       await client.send(new PutObjectCommand({ Bucket: 'images', Key: 'object', Body: body }));
       assert.ok((await read()).equals(body));
+      await assertTransfersByLibfabric(ports);
     } finally {
       await first.stop();
     }
