@@ -1,8 +1,6 @@
 """Tensors as memory: allocating them, viewing their bytes, and finding those that overlap."""
 
 import contextlib
-import math
-import mmap
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeVar
 
@@ -11,21 +9,12 @@ import torch
 T = TypeVar("T")
 
 CPU = torch.device("cpu")
-_HUGE_PAGE_THRESHOLD_BYTES = 4 << 20
 _INTEGERS = {1: torch.uint8, 2: torch.int16, 4: torch.int32, 8: torch.int64}
 
 
 def allocate(shape: Sequence[int], dtype: torch.dtype, device: torch.device = CPU) -> torch.Tensor:
-    """Like torch.empty, but with huge pages: faulting in 4 KiB pages costs more CPU time than receiving their bytes."""
-    size = math.prod(shape) * dtype.itemsize
-    advice: int | None = getattr(mmap, "MADV_HUGEPAGE", None)
-    if device.type != "cpu" or size < _HUGE_PAGE_THRESHOLD_BYTES or advice is None:
-        return torch.empty(tuple(shape), dtype=dtype, device=device)
-    memory = mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS)
-    with contextlib.suppress(OSError):
-        memory.madvise(advice)
-    # Detached, because autograd treats a view differently from a tensor that owns its storage.
-    return torch.frombuffer(memory, dtype=dtype).view(tuple(shape)).detach()
+    """Without huge pages: a hypervisor may have reclaimed the free ones, and then they cost several times as much as small pages."""
+    return torch.empty(tuple(shape), dtype=dtype, device=device)
 
 
 def is_plain(tensor: torch.Tensor) -> bool:
