@@ -49,12 +49,13 @@ async function getObject(send: Send, line: string, common: Parts['headers'] = {}
   return { status, size, tag: String(headers['etag']).replaceAll('"', ''), bytes: body };
 }
 
+const digested = (entry: Entry): object => ({ ...entry, bytes: createHash('md5').update(entry.bytes).digest('hex') });
+
 /** Each line has the expected status, and the entry equals its single GET. */
 async function expectEntries(send: Send, statuses: Readonly<Record<string, number>>, headers: Parts['headers'] = {}): Promise<void> {
   const lines = Object.keys(statuses);
   const entries = await getObjects(send, lines, headers);
   assert.deepEqual(Object.fromEntries(entries.map(({ status }, index) => [lines[index], status])), statuses);
-  const digested = (entry: Entry): object => ({ ...entry, bytes: createHash('md5').update(entry.bytes).digest('hex') });
   const singles = await Promise.all(lines.map((line) => getObject(send, line, headers)));
   assert.deepEqual(entries.map(digested), singles.map(digested));
 }
@@ -118,7 +119,10 @@ test('the limits admit their maximum and refuse one more', async () => {
   const one = await bench.user('POST', '/bucket?batch', { body: 'k' });
   // The check value of CRC-64/NVME.
   assert.equal(one.body.toString(), '200 9 9 25f9e794323b453885f5181f1b624d0b\n123456789ae8b14860a799888\n');
-  const entries = await getObjects(bench.user, new Array<string>(1000).fill('k'));
+  const entries = await getObjects(
+    bench.user,
+    Array.from({ length: 1000 }, () => 'k'),
+  );
   assert.equal(entries.filter(({ bytes }) => bytes.toString() === '123456789').length, 1000);
   const keys = Array.from({ length: 16_384 }, (_, index) => (index % 3 === 0 ? 'k' : `missing/${index}`));
   assert.deepEqual(
@@ -203,15 +207,16 @@ test('versions, delete markers, tags and listing permissions decide each entry a
   await expectEntries(bench.anonymous, { 'home/k': 200, [open]: 403, other: 403, 'home/missing': 403 });
 });
 
+const customerKey = (key: Buffer): Record<string, string> => ({
+  'x-amz-server-side-encryption-customer-algorithm': 'AES256',
+  'x-amz-server-side-encryption-customer-key': key.toString('base64'),
+  'x-amz-server-side-encryption-customer-key-md5': createHash('md5').update(key).digest('base64'),
+});
+
 test('SSE-S3 needs no header, and the SSE-C key of a request applies to every entry', async () => {
   await using bench = await policyBench({ encryption: { keys: [makeMasterKey('first')] } });
   await bench.root('PUT', '/bucket');
   await bench.setUserPolicy(allow('s3:*'));
-  const customerKey = (key: Buffer): Record<string, string> => ({
-    'x-amz-server-side-encryption-customer-algorithm': 'AES256',
-    'x-amz-server-side-encryption-customer-key': key.toString('base64'),
-    'x-amz-server-side-encryption-customer-key-md5': createHash('md5').update(key).digest('base64'),
-  });
   const [mine, theirs] = [customerKey(randomBytes(32)), customerKey(randomBytes(32))];
   for (const [name, headers] of Object.entries({ s3: { 'x-amz-server-side-encryption': 'AES256' }, mine, theirs })) {
     await bench.root('PUT', `/bucket/${name}`, { body: randomBytes(100_000), headers });

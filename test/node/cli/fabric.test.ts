@@ -75,16 +75,17 @@ test('the locked memory limit is compared with the memory budget and the number 
   assert.deepEqual(kinds({ lockedBytes: 2 ** 23, mayLock: true }), []);
 });
 
+const probeFindings = (devices: readonly string[], ...probes: readonly Probe[]): string[] =>
+  diagnoseProbes(devices, probes).map(({ kind, what }) => `${kind}: ${what}`);
+
 test('a device counts only if data has passed through its NIC', () => {
   const moved = { device: 'mlx5_0', provider: 'verbs;ofi_rxm', bytes: 2 ** 20 };
-  const findings = (devices: readonly string[], ...probes: readonly Probe[]): string[] =>
-    diagnoseProbes(devices, probes).map(({ kind, what }) => `${kind}: ${what}`);
-  assert.deepEqual(findings(['mlx5_0'], moved), []);
-  assert.deepEqual(findings(['mlx5_0', 'mlx5_1'], moved, { ...moved, device: 'mlx5_1', bytes: 0, error: 'timed out' }), [
+  assert.deepEqual(probeFindings(['mlx5_0'], moved), []);
+  assert.deepEqual(probeFindings(['mlx5_0', 'mlx5_1'], moved, { ...moved, device: 'mlx5_1', bytes: 0, error: 'timed out' }), [
     'excludes: a test transfer over mlx5_1 failed: timed out',
   ]);
   for (const probes of [[], [{ ...moved, bytes: 0 }], [{ ...moved, error: 'data differs' }], [{ ...moved, provider: 'tcp;ofi_rxm' }]])
-    assert.match(findings(['mlx5_0'], ...probes).join('\n'), /^stops: a test transfer over mlx5_0 failed/);
+    assert.match(probeFindings(['mlx5_0'], ...probes).join('\n'), /^stops: a test transfer over mlx5_0 failed/);
 });
 
 test('a NIC whose module is missing is found by its network driver', (t) => {

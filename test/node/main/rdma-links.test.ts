@@ -47,7 +47,8 @@ test('a host with InfiniBand and RoCE uses InfiniBand, unless devices are named'
   assert.deepEqual(links({ rdma_devices: ['mlx5_0'] }, both).links?.addresses, ['10.1.0.7']);
 });
 
+const devices = (network: NonNullable<NodeConfig['network']>): number => pinningOf({ ...sampleConfig(), network }, CARDS).devices;
+
 test('memory is pinned once for each device that may be used', () => {
-  const devices = (network: NonNullable<NodeConfig['network']>): number => pinningOf({ ...sampleConfig(), network }, CARDS).devices;
   assert.deepEqual([devices({}), devices({ rdma_devices: ['eth2'] }), devices({ rdma: 'off' })], [2, 1, 0]);
 });

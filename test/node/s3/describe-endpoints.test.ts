@@ -51,8 +51,9 @@ test('the scheme is one that the nodes serve', async () => {
   }
 });
 
+const listening = (s3: string): Promise<Description> => describe({ listen: { ...NETWORK.listen, s3 } });
+
 test('a node that serves S3 on a separate network returns only the endpoint of the request', async () => {
-  const listening = (s3: string): Promise<Description> => describe({ listen: { ...NETWORK.listen, s3 } });
   assert.deepEqual((await listening('192.0.2.1:9000')).nodes, [{ name: 'node-0', endpoint: 'http://s3.example.org' }]);
   for (const wildcard of ['0.0.0.0:9000', '[::]:9000']) assert.equal((await listening(wildcard)).nodes.length, 2);
 });
