@@ -283,7 +283,7 @@ export const NodeConfigSchema = Type.Object(
     encryption: Type.Optional(Encryption),
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
     drives: Type.Array(Drive, { minItems: 1, maxItems: 64 }),
-    nodes: Type.Array(Member, { minItems: 1, maxItems: 128 }),
+    nodes: Type.Array(Member, { minItems: 1, maxItems: 256 }),
     sets: Type.Array(ErasureSet, { minItems: 1, maxItems: 4096 }),
     io: Io,
     network: Type.Optional(Network),

@@ -48,15 +48,29 @@ export function tolerance(coding: Coding, drivesPerNode: number): Tolerance {
 /** Largest set that the default choice considers. */
 const MAXIMUM_DEFAULT_SIZE = 16;
 
+/** From this many nodes on, a second node is likely to be down while the first is replaced. */
+const LARGE_POOL_NODES = 16;
+/** Parity 4 would cost smaller sets more than a third of their capacity. */
+const LARGE_SET_SIZE = 12;
+const LARGE_POOL_PARITY = 4;
+
+/** The default coding of a new pool: `minimalCoding`, with enough parity in large pools that writes tolerate two node failures. */
+export function defaultCoding(nodes: number, drivesPerNode: number): Coding | undefined {
+  const minimal = minimalCoding(nodes, drivesPerNode);
+  if (minimal === undefined || nodes < LARGE_POOL_NODES) return minimal;
+  const size = minimal.data + minimal.parity;
+  return size < LARGE_SET_SIZE ? minimal : { data: size - LARGE_POOL_PARITY, parity: LARGE_POOL_PARITY };
+}
+
 /**
- * The default coding of a pool of `nodes` with `drivesPerNode` drives each.
+ * The most space-efficient coding of a pool of `nodes` with `drivesPerNode` drives each. It was the default of all pools in 0.1.0.
  *
  * For each set size up to 16 that divides the number of drives, takes the smallest parity of at least 2 with which writes tolerate the loss
  * of one node. A version that is stored on only W slots may be unreadable after the loss of a further node; a rolling restart waits until
  * it is healed (docs/internals/decisions/0008). Picks the candidate with the most usable capacity, then the larger. Undefined if there is
  * none (one or two nodes): the user must then set the numbers explicitly, and so accept the lower fault tolerance.
  */
-export function defaultCoding(nodes: number, drivesPerNode: number): Coding | undefined {
+export function minimalCoding(nodes: number, drivesPerNode: number): Coding | undefined {
   const drives = nodes * drivesPerNode;
   let best: Coding | undefined;
   for (let size = 3; size <= Math.min(MAXIMUM_DEFAULT_SIZE, drives); size += 1) {

@@ -11,6 +11,7 @@ import { LabelSelector } from './label-selector.ts';
 import { PodSettings } from './pod.ts';
 import { Pool } from './pool.ts';
 import { SIZE_PATTERN } from './quantity.ts';
+import { Replacement } from './replacement.ts';
 import { Network, Service } from './service.ts';
 import { StatusSchema } from './status.ts';
 import { Tls } from './tls.ts';
@@ -202,6 +203,7 @@ export const SpecSchema = Type.Object(
     pod: PodSettings,
     update: Update,
     disruption: Disruption,
+    replacement: Type.Optional(Replacement),
   },
   closed,
 );

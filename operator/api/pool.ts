@@ -8,7 +8,10 @@ import { LabelSelector } from './label-selector.ts';
 
 const closed = { additionalProperties: false } as const;
 
-const NodeName = Type.String({
+/** In all pools of a cluster together. */
+export const MAXIMUM_NODES = 256;
+
+export const NodeName = Type.String({
   pattern: '^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$',
   maxLength: 253,
   expected: 'the name of a node',
@@ -16,7 +19,7 @@ const NodeName = Type.String({
 
 const PoolNodes = Type.Object(
   {
-    count: Type.Integer({ minimum: 1, maximum: 128, description: 'Number of nodes in the pool. Immutable.' }),
+    count: Type.Integer({ minimum: 1, maximum: MAXIMUM_NODES, description: 'Number of nodes in the pool. Immutable.' }),
     gpu: Type.Enum(['Require', 'Ignore'], {
       default: 'Require',
       description: '`Require`: only nodes with a GPU are eligible. `Ignore`: GPUs are not considered.',
@@ -29,8 +32,8 @@ const PoolNodes = Type.Object(
     names: Type.Optional(
       Type.Array(NodeName, {
         minItems: 1,
-        maxItems: 128,
-        // The list type enforces unique entries. A CEL rule over 128 names would exceed the API server's cost budget.
+        maxItems: MAXIMUM_NODES,
+        // The list type enforces unique entries. A CEL rule over this many names would exceed the API server's cost budget.
         'x-kubernetes-list-type': 'set',
         description: 'Explicit node names. Overrides `gpu` and `rdma`. Cannot be combined with `selector`.',
       }),
@@ -125,7 +128,9 @@ export const Pool = Type.Object(
         },
         {
           ...closed,
-          description: 'Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down. Immutable.',
+          description:
+            'Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down, or to 4 in sets of 12 or more ' +
+            'drives on 16 or more nodes. Immutable.',
         },
       ),
     ),

@@ -6,7 +6,7 @@
  */
 import { MINIMUM_MEMORY_BYTES } from '../../node/config/defaults.ts';
 import type { ClusterSpec } from './cluster.ts';
-import type { PoolSpec } from './pool.ts';
+import { MAXIMUM_NODES, type PoolSpec } from './pool.ts';
 import { celQuantity, parseBytes } from './quantity.ts';
 import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
 
@@ -30,11 +30,11 @@ export type Transition<Self> = {
 
 export const poolsRules: readonly Rule<readonly PoolSpec[]>[] = [
   {
-    cel: 'self.map(p, p.nodes.count).sum() <= 128',
-    expected: 'at most 128 nodes in all pools together',
+    cel: `self.map(p, p.nodes.count).sum() <= ${MAXIMUM_NODES}`,
+    expected: `at most ${MAXIMUM_NODES} nodes in all pools together`,
     broken: (pools) => {
       const sum = pools.reduce((total, pool) => total + pool.nodes.count, 0);
-      return sum > 128 ? { field: '', value: `${sum} nodes` } : undefined;
+      return sum > MAXIMUM_NODES ? { field: '', value: `${sum} nodes` } : undefined;
     },
   },
 ];

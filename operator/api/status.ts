@@ -5,12 +5,28 @@ import { Type } from 'typebox';
 
 const Losses = Type.Object({ drives: Type.Integer(), nodes: Type.Integer() });
 
+export const MAXIMUM_PREVIOUS_NODES = 4;
+
+const PreviousNode = Type.Object({
+  nodeName: Type.String({ maxLength: 253 }),
+  incarnation: Type.Integer({ description: 'Incarnation of the member while it ran on this node.' }),
+  replacedAt: Type.String({ maxLength: 40 }),
+  online: Type.Boolean({ description: 'Whether the node is Ready. It is fenced either way.' }),
+});
+
 const Member = Type.Object({
   id: Type.Integer({ minimum: 0, maximum: 4294967295, description: 'Permanent ID of the member. Never reused.' }),
   pool: Type.String({ maxLength: 20 }),
   nodeName: Type.String({ maxLength: 253 }),
   address: Type.String({ maxLength: 253 }),
   zone: Type.String({ maxLength: 253 }),
+  incarnation: Type.Optional(Type.Integer({ minimum: 0, description: 'How often the member has moved to another node. Unset means 0.' })),
+  previousNodes: Type.Optional(
+    Type.Array(PreviousNode, { maxItems: MAXIMUM_PREVIOUS_NODES, description: 'The last nodes that were replaced, newest first.' }),
+  ),
+  backfillPending: Type.Optional(Type.Boolean({ description: 'True from a replacement until the new drives are fully redundant.' })),
+  downSince: Type.Optional(Type.String({ maxLength: 40, description: 'Start of the delay before an automatic replacement.' })),
+  claimedNode: Type.Optional(Type.String({ maxLength: 253, description: 'Node that the member is about to move to.' })),
   state: Type.Optional(Type.Enum(['Joining', 'Starting', 'Serving', 'CatchingUp', 'Unreachable', 'Maintenance', 'Failed', 'Removed'])),
   reason: Type.Optional(Type.String({ maxLength: 64 })),
   message: Type.Optional(Type.String({ maxLength: 512 })),

@@ -75,10 +75,11 @@ function checkTransitions(cluster: OpenLakeCluster, previous: OpenLakeCluster): 
 /** Lists whose entries must be unique. The API server enforces that with `x-kubernetes-list-type`. */
 function uniqueEntries(cluster: OpenLakeCluster): Problem[] {
   const { pools } = cluster.spec;
-  const lists = [
+  const lists: readonly { readonly path: string; readonly field: string; readonly entries: readonly (string | number)[] }[] = [
     { path: 'spec.pools', field: '.name', entries: pools.map((pool) => pool.name) },
     ...pools.map((pool, index) => ({ path: `spec.pools[${index}].nodes.names`, field: '', entries: pool.nodes.names ?? [] })),
     { path: 'spec.transport.rdma.resources', field: '', entries: cluster.spec.transport.rdma.resources ?? [] },
+    { path: 'spec.replacement.members', field: '.id', entries: (cluster.spec.replacement?.members ?? []).map(({ id }) => id) },
   ];
   return lists.flatMap(({ path, field, entries }) =>
     entries.flatMap((entry, index) => {

@@ -1,4 +1,4 @@
-/** `openlake kube`, also `kubectl openlake`: read-only inspection of clusters on Kubernetes. */
+/** `openlake kube`, also `kubectl openlake`: inspects clusters on Kubernetes, and replaces their nodes. */
 import { ApiError, ConnectionError } from '../kube/errors.ts';
 import { LocalError } from '../local/local-error.ts';
 import { type Command, parseOptions, print, requireKubernetesClient, UsageError } from './command.ts';
@@ -9,42 +9,50 @@ const OPTIONS = {
   kubeconfig: { type: 'string' },
   file: { type: 'string', short: 'f' },
   output: { type: 'string', short: 'o' },
+  'allow-zone-change': { type: 'boolean' },
+  'dry-run': { type: 'boolean' },
 } as const;
+
+/** The positional arguments of a command, and the options that only it has. */
+type Verb = { readonly positionals?: number; readonly optional?: number; readonly own: readonly (keyof typeof OPTIONS)[] };
+
+const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
+  ['status', { optional: 1, own: [] }],
+  ['plan', { own: ['file'] }],
+  ['report', { positionals: 1, own: ['output'] }],
+  ['replace', { positionals: 2, own: ['allow-zone-change', 'dry-run'] }],
+]);
 
 export const kube: Command = {
   name: 'kube',
-  summary: 'inspect clusters on Kubernetes (also `kubectl openlake`)',
+  summary: 'manage clusters on Kubernetes (also `kubectl openlake`)',
   help: `Usage: kubectl openlake status [NAME]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
+       kubectl openlake replace OLD NEW [--allow-zone-change] [--dry-run]
 
-Inspects OpenLakeCluster resources. The same as \`openlake kube\`. All commands are read-only.
+Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but replace are read-only.
 
   status   show problems, members, erasure sets and healing progress. Exit code 1: a cluster is not Ready
   plan     show what applying a resource would change and which pods it would restart. Exit code 1: it would be rejected
   report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
            addresses and log content, but no Secrets and no values of environment variables
+  replace  move the member on node OLD to node NEW, whose drives must be blank, and fence OLD. Sets spec.replacement.members
+           and prints the entry; does not wait for the backfill
 
   -n, --namespace NAME  the namespace (default: the context's)
   --context NAME        the kubeconfig context (default: the current one)
   --kubeconfig FILE     the kubeconfig (default: $KUBECONFIG, then ~/.kube/config)
   -f, --file FILE       the resource as YAML; - reads standard input
   -o, --output DIR      the directory to create (default: openlake-report-NAME)
+  --allow-zone-change   accept a node in another zone than OLD
+  --dry-run             check NEW and print the entry, without changing the resource
   --help                show this help
 `,
   run: async (args) => {
     const [verb, ...rest] = args;
-    if (verb !== 'status' && verb !== 'plan' && verb !== 'report')
-      throw new UsageError(`${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, plan or report`);
-    const { values, positionals } = parseOptions(rest, {
-      options: OPTIONS,
-      positionals: verb === 'report' ? 1 : 0,
-      optional: verb === 'status' ? 1 : 0,
-    });
-    const [name] = positionals;
-    const misplaced =
-      (verb !== 'plan' && values.file !== undefined && '--file') || (verb !== 'report' && values.output !== undefined && '--output');
-    if (misplaced) throw new UsageError(`${misplaced}: ${verb} has no such option`);
+    const { values, positionals } = parseArguments(verb, rest);
+    const [name, newNode = ''] = positionals;
     requireKubernetesClient();
     // Loaded on demand: the other commands need no Kubernetes library.
     const { connect } = await import('./kube/access.ts');
@@ -53,6 +61,10 @@ Inspects OpenLakeCluster resources. The same as \`openlake kube\`. All commands 
       if (verb === 'status') return await (await import('./kube/status.ts')).showStatus(access, { name, print });
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
+      if (verb === 'replace') {
+        const flags = { allowZoneChange: values['allow-zone-change'] === true, dryRun: values['dry-run'] === true };
+        return await (await import('./kube/replace.ts')).replaceNode(access, { oldNode: name ?? '', newNode, ...flags, print });
+      }
       if (values.file === undefined) throw new UsageError('--file is required: expected the resource to plan');
       return await (await import('./kube/plan.ts')).showPlan(access, { file: values.file, print });
     } catch (error) {
@@ -62,3 +74,14 @@ Inspects OpenLakeCluster resources. The same as \`openlake kube\`. All commands 
     }
   },
 };
+
+function parseArguments(verb: string | undefined, args: readonly string[]): ReturnType<typeof parseOptions<typeof OPTIONS>> {
+  const expected = VERBS.get(verb ?? '');
+  if (expected === undefined)
+    throw new UsageError(`${verb === undefined ? 'no command' : `no command ${verb}`}: expected status, plan, report or replace`);
+  const parsed = parseOptions(args, { ...expected, options: OPTIONS });
+  const foreign = [...VERBS.values()].flatMap((other) => (other === expected ? [] : other.own));
+  const misplaced = foreign.find((option) => parsed.values[option] !== undefined);
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced}: ${verb} has no such option`);
+  return parsed;
+}

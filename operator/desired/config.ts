@@ -95,21 +95,19 @@ export function bytesOf(files: Readonly<Record<string, string>>): number {
 export function renderConfigs(input: DesiredInput): RenderedConfigs {
   const files: Record<string, string> = {};
   const hashes = new Map<string, string>();
-  let shared: string | undefined;
-  let later: LaterPart = { keys: [], hash: '' };
+  const [first] = input.members;
+  if (first === undefined) return { files, hashes, later: { keys: [], hash: '' } };
+  // Built once, because it lists all nodes and sets.
+  const split = splitConfig(nodeConfig(input, first));
+  const shared = renderSharedPart(split.base);
+  const keys = namesOf(split.later);
+  if (keys.length > 0) files[LATER_FILE] = renderLaterKeys(split.later);
+  const later = { keys, hash: hashOfLaterKeys(files[LATER_FILE]) };
   for (const member of input.members) {
-    const split = splitConfig(nodeConfig(input, member));
-    if (shared === undefined) {
-      shared = renderSharedPart(split.base);
-      const keys = namesOf(split.later);
-      if (keys.length > 0) files[LATER_FILE] = renderLaterKeys(split.later);
-      later = { keys, hash: hashOfLaterKeys(files[LATER_FILE]) };
-    }
-    const own = renderOwnPart(split.base);
+    const own = renderOwnPart(ownTables(input, member));
     files[`${member.nodeName}.toml`] = own;
     hashes.set(member.nodeName, createHash('sha256').update(joinParts(own, shared)).digest('hex'));
   }
-  if (shared === undefined) return { files, hashes, later };
   const { peerTls, s3Tls } = input.secrets;
   const certificates = { ...(peerTls === undefined ? {} : peerTlsFiles(peerTls)), ...(s3Tls === undefined ? {} : s3TlsFiles(s3Tls)) };
   return { files: { ...files, [SHARED_FILE]: shared, ...certificates }, hashes, later };
@@ -118,19 +116,11 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
 /** Throws if the pool of the member is not in the resource. The plan checks that before (plan/resource/pools.ts). */
 export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfig {
   const { spec, metadata } = input.cluster;
-  const pool = spec.pools.find((candidate) => candidate.name === member.pool);
-  if (pool === undefined) throw new Error(`Cannot configure node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
-  const { s3Port, peerPort, adminPort } = portsOf(spec.network, input.portOffsets?.[member.nodeName]);
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
     layout: { epoch: input.layout.epoch, hash: input.layout.hash },
-    node: { id: member.id, name: member.nodeName, address: member.address },
-    listen: {
-      s3: joinEndpoint(member.address, s3Port),
-      peer: joinEndpoint(member.address, peerPort),
-      admin: joinEndpoint(member.address, adminPort),
-    },
+    ...ownTables(input, member),
     // Nodes of 0.1.0 reject an `[s3]` table without `domains`.
     ...(s3 && { s3: { domains: [], ...s3 } }),
     secrets: { peer_secrets: [...input.secrets.peerSecrets], admin_token: input.secrets.adminToken },
@@ -138,10 +128,10 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     ...(input.secrets.s3Tls === undefined ? {} : { s3_tls: s3TlsTable(input.secrets.s3Tls) }),
     ...encryptionTable(input.secrets),
     credentials: input.secrets.credentials.map(({ accessKey, secretKey }) => ({ access_key: accessKey, secret_key: secretKey })),
-    drives: driveConfigs(pool),
-    nodes: input.members.map(({ id, address, nodeName }) => {
+    nodes: input.members.map((peer) => {
+      const { id, address, nodeName } = peer;
       const ports = portsOf(spec.network, input.portOffsets?.[nodeName]);
-      return { id, address, s3_port: ports.s3Port, peer_port: ports.peerPort, admin_port: ports.adminPort };
+      return { id, address, s3_port: ports.s3Port, peer_port: ports.peerPort, admin_port: ports.adminPort, ...incarnationOf(peer) };
     }),
     sets: decodeSets(input.layout).map((set) => ({ ...set, slots: [...set.slots] })),
     io: {
@@ -164,6 +154,26 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     log: { level: 'info', ...log, ...(spec.service.accessLogBucket === undefined ? {} : { access_log_namespace: metadata.namespace }) },
     ...otherTables,
   };
+}
+
+function ownTables({ cluster: { spec }, portOffsets }: DesiredInput, member: MemberStatus): Pick<NodeConfig, 'node' | 'listen' | 'drives'> {
+  const pool = spec.pools.find((candidate) => candidate.name === member.pool);
+  if (pool === undefined) throw new Error(`Cannot configure node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
+  const { s3Port, peerPort, adminPort } = portsOf(spec.network, portOffsets?.[member.nodeName]);
+  return {
+    node: { id: member.id, name: member.nodeName, address: member.address, ...incarnationOf(member) },
+    listen: {
+      s3: joinEndpoint(member.address, s3Port),
+      peer: joinEndpoint(member.address, peerPort),
+      admin: joinEndpoint(member.address, adminPort),
+    },
+    drives: driveConfigs(pool),
+  };
+}
+
+/** Omitted while it is 0, because nodes of 0.1.0 reject the key. */
+function incarnationOf({ incarnation = 0 }: MemberStatus): { readonly incarnation?: number } {
+  return incarnation === 0 ? {} : { incarnation };
 }
 
 function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeConfig, 'encryption'> {

@@ -5,7 +5,7 @@
  */
 import { layoutHash } from '../../node/layout/hash.ts';
 import { describeSet, describeWorst, type ErasureSet, layoutPool } from '../../node/layout/layout.ts';
-import { type Coding, defaultCoding } from '../../node/layout/quorum.ts';
+import { type Coding, defaultCoding, minimalCoding } from '../../node/layout/quorum.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
@@ -55,9 +55,17 @@ export function decodeSets(layout: LayoutStatus): ErasureSet[] {
 }
 
 /** The erasure coding of a new pool; undefined if there is no default and the resource must specify one. */
-export function codingOf(pool: PoolSpec): Coding | undefined {
+function codingOf(pool: PoolSpec): Coding | undefined {
   if (pool.erasure === undefined) return defaultCoding(pool.nodes.count, drivesPerNode(pool));
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
+}
+
+/** The codings that the drives of an existing pool may have. There are two if it has no `erasure` and the default changed after 0.1.0. */
+export function possibleCodings(pool: PoolSpec): Coding[] {
+  const current = codingOf(pool);
+  if (current === undefined) return [];
+  const earlier = pool.erasure === undefined ? minimalCoding(pool.nodes.count, drivesPerNode(pool)) : undefined;
+  return earlier === undefined || earlier.parity === current.parity ? [current] : [current, earlier];
 }
 
 /** Lists the possible set sizes. `erasure` is immutable, so the resource must be created with it. */

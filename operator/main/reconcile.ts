@@ -21,6 +21,7 @@ import type { Snapshot } from '../plan/snapshot.ts';
 import { describeKept } from '../plan/status.ts';
 import { describeError, type Log } from './log.ts';
 import type { OperatorMetrics } from './metrics.ts';
+import { continueObservation, type Observation } from './observation.ts';
 
 export type ReconcileOptions = {
   readonly client: KubeClient;
@@ -44,12 +45,14 @@ const STALLED_RETRY_MS = 15_000;
 export function createReconciler(options: ReconcileOptions): (key: string) => Promise<WorkResult> {
   const failures = new Map<string, number>();
   const fullPasses = new Map<string, number>();
+  const observations = new Map<string, Observation>();
   /** The last snapshot of each resource, to record an Event when it is gone. */
   const known = new Map<string, Snapshot>();
 
   const pass = async (snapshot: Snapshot, key: string): Promise<WorkResult> => {
-    const planned = planPass(snapshot);
     const { cluster, nowMs } = snapshot;
+    const observation = continueObservation(observations.get(key), nowMs);
+    const planned = planPass({ ...snapshot, observedSinceMs: observation.sinceMs });
     const isFullPass = nowMs - (fullPasses.get(key) ?? Number.NEGATIVE_INFINITY) > FULL_PASS_MS;
     // Another operator may lead by now.
     if (!options.isLeader()) return { kind: 'done' };
@@ -65,6 +68,7 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
     if (!isGone && (await writeStatus(options.client, { cluster, resourceVersion, status: planned.status }))) {
       options.metrics.statusWrites.inc();
     }
+    observations.set(key, observation);
     known.set(key, { ...snapshot, cluster: { ...cluster, status: planned.status } });
     record(snapshot, planned.events);
     count(snapshot, planned);
@@ -107,6 +111,7 @@ export function createReconciler(options: ReconcileOptions): (key: string) => Pr
     const last = known.get(key);
     known.delete(key);
     fullPasses.delete(key);
+    observations.delete(key);
     options.metrics.clusters.forget(key);
     if (last !== undefined) {
       record(last, [{ type: 'Normal', reason: 'DataKept', message: describeKept(last.cluster.status.clusterId) }]);

@@ -70,8 +70,9 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
   const pods = await explainPods(options.client, namespace, seen);
   const secrets = observeSecrets(caches, cluster);
   const children = observeChildren(caches, cluster.uid);
-  // Before a cluster has pods, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
-  const others = observeOthers(hasPods(children) ? knownClusters(options.caches) : await listClusters(options), cluster);
+  // Before a cluster takes a node, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
+  const isTaking = !hasPods(children) || cluster.status.members?.some(({ claimedNode }) => claimedNode !== undefined) === true;
+  const others = observeOthers(isTaking ? await listClusters(options) : knownClusters(options.caches), cluster);
   const files = await observeConfigFiles(options.client, cluster);
   const applied = files === undefined ? undefined : readAppliedSecrets(files);
   const answers = await askMembers(cluster, { pods, secrets, nowMs: options.nowMs, tls: adminTlsOf(applied?.s3Tls) });
@@ -230,9 +231,9 @@ export function observeOthers(clusters: readonly RawCluster[], cluster: Pick<Obs
     }));
 }
 
-/** Marks a node that belongs to another cluster: two clusters cannot share its ports and drives. */
+/** Marks a node that another cluster uses or has claimed: two clusters cannot share its ports and drives. */
 export function markTaken(node: ObservedNode, others: readonly Holder[]): ObservedNode {
-  const holder = others.find((other) => other.members.some((member) => member.nodeName === node.name));
+  const holder = others.find((other) => other.members.some((member) => member.nodeName === node.name || member.claimedNode === node.name));
   if (holder === undefined) return node;
   const name = `${holder.namespace}/${holder.name}`;
   return { ...node, holder: name, unfit: `is a member of cluster ${name}` };

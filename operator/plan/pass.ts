@@ -1,7 +1,7 @@
 /**
  * One reconcile pass: a pure function from a snapshot to actions, status and Events.
  *
- * Decisions that must not be made twice (members, layout, which pod restarts) are written to the status in one pass and acted on in the
+ * Decisions that must not be made twice (members, layout, replacements, restarts) are written to the status in one pass and acted on in the
  * next, after they were read back. The operator may therefore be killed at any moment.
  */
 import { FINALIZER } from '../api/annotations.ts';
@@ -14,6 +14,7 @@ import { compareStatus } from './events.ts';
 import { checkNodes } from './members/check-nodes.ts';
 import { placeMembers } from './members/place-members.ts';
 import { changePeerTls } from './peer-tls/change-peer-tls.ts';
+import { replaceMembers } from './replace/replace-members.ts';
 import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
 import { planRestart, restartPod } from './restart/plan-restart.ts';
 import { changeS3Tls } from './s3-tls/change-s3-tls.ts';
@@ -26,7 +27,7 @@ import { buildStatus, describeKept } from './status.ts';
 export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
   const draft = beginDraft(snapshot);
   if (snapshot.cluster.deleting) removeCluster(draft);
-  else runCluster(draft);
+  else runCluster(draft, { hasFailed: failure !== undefined });
   const status = buildStatus({ ...draft.status, findings: { ...draft.findings, ...failure } });
   const paused = draft.status.spec?.paused === true && !snapshot.cluster.deleting;
   return {
@@ -39,7 +40,7 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
 }
 
 /** The steps of a pass. A step that must wait, or requires an administrator, returns undefined and ends the pass. */
-function runCluster(draft: Draft): void {
+function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }): void {
   if (draft.snapshot.cluster.finalizers.includes(FINALIZER)) draft.actions.push({ kind: 'remove-finalizer' });
 
   const resource = checkResource(draft);
@@ -64,6 +65,8 @@ function runCluster(draft: Draft): void {
   const restart = planRestart(draft, cluster);
   writeChildren(draft, cluster);
   if (restart !== undefined) restartPod(draft, restart);
+  // Last, because it changes only the status. No member moves while the children that fence its old node cannot be applied.
+  if (!hasFailed) replaceMembers(draft, cluster);
 }
 
 function removeCluster(draft: Draft): void {

@@ -144,6 +144,8 @@ export type Snapshot = {
   readonly nowMs: number;
   /** Time since the operator renewed its Lease. */
   readonly leaseAgeMs: number;
+  /** Since when this operator has reconciled the resource without a gap. Absent: since now. */
+  readonly observedSinceMs?: number;
   readonly cluster: ObservedCluster;
   readonly nodes: readonly ObservedNode[];
   readonly pods: readonly ObservedPod[];

@@ -100,6 +100,12 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeClusterStalled'],
   },
   {
+    name: 'a node that is down without a spare',
+    samples: { [condition('MembershipStable', 'False', 'NoEligibleSpare')]: steady(1) },
+    fires: ['OpenLakeReplacementBlocked'],
+  },
+  { name: 'a replacement in progress', samples: { [condition('MembershipStable', 'False', 'ReplacementInProgress')]: steady(1) }, fires: [] },
+  {
     name: 'a certificate that is not renewed',
     samples: { [condition('CertificatesValid', 'True', 'CertificateExpiresSoon')]: steady(1) },
     fires: ['OpenLakeCertificateExpiresSoon'],

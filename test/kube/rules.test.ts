@@ -40,13 +40,13 @@ function resource(change: Change = {}): {
 
 const large = (name: string): object => ({
   name,
-  nodes: { count: 100 },
+  nodes: { count: 200 },
   drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } },
 });
 
 /** For each message, a change that breaks the rule, when a resource is created or (for fields that may not change) updated. */
 const breaking: Readonly<Record<string, Change>> = {
-  'at most 128 nodes in all pools together': { pools: [large('a'), large('b')] },
+  'at most 256 nodes in all pools together': { pools: [large('a'), large('b')] },
   'a parity below setSize': { 'pools.0.erasure': { setSize: 4, parity: 4 } },
   'a setSize that divides the drives of the pool (nodes.count x drives per node)': { 'pools.0.erasure': { setSize: 3, parity: 1 } },
   'names or a selector, not both': {

@@ -46,6 +46,16 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }} is stalled and requires intervention: {{ $labels.reason }}"
           runbook_url: RUNBOOK_URL#the-operator-waits-for-a-person
+      - alert: OpenLakeReplacementBlocked
+        expr: |
+          max by (exported_namespace, name, reason) (openlake_operator_condition{type="MembershipStable",
+            reason=~"ReplacementInvalid|ReplacementUnsafe|ReplacementStalled|NoEligibleSpare|TooManyNodesDown"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: a node cannot be replaced: {{ $labels.reason }}"
+          runbook_url: RUNBOOK_URL#a-node-replacement-is-blocked
       - alert: OpenLakeCertificateExpiresSoon
         expr: max by (exported_namespace, name) (openlake_operator_condition{type="CertificatesValid", reason="CertificateExpiresSoon"}) == 1
         for: 15m

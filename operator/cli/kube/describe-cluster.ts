@@ -37,6 +37,7 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
       (status.candidates ?? []).map(({ nodeName, reason }) => `${nodeName}: ${reason}`),
     ),
     ...section('Members', memberLines(status.members ?? [])),
+    ...section('Replaced nodes', (status.members ?? []).flatMap(replacedLines)),
     ...section(
       'Sets that are not Healthy',
       (status.sets ?? []).map(({ id, state, voting, reason }) => `set ${id} is ${state}, ${voting} slots available: ${reason ?? ''}`),
@@ -81,6 +82,13 @@ function memberLines(members: readonly MemberStatus[]): readonly string[] {
     return [`member ${id}: ${[reason, message].filter(Boolean).join(': ')}${progress}`];
   });
   return [...table([['ID', 'NODE', 'POD', 'STATE', 'ENGINE', 'RDMA'], ...rows]).split('\n'), ...troubles];
+}
+
+function replacedLines({ id, nodeName, incarnation = 0, previousNodes = [] }: MemberStatus): readonly string[] {
+  return previousNodes.map((previous) => {
+    const state = previous.online ? 'online, fenced' : 'offline, fenced';
+    return `${previous.nodeName} (${state}): was member ${id} until ${previous.replacedAt}; incarnation ${incarnation} runs on ${nodeName}`;
+  });
 }
 
 function section(title: string, lines: readonly string[]): readonly string[] {

@@ -71,7 +71,7 @@ async function readLive({ client }: Access, place: { readonly namespace: string;
   }
 }
 
-function asResource({ spec }: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {
+export function asResource({ spec }: RawCluster, metadata: { readonly namespace: string; readonly name: string }): object {
   return { apiVersion: `${GROUP}/${VERSION}`, kind: KIND, metadata, spec };
 }
 
@@ -93,12 +93,12 @@ async function tryApply(
 }
 
 /** All nodes, with members of other clusters marked. An error message if listing them is forbidden. */
-async function readNodes({ client }: Access, from: { readonly namespace: string }): Promise<readonly ObservedNode[] | string> {
+export async function readNodes({ client }: Access, from: { readonly namespace: string; readonly exceptUid?: string | undefined }): Promise<readonly ObservedNode[] | string> {
   try {
     const [nodes, clusters] = await Promise.all(
-      [resources.nodes, resources.clusters].map((resource) => client.request({ method: 'GET', path: resourcePath(resource, from) })),
+      [resources.nodes, resources.clusters].map((resource) => client.request({ method: 'GET', path: resourcePath(resource, { namespace: from.namespace }) })),
     );
-    const others = observeOthers((clusters as { readonly items: readonly RawCluster[] }).items, { uid: '' });
+    const others = observeOthers((clusters as { readonly items: readonly RawCluster[] }).items, { uid: from.exceptUid ?? '' });
     return (nodes as { readonly items: readonly V1Node[] }).items.map((node) => markTaken(observeNode(node), others));
   } catch (error) {
     return messageOf(error);
@@ -131,6 +131,7 @@ function describeEffects(of: {
     return [`it would not be applied (${pools.finding.reason}): ${pools.finding.message}`];
   const notes = pools.finding === undefined ? [] : [`${pools.finding.reason}: ${pools.finding.message}`];
   if (status.members === undefined || pools.kind === 'stop') return [...notes, 'no nodes are selected yet, so no pod is restarted'];
+  notes.push(...describeReplacements(after, status));
   const [old, next] = [restartFieldsOf(before, status), restartFieldsOf(pools.cluster, status)];
   if (typeof next === 'string') return [...notes, `it would wait: ${next}`];
   const causes = new Map(
@@ -146,6 +147,13 @@ function describeEffects(of: {
     `${pods} pods of ${restarted.join(', ')} are restarted for ${cause}, one at a time${after.spec.paused ? ', once spec.paused is false' : ''}`,
     ...(unsafe === undefined ? [] : [`each restart waits for approval: ${unsafe}`]),
   ];
+}
+
+function describeReplacements({ spec }: OpenLakeCluster, { members = [] }: ClusterStatus): string[] {
+  return members.flatMap(({ id, nodeName, incarnation = 0 }) => {
+    const entry = spec.replacement?.members?.find((candidate) => candidate.id === id && candidate.incarnation === incarnation + 1);
+    return entry === undefined ? [] : [`member ${id} moves from ${nodeName} to ${entry.nodeName}, whose drives are backfilled`];
+  });
 }
 
 /** The restart fields of each pool (desired/revision.ts). An error message if the cluster cannot be planned. */

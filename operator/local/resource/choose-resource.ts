@@ -7,7 +7,7 @@
 import type { Problem } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
-import { codingOf } from '../../desired/layout.ts';
+import { possibleCodings } from '../../desired/layout.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import { LocalError } from '../local-error.ts';
 import { localDriveNames } from './localize.ts';
@@ -54,8 +54,7 @@ function checkChanges(
     if (now === undefined) return pool;
     const sameDrives = localDriveNames(pool.drives).join('/') === localDriveNames(now.drives).join('/');
     const set = previous.layout?.sets.find((candidate) => candidate.pool === pool.name);
-    const coding = codingOf(now);
-    const sameCoding = set !== undefined && coding?.data === set.data && coding.parity === set.parity;
+    const sameCoding = possibleCodings(now).some(({ data, parity }) => data === set?.data && parity === set.parity);
     const { erasure, ...rest } = {
       ...pool,
       ...(sameCoding ? { erasure: now.erasure } : {}),

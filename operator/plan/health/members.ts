@@ -21,6 +21,8 @@ export type ObservedMember = {
   readonly serving: number | undefined;
   /** Which of its drives are not fully redundant, and what healing waits for. */
   readonly healing: readonly string[];
+  /** What this pass decided about its replacement. The status keeps it only while every pass decides it again. */
+  readonly pending?: Pick<MemberStatus, 'downSince' | 'claimedNode'>;
 };
 
 type MemberState = { readonly state: NonNullable<MemberStatus['state']>; readonly reason: Reason; readonly message: string };
@@ -61,18 +63,29 @@ function isServing({ state }: DriveView): boolean {
   return state !== 'Failed' && state !== 'Rebuilding';
 }
 
-/** The member as the status shows it. */
-export function describeMember(observed: ObservedMember): MemberStatus {
-  const { id, pool, nodeName, address, zone } = observed.member;
-  const { state, reason, message } = memberState(observed);
-  const { pod, answer } = observed;
-  const progress = progressOf(answer?.heal);
+/** What was decided for a member, without the state that it is in. */
+export function placementOf(member: MemberStatus): MemberStatus {
+  const { id, pool, nodeName, address, zone, incarnation = 0, previousNodes = [], backfillPending = false } = member;
   return {
     id,
     pool,
     nodeName,
     address,
     zone,
+    ...(incarnation === 0 ? {} : { incarnation }),
+    ...(previousNodes.length === 0 ? {} : { previousNodes }),
+    ...(backfillPending ? { backfillPending } : {}),
+  };
+}
+
+/** The member as the status shows it. */
+export function describeMember(observed: ObservedMember): MemberStatus {
+  const { state, reason, message } = memberState(observed);
+  const { pod, answer } = observed;
+  const progress = progressOf(answer?.heal);
+  return {
+    ...placementOf(observed.member),
+    ...observed.pending,
     state,
     ...(state === 'Serving' && message === '' ? {} : { reason, message: message.slice(0, 512) }),
     ...(pod === undefined ? {} : { podName: pod.name, revision: pod.revision }),

@@ -36,6 +36,10 @@ export type SetHealth = {
 
 const MAXIMUM_AGE_MS = 10_000;
 
+export function isRecent(view: NodeView, nowMs: number): boolean {
+  return nowMs - view.atMs <= MAXIMUM_AGE_MS;
+}
+
 /** What one node sees of one set. */
 type NodeSetView = { readonly nodeId: number; readonly set: SetView };
 
@@ -44,7 +48,7 @@ export function mergeSetViews(
   layout: LayoutStatus,
   seen: { readonly views: readonly NodeView[]; readonly nowMs: number; readonly nodes: number },
 ): SetHealth[] {
-  const recent = withFailedDrives(seen.views.filter((view) => seen.nowMs - view.atMs <= MAXIMUM_AGE_MS));
+  const recent = withFailedDrives(seen.views.filter((view) => isRecent(view, seen.nowMs)));
   const viewsBySet = Map.groupBy(
     recent.flatMap(({ nodeId, sets }): NodeSetView[] => sets.map((set) => ({ nodeId, set }))),
     ({ set }) => set.id,

@@ -3,6 +3,7 @@
  * Secret.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { possibleCodings } from '../../desired/layout.ts';
 import { identitySecretName } from '../../desired/names.ts';
 import { type Finding, no } from '../conditions.ts';
 import type { ObservedMember } from '../health/members.ts';
@@ -30,17 +31,24 @@ export function checkDriveOwners(members: readonly ObservedMember[], clusterId: 
 }
 
 /**
- * Why the member ID of each node cannot be recovered; undefined if it can. IDs follow the order of the matching nodes, so exactly the same
- * nodes must match as at cluster creation, or the resource must list them.
+ * Why the layout cannot be recovered; undefined if it can. IDs follow the order of the matching nodes, so exactly the same nodes must match
+ * as at cluster creation, or the resource must list them. Drives would not reject a wrong coding, so it is never guessed.
  */
 export function whyAmbiguous(cluster: OpenLakeCluster, nodes: readonly ObservedNode[]): string | undefined {
+  const secret = identitySecretName({ name: cluster.metadata.name });
   for (const pool of cluster.spec.pools) {
+    const [current, earlier] = possibleCodings(pool);
+    if (current !== undefined && earlier !== undefined) {
+      return (
+        `without the old Secret ${secret}, the erasure coding of pool ${pool.name} is unknown: recreate the resource with erasure.setSize ` +
+        `${current.data + current.parity}, and erasure.parity ${earlier.parity} if operator 0.1.0 created the cluster, otherwise ${current.parity}`
+      );
+    }
     if (pool.nodes.names !== undefined) continue;
     const matching = nodes.filter(
       (node) => node.holder === undefined && whyNotEligible({ ...node, unfit: undefined, taints: [] }, pool) === undefined,
     );
     if (matching.length <= pool.nodes.count) continue;
-    const secret = identitySecretName({ name: cluster.metadata.name });
     return (
       `without the old Secret ${secret}, it is unknown which ${pool.nodes.count} of ${matching.length} nodes were the members of pool ${pool.name}: ` +
       'list them in nodes.names, in the order of their IDs'

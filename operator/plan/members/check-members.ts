@@ -12,11 +12,12 @@ export function checkMembers(
 ): Finding | undefined {
   const gone: string[] = [];
   const lost: string[] = [];
-  for (const { id, nodeName, pool: name } of from.members) {
+  for (const { id, nodeName, pool: name, incarnation = 0 } of from.members) {
     const node = from.nodes.find((candidate) => candidate.name === nodeName);
     const pool = cluster.spec.pools.find((candidate) => candidate.name === name);
-    // Whether a node is cordoned, tainted or not ready shows in the member's state.
-    const reason = node === undefined || pool === undefined ? undefined : whyNotEligible({ ...node, unfit: undefined, taints: [] }, pool);
+    // Whether a node is cordoned, tainted or not ready shows in the member's state. `nodes.names` lists only the original nodes.
+    const isExempt = pool === undefined || (incarnation > 0 && pool.nodes.names !== undefined);
+    const reason = node === undefined || isExempt ? undefined : whyNotEligible({ ...node, unfit: undefined, taints: [] }, pool);
     if (node === undefined) gone.push(`member ${id}: node ${nodeName} does not exist`);
     else if (reason !== undefined) lost.push(`member ${id} is retained although node ${nodeName} ${reason}`);
   }

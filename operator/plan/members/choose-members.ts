@@ -121,19 +121,26 @@ function hasRdma(node: Candidate): boolean {
   return RDMA_LABELS.some((label) => node.labels[label] === 'true') || node.resources.some(isRdmaResource);
 }
 
-function zoneOf(node: Candidate, pool: PoolSpec): string {
+export function zoneOf(node: Candidate, pool: PoolSpec): string {
   return node.labels[pool.nodes.topologyKey] ?? '';
 }
 
 /** In the order of nodes.names, or else round-robin across zones. Nodes with RDMA come first if the pool prefers them. */
 function spread(eligible: readonly Candidate[], pool: PoolSpec): Candidate[] {
-  const { names, rdma } = pool.nodes;
+  const { names } = pool.nodes;
   if (names !== undefined) return eligible.toSorted((left, right) => names.indexOf(left.name) - names.indexOf(right.name));
-  const rank = (node: Candidate): number => (rdma === 'Prefer' && !hasRdma(node) ? 1 : 0);
-  const sorted = eligible.toSorted((left, right) => rank(left) - rank(right) || compareNames(left.name, right.name));
-  const zones = Map.groupBy(sorted, (node) => zoneOf(node, pool));
+  const rank = (node: Candidate): number => rankByRdma(node, pool);
+  const zones = Map.groupBy(inOrderOfPreference(eligible, pool), (node) => zoneOf(node, pool));
   const rounds = [...zones.values()].flatMap((nodes) => nodes.map((node, round) => ({ node, round })));
   return rounds.toSorted((left, right) => rank(left.node) - rank(right.node) || left.round - right.round).map(({ node }) => node);
+}
+
+export function inOrderOfPreference(eligible: readonly Candidate[], pool: PoolSpec): Candidate[] {
+  return eligible.toSorted((left, right) => rankByRdma(left, pool) - rankByRdma(right, pool) || compareNames(left.name, right.name));
+}
+
+function rankByRdma(node: Candidate, pool: PoolSpec): number {
+  return pool.nodes.rdma === 'Prefer' && !hasRdma(node) ? 1 : 0;
 }
 
 /** Sorts gpu-2 before gpu-10. */

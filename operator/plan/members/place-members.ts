@@ -1,7 +1,7 @@
 /**
  * The step that places a cluster on nodes and plans its children.
  *
- * Members and layout are decided once, because data placement depends on them. They come from the status or, if that was lost, from the
+ * Member IDs and layout are decided once, because data placement depends on them. They come from the status or, if that was lost, from the
  * identity Secret. For a new cluster they are selected now and written to the status; pods follow in the next pass, after it was read back.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';

@@ -50,8 +50,10 @@ export type ClusterPlan =
       readonly rejected: readonly Rejection[];
     };
 
-/** A Secret holds 1 MiB, and what is added later, such as certificates, must still fit. */
-const MAXIMUM_CONFIG_BYTES = 2 ** 20 - 16 * 1024;
+/** A Secret holds 1 MiB, and what is added later must still fit, such as two S3 certificates that each name every node. */
+function maximumConfigBytes(members: number): number {
+  return 2 ** 20 - Math.max(16 * 1024, members * 128);
+}
 
 /** How many nodes with the same reason a message names. */
 const NAMED_NODES = 5;
@@ -85,10 +87,11 @@ export function planCluster(input: PlanInput): ClusterPlan {
     ...(input.omittedResources === undefined ? {} : { omittedResources: input.omittedResources }),
   });
   const bytes = bytesOf(children.config.stringData);
-  if (recorded.layout === undefined && bytes > MAXIMUM_CONFIG_BYTES) {
+  const limit = maximumConfigBytes(membership.members.length);
+  if (recorded.layout === undefined && bytes > limit) {
     const message =
       `the configuration of ${membership.members.length} nodes and ${layout.layout.sets.length} sets has ${bytes} bytes, but the limit for a Secret ` +
-      `is ${MAXIMUM_CONFIG_BYTES}: use larger sets (erasure.setSize) or fewer drives per node`;
+      `is ${limit}: use larger sets (erasure.setSize) or fewer drives per node`;
     return { kind: 'blocked', reason: 'LayoutImpossible', message, rejected: [] };
   }
   return { kind: 'apply', members: membership.members, layout: layout.layout, children, warnings: layout.warnings };

@@ -53,7 +53,7 @@ type SetsInput = GateInput & { readonly remainders: readonly Remainder[] };
 type Gate = (target: ObservedMember, input: SetsInput) => GateResult;
 
 /** Above the Lease's renewal period (2 s), and below the time after which another replica could acquire it. */
-const MAXIMUM_LEASE_AGE_MS = 5_000;
+export const MAXIMUM_LEASE_AGE_MS = 5_000;
 
 const open: GateResult = { allowed: true };
 const shut = (reason: Reason, message: string): GateResult => ({ allowed: false, reason, message });

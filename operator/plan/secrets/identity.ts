@@ -9,6 +9,7 @@ import { CLUSTER_ID_LABEL } from '../../api/annotations.ts';
 import type { Reason } from '../../api/reasons.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import { identitySecretName, MANAGER } from '../../desired/names.ts';
+import { placementOf } from '../health/members.ts';
 import type { ObservedCluster, ObservedSecret, Snapshot } from '../snapshot.ts';
 
 /** The copy of members and layout in the Secret, for the case that the status is lost. */
@@ -108,8 +109,7 @@ export function identitySecret(
   readonly stringData: Record<string, string>;
 } {
   const { clusterId, peerSecrets, adminToken, recorded } = identity;
-  // Only what is decided once, without the state that each member is in.
-  const members = recorded.members.map(({ id, pool, nodeName, address, zone }) => ({ id, pool, nodeName, address, zone }));
+  const members = recorded.members.map(placementOf);
   return {
     apiVersion: 'v1',
     kind: 'Secret',

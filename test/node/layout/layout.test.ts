@@ -186,7 +186,12 @@ const defaults: readonly (readonly [number, number, string | undefined])[] = [
   [8, 1, '6+2'],
   [8, 2, '13+3'],
   [8, 4, '13+3'],
-  [16, 1, '14+2'],
+  [15, 1, '13+2'],
+  [16, 1, '12+4'],
+  [20, 1, '8+2'],
+  [24, 1, '8+4'],
+  [64, 8, '12+4'],
+  [256, 8, '12+4'],
 ];
 
 test('the default coding keeps writes on without one node, and gives most usable space', () => {

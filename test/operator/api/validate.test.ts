@@ -156,9 +156,9 @@ const broken: readonly (readonly [string, Parameters<typeof sampleDocument>[0], 
     'spec.tls.peer.name = "node-{node}.example": expected a lowercase DNS name, optionally with {id} for the node ID',
   ],
   [
-    'at most 128 nodes',
-    ({ spec, pool }) => Object.assign(spec, { pools: ['a', 'b'].map((name) => ({ ...pool, name, nodes: { count: 68 } })) }),
-    'spec.pools = "136 nodes": expected at most 128 nodes in all pools together',
+    'at most 256 nodes',
+    ({ spec, pool }) => Object.assign(spec, { pools: ['a', 'b'].map((name) => ({ ...pool, name, nodes: { count: 132 } })) }),
+    'spec.pools = "264 nodes": expected at most 256 nodes in all pools together',
   ],
   [
     'pool names once',

@@ -1,0 +1,62 @@
+/** Follows a member after its replacement: the backfill of its new drives, and the nodes that it had before. */
+import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
+import type { PlannedEvent } from '../actions.ts';
+import { type Finding, no } from '../conditions.ts';
+import { setsWithout } from '../health/availability.ts';
+import { describeMember, type ObservedMember } from '../health/members.ts';
+import type { SetHealth } from '../health/sets.ts';
+import type { ObservedNode } from '../snapshot.ts';
+import { nameOf } from './requests.ts';
+import { wipedLabel } from './successor.ts';
+
+export type ProgressInput = {
+  readonly nowMs: number;
+  readonly progressDeadlineSeconds: number;
+  readonly layout: LayoutStatus;
+  readonly sets: readonly SetHealth[];
+  readonly nodes: readonly ObservedNode[];
+};
+
+export type Progress = {
+  readonly observed: ObservedMember;
+  readonly finding: Finding | undefined;
+  readonly events: readonly PlannedEvent[];
+};
+
+export function followReplacement(observed: ObservedMember, input: ProgressInput): Progress {
+  const { member, events } = followPreviousNodes(observed.member, input.nodes);
+  if (member.backfillPending !== true) return { observed: { ...observed, member }, finding: undefined, events };
+  const sets = setsWithout(observed, { ...input, unavailable: new Map() });
+  if (!sets.every(({ own, health }) => health?.whole[member.id] === own))
+    return { observed: { ...observed, member }, finding: describeBackfill(observed, input), events };
+  const completed: PlannedEvent = { type: 'Normal', reason: 'ReplacementCompleted', message: `${nameOf(member)} is fully redundant` };
+  return { observed: { ...observed, member: { ...member, backfillPending: false } }, finding: undefined, events: [...events, completed] };
+}
+
+function followPreviousNodes(
+  member: MemberStatus,
+  nodes: readonly ObservedNode[],
+): { readonly member: MemberStatus; readonly events: readonly PlannedEvent[] } {
+  if (member.previousNodes === undefined) return { member, events: [] };
+  const events: PlannedEvent[] = [];
+  const previousNodes = member.previousNodes.map((previous) => {
+    const { nodeName, incarnation } = previous;
+    const online = nodes.some(({ name, ready }) => name === nodeName && ready);
+    const message =
+      `node ${nodeName} is back, but member ${member.id} now runs on ${member.nodeName}; the node is fenced and its drives are outdated: ` +
+      `to use it as a spare, wipe them and set the label ${wipedLabel(member.id, incarnation)}`;
+    if (online && !previous.online) events.push({ type: 'Warning', reason: 'ReplacedNodeReturned', message });
+    return { ...previous, online };
+  });
+  return { member: { ...member, previousNodes }, events };
+}
+
+/** The operator cannot see the drives of a node before its pod runs, so missing or foreign drives show only here. */
+function describeBackfill(observed: ObservedMember, { nowMs, progressDeadlineSeconds }: ProgressInput): Finding {
+  const { member, serving, drives } = observed;
+  const [previous] = member.previousNodes ?? [];
+  const isLate = previous !== undefined && nowMs - Date.parse(previous.replacedAt) > progressDeadlineSeconds * 1000;
+  if (serving === drives || !isLate) return no('ReplacementInProgress', `${nameOf(member)} has a new node, and is not fully redundant yet`);
+  const why = describeMember(observed).message ?? '';
+  return no('ReplacementStalled', `${nameOf(member)} is not serving with all its drives ${progressDeadlineSeconds} s after it moved: ${why}`);
+}

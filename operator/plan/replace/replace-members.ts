@@ -1,0 +1,118 @@
+/**
+ * The step that gives a member to another node. The member keeps its ID and slots, and its incarnation rises by one, which fences the old
+ * node (docs/internals/decisions/0059).
+ *
+ * A replacement takes three passes, and each pass moves at most one member:
+ *
+ * 1. The new node is claimed in the status, where operators of other clusters see it.
+ * 2. All checks are repeated with new reports and with the claims of all other clusters. The member moves in the status.
+ * 3. The children follow from the status, as always.
+ *
+ * A pass that does not reach this step drops claims and outage timers, so neither rests on observations with gaps.
+ */
+import type { Reason } from '../../api/reasons.ts';
+import { MAXIMUM_PREVIOUS_NODES, type MemberStatus } from '../../api/status.ts';
+import { type Finding, no, yes } from '../conditions.ts';
+import { BUSY_MS, type Draft } from '../draft.ts';
+import { gatherMembers, type ObservedMember } from '../health/members.ts';
+import { zoneOf } from '../members/choose-members.ts';
+import type { PlacedCluster } from '../members/place-members.ts';
+import { MAXIMUM_LEASE_AGE_MS } from '../restart/gates.ts';
+import { findOutages, type Outages } from './outages.ts';
+import { followReplacement } from './progress.ts';
+import { checkRequests, type Move, nameOf } from './requests.ts';
+import { poolOf } from './successor.ts';
+
+/** The condition shows the first of these that applies. Those that need an administrator come first. */
+const BY_URGENCY: readonly Reason[] = [
+  'ReplacementInvalid',
+  'ReplacementStalled',
+  'TooManyNodesDown',
+  'ReplacementUnsafe',
+  'NoEligibleSpare',
+  'ReplacementInProgress',
+  'ReplacementScheduled',
+];
+
+export function replaceMembers(draft: Draft, cluster: PlacedCluster): void {
+  const { snapshot, status } = draft;
+  const { nowMs, nodes } = snapshot;
+  const { update, paused } = cluster.resource.spec;
+  const input = { nowMs, nodes, layout: cluster.layout, sets: status.sets, progressDeadlineSeconds: update.progressDeadlineSeconds };
+  const progress = status.members.map((observed) => followReplacement(observed, input));
+  status.members = progress.map(({ observed }) => observed);
+  draft.events.push(...progress.flatMap(({ events }) => events));
+  const findings = progress.flatMap(({ finding }) => finding ?? []);
+  // Until the cluster is in service, blank drives would form a new cluster instead of being backfilled.
+  if (status.bootstrapped && !paused) findings.push(...moveNext(draft, cluster));
+  const sorted = findings.toSorted((left, right) => BY_URGENCY.indexOf(left.reason) - BY_URGENCY.indexOf(right.reason));
+  if (sorted[0] !== undefined) draft.findings.MembershipStable = no(sorted[0].reason, sorted.map(({ message }) => message).join('; '));
+}
+
+function moveNext(draft: Draft, cluster: PlacedCluster): readonly Finding[] {
+  const { snapshot, status } = draft;
+  const { resource, layout, devices } = cluster;
+  const { nowMs, leaseAgeMs, nodes } = snapshot;
+  const { members, sets, rollout } = status;
+  const automatic = resource.spec.replacement?.automatic;
+  const outages: Outages = automatic === undefined ? { kind: 'timed', outages: [] } : findOutages(members, { snapshot, automatic });
+  const isRestarting = rollout?.current !== undefined;
+  const { moves, findings } = checkRequests(outages, {
+    fleet: { resource, members: members.map(({ member }) => member), nodes, devices: devices.asked },
+    safety: { nowMs, leaseAgeMs, paused: false, deleting: false, update: resource.spec.update, layout, sets, members, isRestarting },
+  });
+  for (const { observed, sinceMs } of outages.kind === 'timed' ? outages.outages : [])
+    change(draft, { id: observed.member.id, pending: { downSince: new Date(sinceMs).toISOString() } });
+  const move = moves.find(({ member, nodeName }) => member.claimedNode === nodeName) ?? moves[0];
+  if (move === undefined) return findings;
+  const message = `${nameOf(move.member)} moves to node ${move.nodeName}`;
+  draft.findings.Reconciling ??= yes('Progressing', message);
+  // Another operator may lead by now, and this one's reports may be old.
+  const isLeader = leaseAgeMs <= MAXIMUM_LEASE_AGE_MS;
+  if (move.member.claimedNode === move.nodeName && isLeader) moveMember(draft, { cluster, move });
+  else change(draft, { id: move.member.id, pending: { claimedNode: move.nodeName } });
+  draft.requeueAfterMs = isLeader ? 0 : BUSY_MS;
+  return [...findings, no('ReplacementInProgress', message)];
+}
+
+function change({ status }: Draft, to: { readonly id: number; readonly pending: NonNullable<ObservedMember['pending']> }): void {
+  status.members = status.members.map((observed) =>
+    observed.member.id === to.id ? { ...observed, pending: { ...observed.pending, ...to.pending } } : observed,
+  );
+}
+
+function moveMember({ snapshot, status, events }: Draft, of: { readonly cluster: PlacedCluster; readonly move: Move }): void {
+  const { member, nodeName, automatic } = of.move;
+  const { id, pool, incarnation = 0 } = member;
+  const node = snapshot.nodes.find(({ name }) => name === nodeName);
+  if (node === undefined) return;
+  const previous = {
+    nodeName: member.nodeName,
+    incarnation,
+    replacedAt: new Date(snapshot.nowMs).toISOString(),
+    online: snapshot.nodes.some(({ name, ready }) => name === member.nodeName && ready),
+  };
+  const moved: MemberStatus = {
+    id,
+    pool,
+    nodeName,
+    address: node.address,
+    zone: zoneOf(node, poolOf(member, of.cluster)),
+    incarnation: incarnation + 1,
+    backfillPending: true,
+    previousNodes: [previous, ...withoutPrevious(member, nodeName)].slice(0, MAXIMUM_PREVIOUS_NODES),
+  };
+  // Without answers, because those of this pass came from the old node.
+  const successor = gatherMembers([moved], { ...snapshot, answers: new Map() });
+  status.members = status.members.flatMap((observed) =>
+    observed.member.id === id ? successor : [{ ...observed, member: { ...observed.member, previousNodes: withoutPrevious(observed.member, nodeName) } }],
+  );
+  const cause = automatic ? `it was down since ${member.downSince}` : 'as spec.replacement.members requests';
+  const message = `node ${nodeName} replaces ${member.nodeName} as member ${id}, incarnation ${incarnation + 1}: ${cause}`;
+  events.push({ type: 'Normal', reason: 'NodeReplaced', message });
+}
+
+/** A node that is a member again is no longer listed as replaced. */
+function withoutPrevious({ previousNodes = [] }: MemberStatus, name: string): NonNullable<MemberStatus['previousNodes']> {
+  return previousNodes.filter(({ nodeName }) => nodeName !== name);
+}

@@ -1,0 +1,82 @@
+/** Turns the entries of `spec.replacement.members` and the outages that are due into moves, or into the reasons why they must wait. */
+import type { MemberReplacementSpec } from '../../api/replacement.ts';
+import type { MemberStatus } from '../../api/status.ts';
+import { type Finding, no } from '../conditions.ts';
+import type { ObservedMember } from '../health/members.ts';
+import type { Outage, Outages } from './outages.ts';
+import { type SafetyInput, whyUnsafe } from './safety.ts';
+import { chooseSpare, type Fleet, whyNotSpare, whyNotSuccessor } from './successor.ts';
+
+/** A replacement that passes every check now. */
+export type Move = { readonly member: MemberStatus; readonly nodeName: string; readonly automatic: boolean };
+
+export type Requests = { readonly moves: readonly Move[]; readonly findings: readonly Finding[] };
+
+type Context = { readonly fleet: Fleet; readonly safety: SafetyInput };
+
+export const nameOf = ({ id, nodeName }: MemberStatus): string => `member ${id} (${nodeName})`;
+
+/** The administrator's moves come first, and a member with a pending entry is never replaced automatically. */
+export function checkRequests(outages: Outages, context: Context): Requests {
+  const { members } = context.safety;
+  const entries = (context.fleet.resource.spec.replacement?.members ?? []).filter(
+    (entry) => entry.incarnation > (members.find(({ member }) => member.id === entry.id)?.member.incarnation ?? 0),
+  );
+  const others = (outages.kind === 'timed' ? outages.outages : []).filter(({ observed }) => entries.every(({ id }) => id !== observed.member.id));
+  const results = [
+    ...entries.map((entry) => checkEntry(entry, context)),
+    ...others.map((outage) => checkOutage(outage, context)),
+    ...(outages.kind === 'too-many' ? [describeSuspension(outages.unavailable, context)] : []),
+  ];
+  return { moves: results.filter((result) => 'nodeName' in result), findings: results.filter((result) => 'reason' in result) };
+}
+
+function checkEntry(entry: MemberReplacementSpec, { fleet, safety }: Context): Move | Finding {
+  const observed = safety.members.find(({ member }) => member.id === entry.id);
+  const field = `spec.replacement.members[id=${entry.id}]`;
+  if (observed === undefined) return no('ReplacementInvalid', `${field}: expected the ID of a member`);
+  const { member } = observed;
+  const next = (member.incarnation ?? 0) + 1;
+  if (entry.incarnation !== next) return no('ReplacementInvalid', `${field}.incarnation = ${entry.incarnation}: expected ${next}`);
+  const ineligible = whyNotSuccessor(member, entry, fleet);
+  if (ineligible !== undefined) return no('ReplacementInvalid', `${field}.nodeName: node ${entry.nodeName} ${ineligible}`);
+  const unsafe = whyUnsafe(observed, { ...safety, automatic: false });
+  return unsafe === undefined ? { member, nodeName: entry.nodeName, automatic: false } : waitForSets(member, unsafe);
+}
+
+function checkOutage({ observed, dueMs }: Outage, { fleet, safety }: Context): Move | Finding {
+  const { member } = observed;
+  // A claimed spare is kept even if a better one has appeared.
+  const claimed = fleet.nodes.find(({ name }) => name === member.claimedNode);
+  const isKept = claimed !== undefined && whyNotSpare(member, claimed, fleet) === undefined;
+  const spare = isKept ? { nodeName: claimed.name } : chooseSpare(member, fleet);
+  // Reported before the delay has passed, so that there is time to provide a spare.
+  if ('problem' in spare) return no('NoEligibleSpare', `${nameOf(member)} is down, and no node can replace it: ${spare.problem}`);
+  if (safety.nowMs < dueMs)
+    return no('ReplacementScheduled', `${nameOf(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`);
+  const unsafe = whyUnsafe(observed, { ...safety, automatic: true });
+  if (unsafe !== undefined) return waitForSets(member, unsafe);
+  const neighbor = findBackfillingNeighbor(member, safety);
+  if (neighbor === undefined) return { member, nodeName: spare.nodeName, automatic: true };
+  return no('ReplacementScheduled', `${nameOf(member)} is down; a spare replaces it after the backfill of ${nameOf(neighbor)}`);
+}
+
+function waitForSets(member: MemberStatus, why: string): Finding {
+  return no('ReplacementUnsafe', `${nameOf(member)} is not replaced yet: ${why}`);
+}
+
+/** Another replaced member that shares a set with this one, and is not fully redundant yet. */
+function findBackfillingNeighbor({ id }: MemberStatus, { layout, members }: SafetyInput): MemberStatus | undefined {
+  const sets = layout.sets.map(({ slots }) => slots.map((slot) => Number(slot.split('/')[0]))).filter((ids) => ids.includes(id));
+  const neighbors = new Set(sets.flat());
+  return members.find(({ member }) => member.backfillPending === true && member.id !== id && neighbors.has(member.id))?.member;
+}
+
+function describeSuspension(unavailable: readonly ObservedMember[], { fleet }: Context): Finding {
+  const limit = fleet.resource.spec.replacement?.automatic?.maxUnavailableNodes;
+  const names = unavailable.map(({ member }) => member.nodeName).join(', ');
+  return no(
+    'TooManyNodesDown',
+    `automatic replacement is suspended: ${unavailable.length} members are down or being backfilled, and maxUnavailableNodes is ${limit}: ${names}`,
+  );
+}

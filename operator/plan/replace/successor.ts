@@ -1,0 +1,99 @@
+/** Decides which nodes may take over a member. */
+import { DRIVES_WIPED_LABEL } from '../../api/annotations.ts';
+import type { OpenLakeCluster } from '../../api/cluster.ts';
+import type { PoolSpec } from '../../api/pool.ts';
+import type { MemberStatus } from '../../api/status.ts';
+import type { ResourcesByPool } from '../../desired/config.ts';
+import { tolerationsOf } from '../../desired/tolerations.ts';
+import { describeMismatch } from '../match-labels.ts';
+import { inOrderOfPreference, whyNotEligible, zoneOf } from '../members/choose-members.ts';
+import type { ObservedNode } from '../snapshot.ts';
+
+export type Fleet = {
+  readonly resource: OpenLakeCluster;
+  readonly members: readonly MemberStatus[];
+  readonly nodes: readonly ObservedNode[];
+  /** The RDMA resources that pods request. */
+  readonly devices: ResourcesByPool;
+};
+
+/** How many rejected nodes a message names. */
+const NAMED_NODES = 5;
+
+/** Why this node cannot take over the member; undefined if it can. */
+export function whyNotSuccessor(
+  member: MemberStatus,
+  to: { readonly nodeName: string; readonly allowZoneChange?: boolean | undefined },
+  fleet: Fleet,
+): string | undefined {
+  const node = fleet.nodes.find(({ name }) => name === to.nodeName);
+  const pool = poolOf(member, fleet);
+  if (node === undefined) return 'does not exist';
+  if (!pool.drives.adoptBlank) return `would reject its blank drives: drives.adoptBlank of pool ${pool.name} is false`;
+  const holder = fleet.members.find(({ nodeName }) => nodeName === node.name);
+  if (holder !== undefined) return `is the node of member ${holder.id} already`;
+  // Peers identify a member by its address, and the Node of a lost machine may still list one that was reassigned.
+  const twin = fleet.members.find(({ id, address }) => id !== member.id && address === node.address);
+  if (twin !== undefined) return `has the address ${node.address} of member ${twin.id}`;
+  // `nodes.names` lists the original members, so a successor is never among them.
+  const named = pool.nodes.names === undefined ? pool : { ...pool, nodes: { ...pool.nodes, names: [node.name] } };
+  const ineligible = whyNotEligible(node, named, { tolerations: tolerationsOf(fleet.resource.spec) });
+  if (ineligible !== undefined) return ineligible;
+  const lacking = fleet.devices[pool.name]?.find((name) => !node.resources.includes(name));
+  if (lacking !== undefined) return `has no allocatable ${lacking}, which the storage pods request`;
+  const zone = zoneOf(node, pool);
+  if (zone === member.zone || to.allowZoneChange === true) return undefined;
+  return `is in another zone: its label ${pool.nodes.topologyKey} is ${zone || 'absent'}, not ${member.zone || 'absent'}`;
+}
+
+/** Why the operator may not choose this node for the member without an administrator; undefined if it may. */
+export function whyNotSpare(member: MemberStatus, node: ObservedNode, fleet: Fleet): string | undefined {
+  const selector = fleet.resource.spec.replacement?.automatic?.spareSelector;
+  if (selector === undefined && poolOf(member, fleet).nodes.names !== undefined)
+    return 'is not selected: a pool with nodes.names needs spec.replacement.automatic.spareSelector';
+  const isReserved = fleet.resource.spec.replacement?.members?.some(
+    (entry) => entry.nodeName === node.name && fleet.members.some(({ id, incarnation = 0 }) => id === entry.id && incarnation < entry.incarnation),
+  );
+  if (isReserved === true) return 'is reserved by spec.replacement.members';
+  return describeMismatch(node.labels, selector) ?? whyNotSuccessor(member, { nodeName: node.name }, fleet) ?? whyNotBlank(node, fleet);
+}
+
+/** The best spare for the member, or why there is none. */
+export function chooseSpare(member: MemberStatus, fleet: Fleet): { readonly nodeName: string } | { readonly problem: string } {
+  const taken = new Set(fleet.members.map(({ nodeName }) => nodeName));
+  const free = fleet.nodes.filter(({ name }) => !taken.has(name));
+  const checked = free.map((node) => ({ node, why: whyNotSpare(member, node, fleet) }));
+  const eligible = checked.flatMap(({ node, why }) => (why === undefined ? [node] : []));
+  const [best] = inOrderOfPreference(eligible, poolOf(member, fleet));
+  if (best !== undefined) return { nodeName: best.name };
+  if (checked.length === 0) return { problem: 'every node is a member' };
+  // The nodes that are meant as spares come first, since a large cluster has hundreds of others.
+  const selector = fleet.resource.spec.replacement?.automatic?.spareSelector ?? poolOf(member, fleet).nodes.selector;
+  const rank = ({ labels }: ObservedNode): number => (describeMismatch(labels, selector) === undefined ? 0 : 1);
+  const sorted = checked.toSorted((left, right) => rank(left.node) - rank(right.node) || (left.node.name < right.node.name ? -1 : 1));
+  const more = checked.length > NAMED_NODES ? [`and ${checked.length - NAMED_NODES} more`] : [];
+  return { problem: [...sorted.slice(0, NAMED_NODES).map(({ node, why }) => `${node.name} ${why}`), ...more].join('; ') };
+}
+
+/** The label that marks a replaced node as a spare again. Its value names one replacement, so a leftover label does not count later. */
+export function wipedLabel(id: number, incarnation: number): string {
+  return `${DRIVES_WIPED_LABEL}=${id}-${incarnation}`;
+}
+
+function whyNotBlank(node: ObservedNode, { members }: Fleet): string | undefined {
+  for (const { id, previousNodes = [] } of members) {
+    const previous = previousNodes.find(({ nodeName }) => nodeName === node.name);
+    if (previous === undefined) continue;
+    const label = wipedLabel(id, previous.incarnation);
+    if (`${DRIVES_WIPED_LABEL}=${node.labels[DRIVES_WIPED_LABEL]}` !== label)
+      return `has the outdated drives of member ${id}: wipe them, then set the label ${label}`;
+  }
+  return undefined;
+}
+
+/** Throws if the pool is not in the resource. The plan checks that before (plan/resource/pools.ts). */
+export function poolOf(member: MemberStatus, { resource }: Pick<Fleet, 'resource'>): PoolSpec {
+  const pool = resource.spec.pools.find(({ name }) => name === member.pool);
+  if (pool === undefined) throw new Error(`Cannot replace node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
+  return pool;
+}
