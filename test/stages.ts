@@ -35,6 +35,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'missing-pods',
     'odd-orders',
     'pod-roles',
+    'replace-node',
     's3-tls',
     'tenants',
   ]),
@@ -192,7 +193,7 @@ function systemTests(): readonly Job[] {
     usesAllCores: true,
   };
   // Two files install the operator themselves. The others share one cluster.
-  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node)\.).*\.test\.ts$/);
+  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node)\.).*\.test\.ts$/);
   const images = /^test\/kube\/(images|operator-image)\./;
   const certManager = /^test\/kube\/(peer-tls|s3-tls-default)\./;
   const kube = /^test\/kube\/(?!(images|operator-image|peer-tls|s3-tls-default)\.)/;
@@ -226,7 +227,7 @@ function systemTests(): readonly Job[] {
       ...job,
       name: `${job.name} with all clients`,
     })),
-    ...files(nodes, /^test\/nodes\/(start-page|single-node)\./, onRealNodes),
+    ...files(nodes, /^test\/nodes\/(start-page|single-node|spare-node)\./, onRealNodes),
     ...commands(nodes, { 'test/nodes on one cluster': onRealNodes(shared, ...moreShared) }),
   ];
 }

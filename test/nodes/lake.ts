@@ -54,8 +54,8 @@ export function isWhole(status: ClusterStatus, { metadata }: OpenLakeCluster): b
   );
 }
 
-async function make(): Promise<Lake> {
-  const nodes = await sharedNodes();
+async function make(count: number): Promise<Lake> {
+  const nodes = await sharedNodes(count);
   const page = commandsOf('start.md', 'On a Kubernetes cluster');
   const ready = page.findIndex((line) => line.includes('wait --for=condition=Ready'));
   const made = await nodes.shell(page.slice(0, ready + 1));
@@ -127,9 +127,9 @@ async function make(): Promise<Lake> {
 
 let made: Promise<Lake> | undefined;
 
-/** The first call makes the cluster. Each call waits until it is healthy. */
-export async function sharedLake(): Promise<Lake> {
-  made ??= make();
+/** The first call makes the cluster, on the first four of `count` nodes. Each call waits until it is healthy. */
+export async function sharedLake(count = 4): Promise<Lake> {
+  made ??= make(count);
   const lake = await made;
   await lake.waitFor('the cluster to be whole', isWhole);
   return lake;

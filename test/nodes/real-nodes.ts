@@ -113,9 +113,9 @@ async function start(count: number): Promise<RealNodes> {
 
 let started: Promise<RealNodes> | undefined;
 
-/** Four nodes. The first call starts them, and they end after the last test. */
-export function sharedNodes(): Promise<RealNodes> {
-  started ??= start(4);
+/** The first call starts this many nodes, and they end after the last test. */
+export function sharedNodes(count = 4): Promise<RealNodes> {
+  started ??= start(count);
   return started;
 }
 

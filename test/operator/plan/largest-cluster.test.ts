@@ -1,0 +1,110 @@
+/** A cluster of 256 nodes: what the operator writes fits into the API server, and its default coding is kept or stated, never guessed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseNodeConfig } from '../../../node/config/load.ts';
+import { check } from '../../../node/config/check.ts';
+import { MAXIMUM_NODES } from '../../../operator/api/pool.ts';
+import { StatusSchema } from '../../../operator/api/status.ts';
+import { bytesOf } from '../../../operator/desired/config.ts';
+import { planPass } from '../../../operator/plan/pass.ts';
+import type { Snapshot } from '../../../operator/plan/snapshot.ts';
+import { type sampleDocument, wholeConfigs } from '../sample-cluster.ts';
+import { answersOf, carryOut, freshSnapshot, NOW_MS, revisionsOf, runningSnapshot, samplePod } from '../sample-snapshot.ts';
+import { condition, message, withSpec } from './pass-views.ts';
+
+const SECRET_BYTES = 2 ** 20;
+/** etcd's default limit for a request is 1.5 MiB. The rest is for the spec and for managed fields. */
+const OBJECT_BYTES = 2 ** 20;
+
+type Change = NonNullable<Parameters<typeof sampleDocument>[0]>;
+
+const shape =
+  (count: number, drives: number): Change =>
+  ({ pool }) => {
+    const names = Array.from({ length: drives }, (_, index) => `nvme${index}`);
+    Object.assign(pool, { nodes: { count, gpu: 'Ignore', rdma: 'Ignore' }, drives: { directories: { parent: '/mnt/openlake', names } } });
+    delete pool['erasure'];
+  };
+
+/** After the passes that create the children, on nodes with names and addresses of the length that clouds use. */
+function largest(drives: number): Snapshot {
+  const fresh = freshSnapshot(shape(MAXIMUM_NODES, drives), MAXIMUM_NODES + 1);
+  const nodes = fresh.nodes.map((node, index) => {
+    const address = `10.128.${100 + (index >> 7)}.${100 + (index & 127)}`;
+    return { ...node, address, name: `ip-${address.replaceAll('.', '-')}.ap-southeast-2.compute.internal` };
+  });
+  let snapshot: Snapshot = { ...fresh, nodes };
+  for (let turn = 0; turn < 4; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
+  return snapshot;
+}
+
+test('256 nodes with 16 drives: every object fits, a steady pass changes nothing, and a node is replaced', (context) => {
+  const created = largest(16);
+  const revision = revisionsOf(planPass(created))['p0'] ?? '';
+  const members = created.cluster.status.members ?? [];
+  const pods = members.map(({ nodeName }) => samplePod(nodeName, { revision }));
+  const observe = (snapshot: Snapshot, away: readonly number[]): Snapshot => {
+    const answers = [...answersOf(snapshot.cluster.status, { away: new Set(away), nowMs: NOW_MS })].map(
+      ([id, answer]) => [id, { ...answer, config: undefined, info: answer.info && { ...answer.info, version: '0.2.0' } }] as const,
+    );
+    return { ...snapshot, pods, answers: new Map(answers) };
+  };
+  let snapshot = observe(created, []);
+  snapshot = carryOut(snapshot, planPass(snapshot));
+  const startedMs = performance.now();
+  const steady = planPass(snapshot);
+  context.diagnostic(`a steady pass is planned in ${Math.round(performance.now() - startedMs)} ms`);
+  assert.deepEqual([steady.status, steady.events], [snapshot.cluster.status, []]);
+  assert.deepEqual([steady.status.membersReady, steady.status.setsHealthy], ['256/256', '256/256']);
+  assert.deepEqual([steady.status.layout?.pools[0]?.setSize, steady.status.layout?.pools[0]?.parity], [16, 4]);
+
+  const spare = snapshot.nodes.find(({ name }) => members.every(({ nodeName }) => nodeName !== name))?.name;
+  const replacement = { members: [{ id: 255, incarnation: 1, nodeName: spare }] };
+  snapshot = observe(withSpec(snapshot, (spec) => Object.assign(spec, { replacement })), [255]);
+  for (let turn = 0; turn < 2; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
+  const { actions, status } = planPass(snapshot);
+  assert.equal(status.members?.[255]?.nodeName, spare);
+  assert.deepEqual(check(StatusSchema, status).problems, []);
+  for (const action of actions) {
+    assert.ok(action.kind === 'apply', action.kind);
+    const { stringData } = action.object as { stringData?: Record<string, string> };
+    const bytes = stringData === undefined ? JSON.stringify(action.object).length : bytesOf(stringData);
+    if (stringData !== undefined) context.diagnostic(`Secret ${action.object.metadata?.name}: ${bytes} bytes`);
+    assert.ok(bytes < SECRET_BYTES, `${action.object.metadata?.name} has ${bytes} bytes`);
+  }
+  const talkative = status.members?.map((member) => ({ ...member, message: 'm'.repeat(512), rdma: 'r'.repeat(256) }));
+  const statusBytes = JSON.stringify({ ...status, members: talkative }).length;
+  context.diagnostic(`status with the longest messages: ${statusBytes} bytes`);
+  assert.ok(statusBytes < OBJECT_BYTES);
+
+  const files = carryOut(snapshot, { ...steady, actions }).secrets.find(({ name }) => name === 'sample-config')?.data ?? {};
+  const parsed = parseNodeConfig(wholeConfigs(files).get(spare ?? '') ?? '');
+  assert.ok(parsed.kind === 'ok', JSON.stringify(parsed).slice(0, 500));
+  assert.deepEqual([parsed.config.nodes.length, parsed.config.sets.length], [256, 256]);
+});
+
+test('256 nodes with 64 drives do not fit into a Secret, and are refused before any pod starts', () => {
+  const { status } = largest(64).cluster;
+  assert.deepEqual([condition(status, 'SpecValid'), status.members], ['False LayoutImpossible', undefined]);
+});
+
+test('a cluster that got 14+2 by default keeps it, also after its status was lost', () => {
+  const created = runningSnapshot((document) => {
+    shape(16, 1)(document);
+    Object.assign(document.pool, { erasure: { setSize: 16, parity: 2 } });
+  }, 16);
+  const snapshot = withSpec(created, (spec) => delete (spec['pools'] as Record<string, unknown>[])[0]?.['erasure']);
+  const lost = { ...snapshot, pods: [], cluster: { ...snapshot.cluster, status: { observedGeneration: -1 } } };
+  for (const seen of [snapshot, lost]) assert.deepEqual(planPass(seen).status.layout, created.cluster.status.layout);
+});
+
+test('drives of a large pool are not adopted with a guessed coding', () => {
+  let snapshot = freshSnapshot((document) => {
+    shape(16, 1)(document);
+    Object.assign(document.spec, { adopt: 'a'.repeat(32) });
+  }, 16);
+  for (let turn = 0; turn < 4; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
+  const { status } = snapshot.cluster;
+  assert.equal(status.layout, undefined);
+  assert.match(message(status, 'NodesEligible'), /erasure.setSize 16, and erasure.parity 2 if operator 0.1.0 created the cluster, otherwise 4/);
+});
