@@ -27,7 +27,7 @@ export function followReplacement(observed: ObservedMember, input: ProgressInput
   const { member, events } = followPreviousNodes(observed.member, input.nodes);
   if (member.backfillPending !== true) return { observed: { ...observed, member }, finding: undefined, events };
   const sets = setsWithout(observed, { ...input, unavailable: new Map() });
-  if (!sets.every(({ own, health }) => health?.whole[member.id] === own))
+  if (!sets.every(({ own, health }) => health === undefined || health.whole[member.id] === own))
     return { observed: { ...observed, member }, finding: describeBackfill(observed, input), events };
   const completed: PlannedEvent = { type: 'Normal', reason: 'ReplacementCompleted', message: `${nameOf(member)} is fully redundant` };
   return { observed: { ...observed, member: { ...member, backfillPending: false } }, finding: undefined, events: [...events, completed] };

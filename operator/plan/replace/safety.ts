@@ -26,7 +26,8 @@ export function whyUnsafe(target: ObservedMember, input: SafetyInput & { readonl
     return `member ${older.member.id} runs release ${RELEASE_WITHOUT_FENCING}, which cannot fence a replaced node: upgrade spec.version first`;
   const remainders = setsWithout(target, { ...input, unavailable: new Map() });
   for (const { id, health, coding, left, missing } of remainders) {
-    if (health === undefined || health.state === 'Unknown') return `the state of set ${id} is unknown: ${health?.reason ?? ''}`;
+    if (health === undefined) continue;
+    if (health.state === 'Unknown') return `the state of set ${id} is unknown: ${health.reason}`;
     const others = missing.length === 0 ? '' : `; unavailable or healing: ${missing.join(', ')}`;
     if (left < coding.data) return `set ${id} would keep ${left} fully redundant slots, and needs ${coding.data}${others}`;
     if (input.automatic && health.voting < health.writeQuorum) return `set ${id} has no write quorum${others}`;
