@@ -104,7 +104,11 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     samples: { [condition('MembershipStable', 'False', 'NoEligibleSpare')]: steady(1) },
     fires: ['OpenLakeReplacementBlocked'],
   },
-  { name: 'a replacement in progress', samples: { [condition('MembershipStable', 'False', 'ReplacementInProgress')]: steady(1) }, fires: [] },
+  {
+    name: 'a replacement in progress',
+    samples: { [condition('MembershipStable', 'False', 'ReplacementInProgress')]: steady(1) },
+    fires: [],
+  },
   {
     name: 'a certificate that is not renewed',
     samples: { [condition('CertificatesValid', 'True', 'CertificateExpiresSoon')]: steady(1) },

@@ -101,7 +101,10 @@ describe('node replacement', () => {
     assert.match(await must(commands), /Replaced nodes:\n .* \(online, fenced\): was member 3/);
     assert.match(await must(commands), /has already replaced/);
     await cluster.apply({ ...SPEC, replacement: { members: [{ id: 3, incarnation: 1, nodeName: node(4).name }] } });
-    const status = await cluster.waitFor('the manifest', (seen, { metadata }) => seen.observedGeneration === metadata.generation && isStable(seen));
+    const status = await cluster.waitFor(
+      'the manifest',
+      (seen, { metadata }) => seen.observedGeneration === metadata.generation && isStable(seen),
+    );
     assert.deepEqual([status.members?.[3]?.nodeName, status.members?.[3]?.incarnation], [node(4).name, 1]);
     await cluster.waitUntil('the old node to have no pod', () =>
       cluster.runner.pods().every(({ nodeName, namespace }) => namespace !== cluster.namespace || nodeName !== node(3).name),

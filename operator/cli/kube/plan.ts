@@ -93,10 +93,15 @@ async function tryApply(
 }
 
 /** All nodes, with members of other clusters marked. An error message if listing them is forbidden. */
-export async function readNodes({ client }: Access, from: { readonly namespace: string; readonly exceptUid?: string | undefined }): Promise<readonly ObservedNode[] | string> {
+export async function readNodes(
+  { client }: Access,
+  from: { readonly namespace: string; readonly exceptUid?: string | undefined },
+): Promise<readonly ObservedNode[] | string> {
   try {
     const [nodes, clusters] = await Promise.all(
-      [resources.nodes, resources.clusters].map((resource) => client.request({ method: 'GET', path: resourcePath(resource, { namespace: from.namespace }) })),
+      [resources.nodes, resources.clusters].map((resource) =>
+        client.request({ method: 'GET', path: resourcePath(resource, { namespace: from.namespace }) }),
+      ),
     );
     const others = observeOthers((clusters as { readonly items: readonly RawCluster[] }).items, { uid: from.exceptUid ?? '' });
     return (nodes as { readonly items: readonly V1Node[] }).items.map((node) => markTaken(observeNode(node), others));

@@ -74,7 +74,10 @@ function findMember(clusters: readonly RawCluster[], of: ReplaceOptions & { read
 }
 
 /** Returns notes on what was not checked. Throws LocalError if the node cannot take over the member. */
-async function checkSuccessor(access: Access, { cluster, member, entry }: Found & { readonly entry: MemberReplacementSpec }): Promise<string[]> {
+async function checkSuccessor(
+  access: Access,
+  { cluster, member, entry }: Found & { readonly entry: MemberReplacementSpec },
+): Promise<string[]> {
   const { name = '', namespace = '' } = cluster.metadata ?? {};
   const validation = validateCluster(asResource(cluster, { name, namespace }));
   if (validation.kind === 'invalid')

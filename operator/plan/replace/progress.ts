@@ -58,5 +58,8 @@ function describeBackfill(observed: ObservedMember, { nowMs, progressDeadlineSec
   const isLate = previous !== undefined && nowMs - Date.parse(previous.replacedAt) > progressDeadlineSeconds * 1000;
   if (serving === drives || !isLate) return no('ReplacementInProgress', `${nameOf(member)} has a new node, and is not fully redundant yet`);
   const why = describeMember(observed).message ?? '';
-  return no('ReplacementStalled', `${nameOf(member)} is not serving with all its drives ${progressDeadlineSeconds} s after it moved: ${why}`);
+  return no(
+    'ReplacementStalled',
+    `${nameOf(member)} is not serving with all its drives ${progressDeadlineSeconds} s after it moved: ${why}`,
+  );
 }

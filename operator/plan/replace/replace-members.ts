@@ -105,7 +105,9 @@ function moveMember({ snapshot, status, events }: Draft, of: { readonly cluster:
   // Without answers, because those of this pass came from the old node.
   const successor = gatherMembers([moved], { ...snapshot, answers: new Map() });
   status.members = status.members.flatMap((observed) =>
-    observed.member.id === id ? successor : [{ ...observed, member: { ...observed.member, previousNodes: withoutPrevious(observed.member, nodeName) } }],
+    observed.member.id === id
+      ? successor
+      : [{ ...observed, member: { ...observed.member, previousNodes: withoutPrevious(observed.member, nodeName) } }],
   );
   const cause = automatic ? `it was down since ${member.downSince}` : 'as spec.replacement.members requests';
   const message = `node ${nodeName} replaces ${member.nodeName} as member ${id}, incarnation ${incarnation + 1}: ${cause}`;

@@ -22,7 +22,9 @@ export function checkRequests(outages: Outages, context: Context): Requests {
   const entries = (context.fleet.resource.spec.replacement?.members ?? []).filter(
     (entry) => entry.incarnation > (members.find(({ member }) => member.id === entry.id)?.member.incarnation ?? 0),
   );
-  const others = (outages.kind === 'timed' ? outages.outages : []).filter(({ observed }) => entries.every(({ id }) => id !== observed.member.id));
+  const others = (outages.kind === 'timed' ? outages.outages : []).filter(({ observed }) =>
+    entries.every(({ id }) => id !== observed.member.id),
+  );
   const results = [
     ...entries.map((entry) => checkEntry(entry, context)),
     ...others.map((outage) => checkOutage(outage, context)),
@@ -53,7 +55,10 @@ function checkOutage({ observed, dueMs }: Outage, { fleet, safety }: Context): M
   // Reported before the delay has passed, so that there is time to provide a spare.
   if ('problem' in spare) return no('NoEligibleSpare', `${nameOf(member)} is down, and no node can replace it: ${spare.problem}`);
   if (safety.nowMs < dueMs)
-    return no('ReplacementScheduled', `${nameOf(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`);
+    return no(
+      'ReplacementScheduled',
+      `${nameOf(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`,
+    );
   const unsafe = whyUnsafe(observed, { ...safety, automatic: true });
   if (unsafe !== undefined) return waitForSets(member, unsafe);
   const neighbor = findBackfillingNeighbor(member, safety);

@@ -52,7 +52,8 @@ export function whyNotSpare(member: MemberStatus, node: ObservedNode, fleet: Fle
   if (selector === undefined && poolOf(member, fleet).nodes.names !== undefined)
     return 'is not selected: a pool with nodes.names needs spec.replacement.automatic.spareSelector';
   const isReserved = fleet.resource.spec.replacement?.members?.some(
-    (entry) => entry.nodeName === node.name && fleet.members.some(({ id, incarnation = 0 }) => id === entry.id && incarnation < entry.incarnation),
+    (entry) =>
+      entry.nodeName === node.name && fleet.members.some(({ id, incarnation = 0 }) => id === entry.id && incarnation < entry.incarnation),
   );
   if (isReserved === true) return 'is reserved by spec.replacement.members';
   return describeMismatch(node.labels, selector) ?? whyNotSuccessor(member, { nodeName: node.name }, fleet) ?? whyNotBlank(node, fleet);

@@ -1,8 +1,8 @@
 /** A cluster of 256 nodes: what the operator writes fits into the API server, and its default coding is kept or stated, never guessed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseNodeConfig } from '../../../node/config/load.ts';
 import { check } from '../../../node/config/check.ts';
+import { parseNodeConfig } from '../../../node/config/load.ts';
 import { MAXIMUM_NODES } from '../../../operator/api/pool.ts';
 import { StatusSchema } from '../../../operator/api/status.ts';
 import { bytesOf } from '../../../operator/desired/config.ts';
@@ -60,7 +60,10 @@ test('256 nodes with 16 drives: every object fits, a steady pass changes nothing
 
   const spare = snapshot.nodes.find(({ name }) => members.every(({ nodeName }) => nodeName !== name))?.name;
   const replacement = { members: [{ id: 255, incarnation: 1, nodeName: spare }] };
-  snapshot = observe(withSpec(snapshot, (spec) => Object.assign(spec, { replacement })), [255]);
+  snapshot = observe(
+    withSpec(snapshot, (spec) => Object.assign(spec, { replacement })),
+    [255],
+  );
   for (let turn = 0; turn < 2; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
   const { actions, status } = planPass(snapshot);
   assert.equal(status.members?.[255]?.nodeName, spare);
@@ -106,5 +109,8 @@ test('drives of a large pool are not adopted with a guessed coding', () => {
   for (let turn = 0; turn < 4; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
   const { status } = snapshot.cluster;
   assert.equal(status.layout, undefined);
-  assert.match(message(status, 'NodesEligible'), /erasure.setSize 16, and erasure.parity 2 if operator 0.1.0 created the cluster, otherwise 4/);
+  assert.match(
+    message(status, 'NodesEligible'),
+    /erasure.setSize 16, and erasure.parity 2 if operator 0.1.0 created the cluster, otherwise 4/,
+  );
 });
