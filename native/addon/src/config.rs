@@ -9,7 +9,7 @@ use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, NodeSettings, Rdma, RdmaLinks, RdmaOptions, choose_cores};
-use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
+use openlake_peer::{ClusterLayout, IncarnationMap, NodeAddress, SetLayout, SlotId, SlotPlace};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -19,6 +19,8 @@ pub struct EngineConfig {
     /// 32 hex digits.
     pub cluster: String,
     pub node: u32,
+    /// The incarnation of this machine. Absent: 0.
+    pub incarnation: Option<u32>,
     pub bootstrap: bool,
     /// One or two, in hex. The first one signs.
     pub peer_secrets: Vec<String>,
@@ -106,6 +108,8 @@ pub struct SlotConfig {
 pub struct PeerConfig {
     pub id: u32,
     pub address: String,
+    /// The incarnation of its current machine. Absent: 0.
+    pub incarnation: Option<u32>,
 }
 
 /// The plan of a node.
@@ -156,6 +160,8 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
     Ok(NodePlan {
         cluster,
         node: config.node,
+        incarnation: config.incarnation.unwrap_or(0),
+        incarnations: plan_incarnations(&config.layout),
         bootstrap: config.bootstrap,
         secrets: decode_secrets(&config.peer_secrets)?,
         master_keys: plan_master_keys(&config.master_keys)?,
@@ -225,6 +231,11 @@ pub fn plan_layout(config: &LayoutConfig) -> Result<ClusterLayout, String> {
         sets: sets.collect::<Result<_, String>>()?,
         nodes: nodes.collect::<Result<_, String>>()?,
     })
+}
+
+/// The incarnations of the members.
+pub fn plan_incarnations(config: &LayoutConfig) -> IncarnationMap {
+    config.nodes.iter().filter_map(|node| Some((node.id, node.incarnation?))).collect()
 }
 
 /// Reads the secrets that nodes share.

@@ -101,7 +101,8 @@ pub struct Completed {
 #[napi(object)]
 pub struct Notice {
     /// `Log`: a log line. `CoreLost`: a data core died, and only a restart reopens its drives. `Fatal`: no drive is left.
-    #[napi(ts_type = "'Log' | 'CoreLost' | 'Fatal'")]
+    /// `Replaced`: the node's member was given to another machine.
+    #[napi(ts_type = "'Log' | 'CoreLost' | 'Fatal' | 'Replaced'")]
     pub kind: String,
     pub message: String,
 }

@@ -94,11 +94,13 @@ pub enum Mutation {
     RemovalOnRead,
     /// A version is kept without another look whether it is still the newest.
     PreservedUnchecked,
+    /// A new machine's drives are adopted while nodes may still count those of the machine that it replaces.
+    AdoptUnfenced,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 45] = [
+    pub const ALL: [Mutation; 46] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,
@@ -144,6 +146,7 @@ impl Mutation {
         Mutation::DisconnectIgnored,
         Mutation::RemovalOnRead,
         Mutation::PreservedUnchecked,
+        Mutation::AdoptUnfenced,
     ];
     /// Those of a single drive.
     pub const OF_DRIVE: [Mutation; 20] = [

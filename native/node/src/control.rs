@@ -16,6 +16,8 @@ pub enum NoticeKind {
     CoreLost,
     /// No drive is left, so the process must restart.
     Fatal,
+    /// The node's member was given to another machine. Each core reports it once.
+    Replaced,
 }
 
 /// Receives the data plane's requests and notices. Called from all cores; must not block.

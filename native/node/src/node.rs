@@ -16,7 +16,7 @@ use crate::plan::NodePlan;
 use openlake_http::{ControlReply, DigestCores, LogCollector, Tables};
 use openlake_io::{RemoteHandle, Runtime};
 use openlake_object::{MasterKey, NodeState};
-use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, PeerTls, SharedPort};
+use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, IncarnationMap, PeerTls, SharedPort};
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -68,6 +68,7 @@ impl Node {
     /// A node whose cores are about to start. `start` is called when all of them serve, or one of them can't.
     pub(crate) fn new(plan: NodePlan, tables: Tables, control_plane: Arc<dyn ControlPlane>, start: Done) -> Node {
         let (clock, fences) = (Arc::<Clock>::default(), Arc::<Fences>::default());
+        fences.incarnations.start(plan.incarnation, &plan.incarnations);
         let node_state = NodeState::new(clock.clone(), fences.clone());
         node_state.keys().replace(plan.master_keys.clone());
         Node {
@@ -110,6 +111,10 @@ impl Node {
                 mesh.reload(secrets.clone(), copy_for_core(&layout));
             }
         });
+    }
+    /// Raises the incarnations of members. Call it before `set_peers`, so that no core mistakes a replacement for a change of address.
+    pub fn set_incarnations(&self, incarnations: &IncarnationMap) {
+        self.fences.incarnations.configure(incarnations);
     }
     /// Replaces the master keys, which all cores share.
     pub fn set_master_keys(&self, keys: Vec<MasterKey>) {

@@ -11,7 +11,7 @@ use crate::plan::rdma_links::RdmaLinks;
 use openlake_drive::{DriveOptions, OpenError};
 use openlake_folder::Folder;
 use openlake_object::MasterKey;
-use openlake_peer::{ClusterLayout, PeerTls, SlotId};
+use openlake_peer::{ClusterLayout, IncarnationMap, PeerTls, SlotId};
 use serde::Deserialize;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -59,6 +59,9 @@ pub struct NodeSettings {
 pub struct NodePlan {
     pub cluster: [u8; 16],
     pub node: u32,
+    /// The incarnation of this machine, and those of all members.
+    pub incarnation: u32,
+    pub incarnations: IncarnationMap,
     /// The cluster is being created.
     pub bootstrap: bool,
     pub secrets: Vec<Vec<u8>>,

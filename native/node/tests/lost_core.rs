@@ -92,6 +92,8 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
     NodePlan {
         cluster: [1; 16],
         node: 0,
+        incarnation: 0,
+        incarnations: Default::default(),
         bootstrap: true,
         master_keys: Vec::new(),
         secrets: vec![vec![0; 32]],

@@ -11,6 +11,8 @@ pub enum PeerEvent {
     Unreachable { node: u32, reason: String },
     /// This node rejected an inbound connection. Emitted once per reason.
     Refused { node: Option<u32>, reason: String },
+    /// This node's member was given to another machine, and the mesh has shut down.
+    Replaced { reason: String },
 }
 
 impl std::fmt::Display for PeerEvent {
@@ -19,7 +21,7 @@ impl std::fmt::Display for PeerEvent {
             PeerEvent::Connected { node } => write!(formatter, "linked to node {node}"),
             PeerEvent::Disconnected { node, reason } => write!(formatter, "link to node {node}: {reason}"),
             PeerEvent::Unreachable { node, reason } => write!(formatter, "cannot link to node {node}: {reason}"),
-            PeerEvent::Refused { reason, .. } => write!(formatter, "{reason}"),
+            PeerEvent::Refused { reason, .. } | PeerEvent::Replaced { reason } => write!(formatter, "{reason}"),
         }
     }
 }

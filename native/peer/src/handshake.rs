@@ -5,8 +5,8 @@
 //!   hello  who I am, whom I want, nonce,  ->  known cluster, ids, version, secret?
 //!          which secret, which versions
 //!   cluster, id and proof valid?          <-  welcome  who I am, nonce, version, proof
-//!   confirm  proof                        ->  proof valid?
-//!   linked                                <-  ready  credit
+//!   confirm  proof, roster                ->  proof valid? machine not replaced?
+//!   machine not replaced? linked          <-  ready  credit, roster
 //! ```
 //! At any step either side may send `refused` with a reason that names both nodes, and close the connection. A proof is
 //! HMAC-SHA-256(secret, label, 1, hello, welcome without its proof, TLS session); the label differs by side, so that no proof can be
@@ -17,6 +17,7 @@ mod credentials;
 mod message;
 pub mod opening;
 mod proof;
+mod roster;
 #[cfg(test)]
 mod tests;
 mod validate;
@@ -25,6 +26,7 @@ mod versions;
 pub use credentials::{Credentials, KnownBoots};
 pub use message::{Confirm, Hello, Ready, Refused, Welcome};
 pub use proof::{key_id, prove};
+pub use roster::ROSTERS_SINCE;
 pub use versions::Versions;
 
 use crate::codec::frame::{FrameError, FrameKind, HANDSHAKE_VERSION, HEADER_BYTES, Header};
@@ -35,6 +37,7 @@ use crate::transport::stream::Stream;
 use bytes::Bytes;
 use openlake_io::Runtime;
 use proof::Side;
+use roster::{Roster, WithRoster};
 use std::time::Duration;
 
 /// Connecting and the handshake together: many round trips even across continents.
@@ -54,6 +57,12 @@ pub struct Peer {
     pub version: u8,
     /// Bytes of bulk that the initiator may send at first.
     pub credit: u64,
+    /// The incarnation of the peer's machine.
+    pub incarnation: u32,
+    /// The revision of the incarnations that both nodes know.
+    pub revision: u64,
+    /// The incarnation of the responder that the initiator confirmed.
+    pub confirmed: u32,
 }
 
 /// A handshake that failed.
@@ -135,12 +144,22 @@ pub async fn initiate(
         return Err(refusal(wanted, reason));
     }
     let proof = prove(secret, Side::Initiator, &hello, &welcome, binding);
-    send(stream, FrameKind::Confirm, &Confirm { proof })
+    let mine = Roster {
+        own: me.incarnations.own(),
+        confirmed: me.incarnations.confirmation(wanted),
+        known: me.incarnations.known(),
+    };
+    let confirm = WithRoster::for_version(welcome.version, Confirm { proof }, &mine);
+    send(stream, FrameKind::Confirm, &confirm)
         .await
         .map_err(|error| refusal(wanted, error))?;
-    let ready = expect::<Ready>(incoming, FrameKind::Ready)
+    let WithRoster(ready, theirs) = expect::<WithRoster<Ready>>(incoming, FrameKind::Ready)
         .await
         .map_err(|error| error.from(wanted))?;
+    me.incarnations.learn(&theirs.known);
+    validate::incarnation(me, me.node, mine.own)
+        .and_then(|()| validate::incarnation(me, wanted, theirs.own))
+        .map_err(|reason| refusal(wanted, reason))?;
     incoming.trust(welcome.version);
     Ok(Peer {
         node: wanted,
@@ -148,6 +167,9 @@ pub async fn initiate(
         key_id: hello.key_id,
         version: welcome.version,
         credit: ready.credit,
+        incarnation: theirs.own,
+        revision: theirs.revision(welcome.version),
+        confirmed: mine.confirmed,
     })
 }
 
@@ -190,11 +212,42 @@ pub async fn respond(
     welcome.proof = prove(secret, Side::Responder, &hello, &welcome, binding);
     let failed = |reason| refusal(hello.from, reason);
     send(stream, FrameKind::Welcome, &welcome).await.map_err(failed)?;
-    let confirm: Confirm = expect(incoming, FrameKind::Confirm).await.map_err(|error| error.from(hello.from))?;
+    let WithRoster(confirm, theirs) = expect::<WithRoster<Confirm>>(incoming, FrameKind::Confirm)
+        .await
+        .map_err(|error| error.from(hello.from))?;
+    let mut mine = Roster {
+        own: me.incarnations.own(),
+        ..Roster::default()
+    };
+    // Before the boot numbers are compared, which would reject either machine of a member as a duplicate of the other.
+    if proof::equal(&confirm.proof, &prove(secret, Side::Initiator, &hello, &welcome, binding)) {
+        mine.known = me.incarnations.learn(&theirs.known);
+        if let Err(reason) = validate::incarnation(me, hello.from, theirs.own) {
+            // It names no node, because the member's status is that of its current machine.
+            if version < ROSTERS_SINCE {
+                return Err(refuse(stream, None, reason).await);
+            }
+            // The roster tells the machine that it was replaced.
+            let _ = send(stream, FrameKind::Ready, &WithRoster(Ready { credit: 0 }, mine)).await;
+            return Err(Refusal {
+                node: None,
+                reason,
+                is_theirs: false,
+            });
+        }
+        if let Err(reason) = validate::incarnation(me, me.node, mine.own) {
+            return Err(refuse(stream, node, reason).await);
+        }
+    }
     if let Err(reason) = validate::confirm(me, &hello, &welcome, &confirm, secret, binding, known(hello.from)) {
         return Err(refuse(stream, node, reason).await);
     }
-    send(stream, FrameKind::Ready, &Ready { credit }).await.map_err(failed)?;
+    // An older release connects only to the address in its configuration, so it no longer uses another machine.
+    if version < ROSTERS_SINCE || theirs.confirmed >= mine.own {
+        me.incarnations.note_confirmed_by(hello.from);
+    }
+    let ready = WithRoster::for_version(version, Ready { credit }, &mine);
+    send(stream, FrameKind::Ready, &ready).await.map_err(failed)?;
     incoming.trust(version);
     Ok(Peer {
         node: hello.from,
@@ -202,6 +255,9 @@ pub async fn respond(
         key_id: hello.key_id,
         version,
         credit,
+        incarnation: theirs.own,
+        revision: mine.revision(version),
+        confirmed: theirs.confirmed,
     })
 }
 

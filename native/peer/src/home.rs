@@ -9,11 +9,11 @@ use crate::local::{Address, LocalDrive, register, unregister};
 use crate::notify::Notify;
 use crate::rdma::remote_memory::RemoteMemory;
 use crate::tls::PeerTls;
-use crate::{Clock, ClusterLayout, MAX_SKEW_MS, NodeAnswer, NodeRequest, PeerEvent, Port, SlotId};
+use crate::{Clock, ClusterLayout, Incarnations, MAX_SKEW_MS, NodeAnswer, NodeRequest, PeerEvent, Port, SlotId};
 use foldhash::HashMap;
 use openlake_drive::{Answer, Ballot, Request};
 use openlake_fabric::Regions;
-use openlake_io::Runtime;
+use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -60,6 +60,11 @@ pub struct Home {
     pub anonymous_refusal: RefCell<String>,
     /// The boot numbers of the nodes that currently respond at their addresses.
     pub linked_boots: RefCell<HashMap<u32, u32>>,
+    /// The revision of the incarnations that this core has applied to its links, and when to enforce it on sessions.
+    pub applied_revision: Cell<u64>,
+    pub enforce_at: Cell<Option<Instant>>,
+    /// When this core last heard from a machine that it now knows to be replaced, by node.
+    pub replaced_heard: RefCell<BTreeMap<u32, Instant>>,
     pub touched: RefCell<Vec<TouchedListener>>,
     pub events: RefCell<Vec<EventListener>>,
     /// Some peer's session began.
@@ -80,7 +85,13 @@ impl Home {
             secrets: self.secrets.borrow().clone(),
             tls: self.tls.borrow().clone(),
             nodes: layout.nodes.clone(),
+            incarnations: self.fences.node.incarnations.clone(),
         }
+    }
+
+    /// Which machine holds each member, as far as this node knows.
+    pub fn incarnations(&self) -> &Incarnations {
+        &self.fences.node.incarnations
     }
 
     /// The node at an address, where the layout has just one there.

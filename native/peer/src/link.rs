@@ -7,6 +7,7 @@
 mod backoff;
 mod connection;
 mod estimate;
+mod incarnation;
 pub mod pending;
 mod piggyback;
 mod rdma;
@@ -59,6 +60,9 @@ struct Line {
     /// Names the secret that it was made by, and the certificates, if it runs over TLS.
     key_id: [u8; 8],
     tls_id: Option<[u8; 8]>,
+    /// What the handshake said about incarnations, as in `Peer`.
+    revision: u64,
+    confirmed: u32,
     outgoing: Outgoing,
     /// Whether the task that sends `outgoing` still runs.
     is_sending: Cell<bool>,
@@ -109,6 +113,8 @@ pub struct Link {
     requests_by_region: CircuitBreaker,
     /// The protocol version of the last connection, or 0 before the first.
     version: Cell<u8>,
+    /// The incarnation of the machine that was connected last, and the time of its last received bytes.
+    machine: RefCell<Option<(u32, Rc<Cell<u64>>)>>,
     /// Frames and sends of earlier connections.
     counted: Cell<(u64, u64)>,
 }
@@ -137,6 +143,7 @@ impl Link {
             deliveries: CircuitBreaker::default(),
             requests_by_region: CircuitBreaker::default(),
             version: Cell::default(),
+            machine: RefCell::default(),
             counted: Cell::default(),
         });
         home.runtime.spawn(link.clone().run());
@@ -169,7 +176,8 @@ impl Link {
         self.change.notify();
     }
 
-    /// Replaces the connection if it was made by another secret than the one that signs now, or by other certificates, or without.
+    /// Replaces the connection if it was made by another secret than the one that signs now, by other certificates or without, or
+    /// before a replacement.
     pub fn renew(&self) {
         if self.is_outdated() {
             self.reconnect.notify();
@@ -182,7 +190,7 @@ impl Link {
         let line = self.line.borrow();
         line.as_ref()
             .zip(secrets.first())
-            .is_some_and(|(line, secret)| line.key_id != key_id(secret) || line.tls_id != tls_id)
+            .is_some_and(|(line, secret)| line.key_id != key_id(secret) || line.tls_id != tls_id || self.predates_replacement(line))
     }
 
     /// State for status and metrics.

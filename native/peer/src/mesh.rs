@@ -3,6 +3,7 @@
 mod ask;
 mod grant;
 mod rdma;
+mod replacement;
 
 use crate::cluster::fence::CoreFences;
 use crate::handshake::key_id;
@@ -106,6 +107,9 @@ impl Mesh {
             refusals: RefCell::default(),
             anonymous_refusal: RefCell::default(),
             linked_boots: RefCell::default(),
+            applied_revision: Cell::default(),
+            enforce_at: Cell::default(),
+            replaced_heard: RefCell::default(),
             touched: RefCell::default(),
             events: RefCell::default(),
             arrived: Notify::default(),
@@ -182,6 +186,10 @@ impl Mesh {
     /// Applies new secrets and addresses on a configuration reload. A link reconnects if its peer's address changed. A link that used an
     /// older secret is replaced without losing requests. A session whose secret is no longer accepted closes immediately.
     pub fn reload(&self, secrets: Vec<Vec<u8>>, layout: Arc<ClusterLayout>) {
+        self.follow_incarnations();
+        if self.home.closed.get() {
+            return;
+        }
         let accepted: Vec<[u8; 8]> = secrets.iter().map(|secret| key_id(secret)).collect();
         self.home.secrets.replace(secrets);
         let known: Vec<u32> = layout.nodes.iter().map(|node| node.id).collect();
@@ -270,6 +278,7 @@ impl Mesh {
             let links: Vec<Rc<Link>> = self.links.borrow().values().cloned().collect();
             links.iter().for_each(|link| link.watch(stalled));
             self.sessions.watch(now, stalled);
+            self.watch_incarnations(now);
         }
     }
 }

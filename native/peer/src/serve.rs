@@ -219,6 +219,10 @@ impl Session {
             if self.outgoing.is_closed() {
                 return Ok(());
             }
+            // The peer may still count the drives of a replaced machine. It learns of that when it reconnects.
+            if self.peer.revision < home.incarnations().enforced_revision() {
+                return Ok(());
+            }
             self.take(home, &received, incoming.head(&received))?;
         }
     }

@@ -33,6 +33,8 @@ pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodeP
     Ok(NodePlan {
         cluster: [0; 16],
         node: 0,
+        incarnation: 0,
+        incarnations: Default::default(),
         bootstrap: false,
         secrets: Vec::new(),
         master_keys: Vec::new(),

@@ -1,13 +1,13 @@
 //! The configuration that a running node can reload. All of it is validated before any of it is applied.
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls, read_tables};
-use crate::config::{LayoutConfig, decode_secrets, plan_layout};
+use crate::config::{LayoutConfig, decode_secrets, plan_incarnations, plan_layout};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_http::Tables;
 use openlake_node::Node;
 use openlake_object::MasterKey;
-use openlake_peer::{ClusterLayout, PeerTls};
+use openlake_peer::{ClusterLayout, IncarnationMap, PeerTls};
 use std::sync::Arc;
 
 /// The second argument of `reload`.
@@ -26,6 +26,7 @@ pub struct LivePlan {
     secrets: Vec<Vec<u8>>,
     tls: Option<PeerTls>,
     layout: Arc<ClusterLayout>,
+    incarnations: IncarnationMap,
     master_keys: Vec<MasterKey>,
 }
 
@@ -36,6 +37,7 @@ pub fn plan_live(settings: &str, config: LiveConfig) -> Result<LivePlan, String>
         secrets: decode_secrets(&config.peer_secrets)?,
         tls: plan_tls(config.peer_tls)?,
         layout: Arc::new(plan_layout(&config.layout)?),
+        incarnations: plan_incarnations(&config.layout),
         master_keys: plan_master_keys(&config.master_keys)?,
     })
 }
@@ -45,6 +47,7 @@ impl LivePlan {
     pub fn apply(self, node: &Node) {
         node.set_master_keys(self.master_keys);
         node.set_tables(self.tables);
+        node.set_incarnations(&self.incarnations);
         node.set_peers(self.secrets, self.tls, self.layout);
     }
 }

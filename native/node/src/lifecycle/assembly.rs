@@ -1,5 +1,6 @@
 //! The second step of a start: when all drives are open, each core starts its links, store and S3 port.
 
+use crate::control::NoticeKind;
 use crate::control::port::ControlPort;
 use crate::data_core::{self, Serving};
 use crate::drives::missing;
@@ -12,7 +13,7 @@ use openlake_folder::Folder;
 use openlake_http::{Server, ServerOptions};
 use openlake_io::{RemoteHandle, Runtime};
 use openlake_object::{HealOptions, LocalSlot, Store, StoreOptions};
-use openlake_peer::{LocalDrive, Mesh, MeshOptions, SlotServer, Versions};
+use openlake_peer::{LocalDrive, Mesh, MeshOptions, PeerEvent, SlotServer, Versions};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -194,6 +195,9 @@ fn start_mesh((core, runtime): (usize, &Runtime), node: &Node, assembly: &Assemb
     };
     let mesh = Mesh::start(runtime, options)?;
     let control_plane = node.control_plane.clone();
-    mesh.on_event(move |event| control_plane.log(event.to_string()));
+    mesh.on_event(move |event| match event {
+        PeerEvent::Replaced { .. } => control_plane.notice(NoticeKind::Replaced, event.to_string()),
+        _ => control_plane.log(event.to_string()),
+    });
     Ok(mesh)
 }

@@ -1,5 +1,5 @@
 //! Registers each slot's drive in a record of the reserved bucket: `slot/SET/SLOT`, without payload, with the metadata `drive` (32 hex
-//! digits) and `generation`.
+//! digits), `generation` and, unless it is 0, the `incarnation` of the machine that registered it.
 
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
@@ -29,6 +29,7 @@ pub struct LocalSlot {
 pub(crate) struct SlotRecord {
     pub drive: [u8; 16],
     pub generation: u32,
+    pub incarnation: u32,
 }
 
 impl SlotRecord {
@@ -99,7 +100,11 @@ pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &
         Err(StoreError::NoSuchKey) => Condition::Absent,
         Err(error) => return Err(error),
     };
-    let pairs = [("drive", hex(&local.drive)), ("generation", local.generation.to_string())];
+    let mut pairs = vec![("drive", hex(&local.drive)), ("generation", local.generation.to_string())];
+    let incarnation = coordinator.slots.incarnation();
+    if incarnation > 0 {
+        pairs.push(("incarnation", incarnation.to_string()));
+    }
     write_record(coordinator, &operation, &pairs, &condition).await?;
     Ok(None)
 }
@@ -112,8 +117,13 @@ fn decode_record(metadata: &Bytes) -> Result<SlotRecord, StoreError> {
     let metadata = Metadata::decode(metadata);
     let text = metadata.get("drive").unwrap_or_default();
     let generation = metadata.get("generation").and_then(|text| text.parse().ok());
+    let incarnation = metadata.get("incarnation").and_then(|text| text.parse().ok()).unwrap_or(0);
     match (unhex(text), generation) {
-        (Some(drive), Some(generation)) => Ok(SlotRecord { drive, generation }),
+        (Some(drive), Some(generation)) => Ok(SlotRecord {
+            drive,
+            generation,
+            incarnation,
+        }),
         _ => Err(StoreError::Invalid(format!(
             "a slot's record names drive `{text}`: expected 32 hex digits and a generation"
         ))),

@@ -42,6 +42,11 @@ impl Healer {
         let quorum = self.set_operation()?.quorum;
         let (ownership, others) = (quorum.ownership(), quorum.slots() - 1);
         let record = slot_record(&self.coordinator, self.slot).await.map_err(unregistered)?;
+        let slots = &self.coordinator.slots;
+        // The slot's previous drive is in another machine, which may still be running.
+        if record.map_or(0, |record| record.incarnation) < slots.incarnation() && !is_on(Mutation::AdoptUnfenced) {
+            slots.check_predecessor_fenced(self.set_operation()?.set(), quorum.write())?;
+        }
         // Only ask at first: announcing would make the others refuse, and it may still have to wait.
         let asked = self.ask_set(Step::Ask, usize::MAX).await?;
         self.may_replace(&asked)?;

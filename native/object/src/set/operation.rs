@@ -37,6 +37,7 @@ pub(crate) struct Operation {
     layout: Arc<ClusterLayout>,
     position: usize,
     terms: Cell<Option<Terms>>,
+    began: Instant,
     deadline: Cell<Instant>,
     gone: Cell<bool>,
     storing: Cell<bool>,
@@ -80,7 +81,8 @@ impl Operation {
             return Err(StoreError::Unavailable(text));
         }
         let terms = terms.filter(|terms| terms.fence.bucket != RESERVED_BUCKET);
-        let deadline = Cell::new(coordinator.after(coordinator.deadline));
+        let began = coordinator.runtime.now();
+        let deadline = Cell::new(began.after(coordinator.deadline));
         Ok(Rc::new(Operation {
             coordinator: coordinator.clone(),
             key,
@@ -88,6 +90,7 @@ impl Operation {
             layout,
             position,
             terms: Cell::new(terms),
+            began,
             deadline,
             gone: Cell::new(false),
             storing: Cell::new(false),
@@ -279,6 +282,11 @@ impl Operation {
         }
         let id = self.slot_id(slot);
         let result = coordinator.slots.call(id, fence, request.clone(), limit).await;
+        // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
+        if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(self.set(), self.began) {
+            self.note_failure(slot, request, Silence::Other("a machine was replaced during the operation".to_owned()));
+            return Err(CallError::Lost);
+        }
         match &result {
             Ok(answer) => self.hear(slot, request, answer),
             Err(error) => {

@@ -3,7 +3,8 @@
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request};
-use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SlotId, Urgency};
+use openlake_io::Instant;
+use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,6 +56,18 @@ pub trait Slots {
     /// Up to which ballot the slot may have lost what it had, because its drive replaced another one. The drive itself reports that only
     /// while it is being backfilled.
     fn forgotten(&self, slot: SlotId) -> Option<Ballot>;
+    /// The incarnation of this node's machine.
+    fn incarnation(&self) -> u32 {
+        0
+    }
+    /// As [`Mesh::heard_replaced_machine`].
+    fn heard_replaced_machine(&self, _set: &SetLayout, _since: Instant) -> bool {
+        false
+    }
+    /// As [`Mesh::check_predecessor_fenced`].
+    fn check_predecessor_fenced(&self, _set: &SetLayout, _write_quorum: usize) -> Result<(), String> {
+        Ok(())
+    }
     /// After this time without an answer, another slot is worth asking.
     fn hedge_after(&self, slot: SlotId) -> Duration;
     /// Asks a node.
@@ -108,6 +121,15 @@ impl Slots for Mesh {
     }
     fn forgotten(&self, slot: SlotId) -> Option<Ballot> {
         Mesh::forgotten(self, slot)
+    }
+    fn incarnation(&self) -> u32 {
+        Mesh::incarnation(self)
+    }
+    fn heard_replaced_machine(&self, set: &SetLayout, since: Instant) -> bool {
+        Mesh::heard_replaced_machine(self, set, since)
+    }
+    fn check_predecessor_fenced(&self, set: &SetLayout, write_quorum: usize) -> Result<(), String> {
+        Mesh::check_predecessor_fenced(self, set, write_quorum)
     }
     fn hedge_after(&self, slot: SlotId) -> Duration {
         Mesh::hedge_after(self, slot)

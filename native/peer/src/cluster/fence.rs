@@ -1,5 +1,6 @@
 //! Revision fences: a node rejects requests that were made under an older bucket revision (protocol.md, "Buckets").
 
+use crate::cluster::incarnations::Incarnations;
 use crate::cluster::read_mostly::{CoreCache, ReadMostly};
 use foldhash::HashMap;
 use openlake_drive::Ballot;
@@ -25,6 +26,8 @@ pub struct Signer {
 /// The newest revision known per bucket id. Shared by all cores of a node, which check requests through a `CoreFences` each.
 #[derive(Debug, Default)]
 pub struct Fences {
+    /// Fences the machines that were replaced.
+    pub incarnations: Arc<Incarnations>,
     loaded: AtomicBool,
     revisions: ReadMostly<HashMap<u64, Ballot>>,
     passing: Mutex<Vec<Arc<Passing>>>,

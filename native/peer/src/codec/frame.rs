@@ -29,7 +29,7 @@ pub const MAX_HEAD_BYTES: usize = 2 << 20;
 /// Bytes of bulk at most: the blocks of a stripe or of a large range of one shard.
 pub const MAX_BULK_BYTES: usize = 8 << 20;
 /// The maximum size of head and of bulk from an unauthenticated peer. Handshake messages are short.
-pub const MAX_HANDSHAKE_BYTES: usize = 1024;
+pub const MAX_HANDSHAKE_BYTES: usize = 4096;
 
 const MAGIC: u16 = 0x4c4f;
 const BLOCKS_CHECK_THEMSELVES: u32 = 1;

@@ -1,7 +1,8 @@
 //! The local inputs of a handshake.
 
 use super::Versions;
-use crate::{NodeAddress, PeerTls};
+use crate::{Incarnations, NodeAddress, PeerTls};
+use std::sync::Arc;
 
 /// This node's identity, secrets and layout.
 #[derive(Clone)]
@@ -18,6 +19,8 @@ pub struct Credentials {
     pub tls: Option<PeerTls>,
     /// All nodes of the layout.
     pub nodes: Vec<NodeAddress>,
+    /// A handshake reads and raises them.
+    pub incarnations: Arc<Incarnations>,
 }
 
 /// The boot numbers that are known for a connecting node.

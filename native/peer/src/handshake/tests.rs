@@ -21,6 +21,7 @@ fn credentials(node: u32) -> Credentials {
         secrets,
         tls: None,
         nodes: [1, 2, 3].map(place).to_vec(),
+        incarnations: Default::default(),
     }
 }
 
@@ -265,7 +266,7 @@ proptest! {
     fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
         let _ = decode_all::<Hello>(&bytes, Bytes::new());
         let _ = decode_all::<Welcome>(&bytes, Bytes::new());
-        let _ = decode_all::<Confirm>(&bytes, Bytes::new());
+        let _ = decode_all::<WithRoster<Confirm>>(&bytes, Bytes::new());
         let _ = decode_all::<Refused>(&bytes, Bytes::new());
     }
 }

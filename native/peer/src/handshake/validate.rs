@@ -137,6 +137,17 @@ pub fn confirm(
     same_layout(me, claim, hello.epoch, &hello.layout_hash)
 }
 
+/// Rejects a machine whose member was given to another one.
+pub fn incarnation(me: &Credentials, node: u32, claimed: u32) -> Result<(), String> {
+    let current = me.incarnations.current(node);
+    if claimed >= current {
+        return Ok(());
+    }
+    let claim = Claim { cluster: me.cluster, node };
+    let why = format!("the machine was replaced: it has incarnation {claimed}, and the member has incarnation {current}");
+    Err(describe(me, claim, &why))
+}
+
 /// Epochs may differ for a while; one epoch with two layouts may not.
 fn same_layout(me: &Credentials, claim: Claim, epoch: u32, hash: &[u8; 16]) -> Result<(), String> {
     if epoch == me.epoch && *hash != me.layout_hash {

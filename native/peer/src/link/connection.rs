@@ -141,12 +141,16 @@ impl Link {
     /// Activates a connection, replacing any older one.
     fn begin(self: &Rc<Link>, connected: Connected) {
         let Connected { stream, incoming, peer } = connected;
-        if self.closed.get() {
+        self.leave_replaced_machine();
+        if self.closed.get() || peer.incarnation < self.home.incarnations().current(self.node) {
             return stream.shutdown();
         }
+        self.machine.replace(Some((peer.incarnation, incoming.heard())));
         let line = Rc::new(Line {
             key_id: peer.key_id,
             tls_id: stream.channel().map(Channel::material),
+            revision: peer.revision,
+            confirmed: peer.confirmed,
             boot: peer.boot,
             outgoing: Outgoing::new(
                 peer.version,
@@ -268,7 +272,7 @@ impl Link {
         Ok(())
     }
 
-    fn disconnected(&self, reason: String) {
+    pub(super) fn disconnected(&self, reason: String) {
         self.line.take();
         self.home.linked_boots.borrow_mut().remove(&self.node);
         self.silent.set(false);

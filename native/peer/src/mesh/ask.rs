@@ -207,6 +207,8 @@ impl Mesh {
     }
 
     pub(super) fn node_of(&self, slot: SlotId) -> Result<u32, CallError> {
+        // Every request starts here, so none reaches a machine that another core already knows to be replaced.
+        self.follow_incarnations();
         let layout = self.home.layout.borrow();
         let unknown = || CallError::Unreachable(format!("the layout of epoch {} has no {slot}", layout.epoch));
         layout.place(slot).map(|place| place.node).ok_or_else(unknown)

@@ -84,6 +84,7 @@ fn credentials(node: u32, tls: &PeerTls) -> Credentials {
                 address: ([127, 0, 0, 1], 9001).into(),
             })
             .to_vec(),
+        incarnations: Default::default(),
     }
 }
 
