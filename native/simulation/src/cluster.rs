@@ -2,10 +2,11 @@
 
 mod drives;
 mod lost_index;
+mod replacement;
 
 use crate::certificates::shared_certificate;
 use crate::history::History;
-use crate::node::{self, NodeOptions, Serving, drive_path};
+use crate::node::{self, Membership, NodeOptions, Serving, drive_path};
 use crate::places::{address, endpoint, layout};
 use crate::shape::Shape;
 use openlake_drive::Drive;
@@ -38,6 +39,11 @@ struct Machine {
     state: Rc<RefCell<Option<Arc<NodeState>>>>,
     /// Counts its starts.
     starts: usize,
+    /// Its number in the world.
+    host: u32,
+    incarnation: u32,
+    /// The configuration that has reached it.
+    membership: Rc<RefCell<Option<Membership>>>,
 }
 
 /// A cluster and its world.
@@ -47,6 +53,9 @@ pub struct Cluster {
     cores: usize,
     layout: Arc<ClusterLayout>,
     machines: Vec<Machine>,
+    /// A machine whose member was given to another one, and which still runs.
+    replaced: Option<Machine>,
+    hosts: u32,
     history: History,
     bootstrap: bool,
     disks_err: bool,
@@ -60,9 +69,10 @@ pub struct Cluster {
 impl Drop for Cluster {
     /// Ends all processes: their tasks hold the world, and the world holds them.
     fn drop(&mut self) {
-        for node in 0..self.machines.len() {
-            self.machines[node] = Machine::default();
-            self.world.stop_node(node as u32);
+        for machine in self.machines.drain(..).chain(self.replaced.take()) {
+            let host = machine.host;
+            drop(machine);
+            self.world.stop_node(host);
         }
     }
 }
@@ -71,13 +81,19 @@ impl Cluster {
     /// A world with blank drives; no node runs yet. `cores`: coordinators of each node.
     pub fn new(seed: u64, (shape, cores): (Shape, usize), options: SimOptions, history: History) -> Cluster {
         let world = SimWorld::new(seed, options);
-        let machines = (0..shape.nodes).map(|_| Machine::default()).collect();
+        let hosts = shape.nodes as u32;
+        let machine = |host| Machine {
+            host,
+            ..Machine::default()
+        };
         Cluster {
             world,
             shape,
             cores,
             layout: Arc::new(layout(shape)),
-            machines,
+            machines: (0..hosts).map(machine).collect(),
+            replaced: None,
+            hosts,
             history,
             bootstrap: true,
             disks_err: false,
@@ -93,6 +109,10 @@ impl Cluster {
     /// How many nodes there are.
     pub fn nodes(&self) -> usize {
         self.machines.len()
+    }
+    /// The number in the world of a node's current machine.
+    fn host(&self, node: usize) -> u32 {
+        self.machines[node].host
     }
     /// Simulated time.
     pub fn now(&self) -> Instant {
@@ -149,7 +169,9 @@ impl Cluster {
         let options = NodeOptions {
             cluster: [3; 16],
             node: node as u32,
-            listen: endpoint(node),
+            listen: endpoint(self.host(node) as usize),
+            incarnation: self.machines[node].incarnation,
+            membership: self.machines[node].membership.clone(),
             layout: self.layout.clone(),
             slots: self.slots_of(node),
             cores: self.cores,
@@ -164,9 +186,9 @@ impl Cluster {
             tls: self.tls.clone(),
             memory: self.memory.clone(),
         };
-        let runtime = self.world.start_node(node as u32, address(node));
+        let runtime = self.world.start_node(self.host(node), address(self.host(node) as usize));
         for slot in &options.slots {
-            if let Err(error) = self.world.mount(node as u32, &drive_path(*slot)) {
+            if let Err(error) = self.world.mount(self.host(node), &drive_path(*slot)) {
                 self.history
                     .problem(self.now(), format!("the harness cannot mount a drive on node {node}: {error}"));
             }
@@ -228,13 +250,13 @@ impl Cluster {
     pub fn cut_power(&mut self, node: usize) {
         self.event(&format!("node {node} loses its power"));
         self.forget(node);
-        self.world.crash_node(node as u32);
+        self.world.crash_node(self.host(node));
     }
     /// Ends a node's process; what it has written stays.
     pub fn kill(&mut self, node: usize) {
         self.event(&format!("node {node} is killed"));
         self.forget(node);
-        self.world.stop_node(node as u32);
+        self.world.stop_node(self.host(node));
     }
     fn forget(&mut self, node: usize) {
         let machine = &mut self.machines[node];
@@ -246,12 +268,12 @@ impl Cluster {
     /// Pauses a node.
     pub fn pause(&mut self, node: usize) {
         self.event(&format!("node {node} is paused"));
-        self.world.pause_node(node as u32);
+        self.world.pause_node(self.host(node));
     }
     /// Resumes a paused node.
     pub fn resume(&mut self, node: usize) {
         self.event(&format!("node {node} resumes"));
-        self.world.resume_node(node as u32);
+        self.world.resume_node(self.host(node));
     }
     /// Opens or closes the way from one node to another, in this direction only.
     pub fn set_connected(&mut self, from: usize, to: usize, connected: bool) {
@@ -260,9 +282,9 @@ impl Cluster {
             if connected { "open" } else { "closed" }
         ));
         if connected {
-            self.world.unblock(from as u32, to as u32);
+            self.world.unblock(self.host(from), self.host(to));
         } else {
-            self.world.block(from as u32, to as u32);
+            self.world.block(self.host(from), self.host(to));
         }
     }
     /// Sets how often a piece of a stream breaks its connection instead of arriving.
@@ -297,13 +319,13 @@ impl Cluster {
             }
         }
         self.forget(node);
-        self.world.stop_node(node as u32);
+        self.world.stop_node(self.host(node));
         self.start(node);
     }
     /// Sets how far a node's wall clock is from the true time.
     pub fn set_clock_offset_ms(&mut self, node: usize, offset_ms: i64) {
         self.event(&format!("the clock of node {node} is {offset_ms} ms ahead"));
-        self.world.set_clock_offset(node as u32, offset_ms);
+        self.world.set_clock_offset(self.host(node), offset_ms);
     }
     /// Lets simulated time pass.
     pub fn run_for(&mut self, duration: Duration) {

@@ -33,6 +33,9 @@ pub enum Fault {
     Restart,
     /// The drives of a node are lost and replaced by blank ones. Never more at a time than may be lost at any time.
     Wipe,
+    /// A node is given to a machine with blank drives, within the same limit. The previous machine dies, is cut off for a while, or
+    /// keeps running, and the other nodes get the new configuration at different times.
+    Replace,
 }
 
 const ALL: [Fault; 10] = [
@@ -47,6 +50,11 @@ const ALL: [Fault; 10] = [
     Fault::Drives,
     Fault::Restart,
 ];
+
+/// The longest time until a node gets the configuration after a replacement.
+const CONFIGURATION_DELAY_MS: u64 = 4_000;
+/// The longest time for which a replaced machine is cut off: often until its successor's drives serve.
+const REPLACED_ISOLATION_MS: u64 = 12_000;
 
 /// Which faults a run has, and how many.
 #[derive(Clone, Debug)]
@@ -103,6 +111,9 @@ enum Repair {
     FarClock(usize),
     Resets,
     Drives(usize),
+    Configure(usize),
+    ConnectAll,
+    RemoveReplaced,
 }
 
 /// Injects and repairs faults.
@@ -180,6 +191,9 @@ impl Faults {
                     self.unavailable[node] = false;
                     cluster.set_clock_offset_ms(node, 0);
                 }
+                Repair::Configure(node) => cluster.deliver_configuration(node),
+                Repair::ConnectAll => cluster.connect_all(),
+                Repair::RemoveReplaced => cluster.remove_replaced_machine(),
                 Repair::Resets => cluster.set_reset_probability(self.usual_reset_probability),
                 Repair::Drives(node) => {
                     self.unavailable[node] = false;
@@ -201,7 +215,9 @@ impl Faults {
         };
         let repaired_ms = now_ms + self.random.between(1, longest_ms);
         match fault {
-            Fault::Wipe if self.may_not_wipe(cluster, node) => {}
+            Fault::Wipe | Fault::Replace if self.may_not_wipe(cluster, node) => {}
+            Fault::Replace if self.unavailable[node] || !cluster.may_replace_machine() => {}
+            Fault::Replace => self.replace(cluster, (node, other), now_ms),
             Fault::PowerCut | Fault::Kill | Fault::Pause | Fault::Drives | Fault::Wipe => {
                 if self.unavailable[node]
                     || self.unavailable.iter().filter(|unavailable| **unavailable).count() >= self.plan.nodes_unavailable
@@ -269,6 +285,28 @@ impl Faults {
                 self.repairs.push((repaired_ms, Repair::Resets));
             }
         }
+    }
+
+    fn replace(&mut self, cluster: &mut Cluster, (node, other): (usize, usize), now_ms: u64) {
+        self.blank.push(node);
+        let companion = [other];
+        let island = match self.random.below(4) {
+            0 => None,
+            1 => Some(&companion[..]),
+            _ => Some(&companion[..0]),
+        };
+        cluster.replace_machine(node, island);
+        for node in 0..cluster.nodes() {
+            let at_ms = now_ms + self.random.between(1, CONFIGURATION_DELAY_MS);
+            self.repairs.push((at_ms, Repair::Configure(node)));
+        }
+        let connected_ms = now_ms + self.random.between(1, REPLACED_ISOLATION_MS);
+        let removed_ms = match self.random.percent(25) {
+            true => now_ms,
+            false => connected_ms + self.random.between(1, CONFIGURATION_DELAY_MS),
+        };
+        self.repairs.push((connected_ms, Repair::ConnectAll));
+        self.repairs.push((removed_ms, Repair::RemoveReplaced));
     }
 
     /// Data that no node may lose is not removed.

@@ -8,7 +8,7 @@ use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
 use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, Store, StoreOptions};
 use openlake_peer::{
-    Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId, TlsOptions, Versions,
+    Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId, TlsOptions, Versions,
 };
 use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
@@ -20,6 +20,17 @@ use std::time::Duration;
 /// A coordinator's memory for the bodies of clients: little, so that they meet its end.
 pub const BODY_BYTES: usize = 1 << 20;
 
+/// How often a node rereads its membership.
+const RELOAD_EVERY: Duration = Duration::from_millis(50);
+const SECRET: &[u8] = b"the secret of a simulated cluster";
+
+/// The part of a node's configuration that changes when a machine is replaced.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Membership {
+    pub layout: Arc<ClusterLayout>,
+    pub incarnations: IncarnationMap,
+}
+
 /// A node's configuration.
 #[derive(Clone)]
 pub struct NodeOptions {
@@ -27,6 +38,10 @@ pub struct NodeOptions {
     pub node: u32,
     pub listen: SocketAddr,
     pub layout: Arc<ClusterLayout>,
+    /// The incarnation of its machine.
+    pub incarnation: u32,
+    /// If present at the start, it overrides `layout` and is reloaded.
+    pub membership: Rc<RefCell<Option<Membership>>>,
     pub slots: Vec<SlotId>,
     /// Coordinators, as many as cores.
     pub cores: usize,
@@ -93,6 +108,10 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     *options.drives.borrow_mut() = drives.iter().map(|(_, drive)| drive.clone()).collect();
     let clock: Arc<Clock> = Arc::default();
     let fences: Arc<Fences> = Arc::default();
+    let membership = options.membership.borrow().clone();
+    if let Some(membership) = &membership {
+        fences.incarnations.start(options.incarnation, &membership.incarnations);
+    }
     let local = |(slot, drive): &(SlotId, Drive)| LocalDrive {
         slot: *slot,
         drive: Some(Rc::new(drive.clone())),
@@ -115,9 +134,9 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
             port: openlake_peer::SharedPort::new(None),
             regions: remote_memory.as_ref().map(|memory| memory.others.clone()),
             remote_memory,
-            secrets: vec![b"the secret of a simulated cluster".to_vec()],
+            secrets: vec![SECRET.to_vec()],
             tls,
-            layout: options.layout.clone(),
+            layout: membership.as_ref().map_or(&options.layout, |first| &first.layout).clone(),
             clock: clock.clone(),
             fences: fences.clone(),
             drives: drives.iter().map(local).collect(),
@@ -131,6 +150,9 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
             return None;
         }
     };
+    if let Some(first) = membership {
+        runtime.spawn(reload(runtime.clone(), mesh.clone(), fences.clone(), first, options.membership.clone()));
+    }
     let state = NodeState::new(clock, fences);
     state.keys().replace(vec![MasterKey {
         id: "simulated".to_owned(),
@@ -190,6 +212,19 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         memory: options.memory.map(|memory| memory.of_node(&runtime)),
         runtime,
     })
+}
+
+/// Applies changes of the membership, in the order of the real node.
+async fn reload(runtime: Runtime, mesh: Mesh, fences: Arc<Fences>, mut applied: Membership, file: Rc<RefCell<Option<Membership>>>) {
+    loop {
+        runtime.sleep(RELOAD_EVERY).await;
+        let changed = file.borrow().clone().filter(|newest| *newest != applied);
+        if let Some(newest) = changed {
+            fences.incarnations.configure(&newest.incarnations);
+            mesh.reload(vec![SECRET.to_vec()], newest.layout.clone());
+            applied = newest;
+        }
+    }
 }
 
 /// A little of it, so that nodes meet its end.

@@ -3,7 +3,7 @@
 use crate::checkers;
 use crate::client::Client;
 use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
-use crate::faults::Faults;
+use crate::faults::{Fault, Faults};
 use crate::history::History;
 use crate::leftovers;
 use crate::plan::Plan;
@@ -45,6 +45,9 @@ pub fn run(plan: &Plan, verbose: bool) -> Report {
     let mut cluster = Cluster::new(random.bits(), (plan.shape, plan.cores), plan.world.clone(), history.clone());
     if plan.encrypted {
         cluster.encrypt();
+    }
+    if plan.faults.kinds.contains(&Fault::Replace) {
+        cluster.allow_replacements();
     }
     let memory = SimMemory::default();
     if plan.transfers.is_some() {

@@ -21,6 +21,8 @@ pub enum Theme {
     Uploads,
     /// The power of several nodes fails at once, while large bodies are written.
     PowerCuts,
+    /// As `Replacing`, with whole machines, whose predecessors keep serving their clients. No seed draws it, so that seeds keep their runs.
+    Machines,
 }
 
 const THEMES: [(u64, Theme); 6] = [
@@ -34,13 +36,14 @@ const THEMES: [(u64, Theme); 6] = [
 
 impl Theme {
     /// All of them.
-    pub const ALL: [Theme; 6] = [
+    pub const ALL: [Theme; 7] = [
         Theme::Mixed,
         Theme::Rivals,
         Theme::Restless,
         Theme::Replacing,
         Theme::Uploads,
         Theme::PowerCuts,
+        Theme::Machines,
     ];
     /// The theme of a seed.
     pub fn of_seed(seed: u64) -> Theme {

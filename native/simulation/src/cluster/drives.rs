@@ -18,9 +18,9 @@ impl Cluster {
         self.event(&format!("the drives of node {node} are replaced by blank ones"));
         self.history.count("drives replaced");
         self.forget(node);
-        self.world.stop_node(node as u32);
+        self.world.stop_node(self.host(node));
         for slot in self.slots_of(node) {
-            if let Err(error) = self.world.wipe_path(node as u32, &drive_path(slot)) {
+            if let Err(error) = self.world.wipe_path(self.host(node), &drive_path(slot)) {
                 self.history
                     .problem(self.now(), format!("the harness cannot wipe a drive of node {node}: {error}"));
             }
@@ -52,11 +52,11 @@ impl Cluster {
         self.event(&format!("the drives of node {node} are swapped with its spares"));
         self.history.count("drives exchanged");
         self.forget(node);
-        self.world.stop_node(node as u32);
+        self.world.stop_node(self.host(node));
         for slot in self.slots_of(node) {
             let spare = spare_path(slot);
-            let mounted = self.world.mount(node as u32, &spare);
-            let exchanged = mounted.and_then(|()| self.world.exchange_paths(node as u32, &drive_path(slot), &spare));
+            let mounted = self.world.mount(self.host(node), &spare);
+            let exchanged = mounted.and_then(|()| self.world.exchange_paths(self.host(node), &drive_path(slot), &spare));
             if let Err(error) = exchanged {
                 self.history
                     .problem(self.now(), format!("the harness cannot exchange a drive of node {node}: {error}"));
@@ -69,8 +69,8 @@ impl Cluster {
         self.machines[node].drives_fail.set(failed);
         for slot in self.slots_of(node) {
             match failed {
-                true => self.world.fail_path(node as u32, &drive_path(slot)),
-                false => self.world.repair_path(node as u32, &drive_path(slot)),
+                true => self.world.fail_path(self.host(node), &drive_path(slot)),
+                false => self.world.repair_path(self.host(node), &drive_path(slot)),
             }
         }
     }
@@ -80,8 +80,8 @@ impl Cluster {
         self.machines[node].drives_fail.set(hangs);
         let path = drive_path(self.slots_of(node)[drive]);
         match hangs {
-            true => self.world.stall_path(node as u32, &path),
-            false => self.world.release_path(node as u32, &path),
+            true => self.world.stall_path(self.host(node), &path),
+            false => self.world.release_path(self.host(node), &path),
         }
     }
     /// Sets how often a disk operation fails.
@@ -96,14 +96,14 @@ impl Cluster {
         self.disks_err = true;
         for slot in self.slots_of(node) {
             let path = drive_path(slot).join("data.0000");
-            let Ok(bytes) = self.world.read_file(node as u32, &path) else {
+            let Ok(bytes) = self.world.read_file(self.host(node), &path) else {
                 continue;
             };
             let used: Vec<usize> = (0..bytes.len()).filter(|&offset| bytes[offset] != 0).collect();
             for _ in 0..count {
                 let Some(&offset) = random.pick(&used) else { continue };
                 self.event(&format!("byte {offset} of {} on node {node} rots", path.display()));
-                let _ = self.world.corrupt(node as u32, &path, offset as u64);
+                let _ = self.world.corrupt(self.host(node), &path, offset as u64);
             }
         }
     }

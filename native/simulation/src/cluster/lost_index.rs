@@ -14,7 +14,7 @@ impl Cluster {
     pub fn lose_index(&mut self, node: usize, drive: usize) {
         self.event(&format!("drive {drive} of node {node} loses its index"));
         let path = drive_path(self.slots_of(node)[drive]);
-        let runtime = self.world.start_node(node as u32, address(node));
+        let runtime = self.world.start_node(self.host(node), address(self.host(node) as usize));
         let ordering = runtime.clone();
         let ordered = async move { offline::rebuild_at_start(&ordering, &path).await };
         let ordered = self.world.run(&runtime, ordered, LIMIT);
@@ -22,7 +22,7 @@ impl Cluster {
             self.history()
                 .problem(self.now(), format!("the harness cannot order a rebuild: {error:?}"));
         }
-        self.world.stop_node(node as u32);
+        self.world.stop_node(self.host(node));
     }
     /// Additional latency of every disk read from now on.
     pub fn set_read_delay(&mut self, delay: Duration) {

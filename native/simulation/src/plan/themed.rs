@@ -37,6 +37,7 @@ fn apply(theme: Theme, plan: &mut Plan) {
         Theme::Rivals => rivals(plan, &mut random),
         Theme::Restless => restless(plan, &mut random),
         Theme::Replacing => replacing(plan, &mut random),
+        Theme::Machines => machines(plan, &mut random),
         Theme::Uploads => uploads(plan, &mut random),
         Theme::PowerCuts => power_cuts(plan, &mut random),
     }
@@ -115,6 +116,16 @@ fn replacing(plan: &mut Plan, random: &mut Random) {
     if random.percent(60) {
         plan.world.disk_stall_probability = 0.01;
         plan.world.disk_stall = Duration::from_millis(random.between(50, 1_500));
+    }
+}
+
+fn machines(plan: &mut Plan, random: &mut Random) {
+    replacing(plan, random);
+    plan.load_ms = 40_000;
+    plan.mix.pause_ms *= 4;
+    if let Some(wipe) = plan.faults.kinds.iter_mut().find(|kind| **kind == Fault::Wipe) {
+        *wipe = Fault::Replace;
+        plan.faults.kinds.extend([Fault::Replace; 3]);
     }
 }
 
