@@ -49,6 +49,8 @@ pub struct EngineConfig {
     pub cores: u32,
     pub memory_bytes: f64,
     pub drives: Vec<DriveConfig>,
+    /// Drives that replace failed ones. Their `set` and `slot` are ignored.
+    pub spares: Option<Vec<DriveConfig>>,
     pub layout: LayoutConfig,
 }
 
@@ -129,7 +131,7 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
     };
     let rdma = Rdma::new(&config.rdma, rdma_options)?;
     let epoch = config.layout.epoch;
-    let drives = config.drives.iter().map(|drive| {
+    let plan_drive = |drive: &DriveConfig| -> Result<DrivePlan, String> {
         let slot = SlotId {
             set: drive.set,
             slot: byte("drives.slot", drive.slot)?,
@@ -156,7 +158,9 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
             slot,
             options,
         })
-    });
+    };
+    let drives = config.drives.iter().map(plan_drive);
+    let spares = config.spares.iter().flatten().map(|spare| plan_drive(spare).map(|plan| plan.options));
     Ok(NodePlan {
         cluster,
         node: config.node,
@@ -181,6 +185,7 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         body_budget_bytes: memory.core_bodies,
         kept_buffer_bytes: memory.core_kept_buffers as usize,
         drives: drives.collect::<Result<_, String>>()?,
+        spares: spares.collect::<Result<_, String>>()?,
         layout: Arc::new(plan_layout(&config.layout)?),
         folder: None,
     })

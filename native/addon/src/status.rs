@@ -27,6 +27,7 @@ pub struct EngineStatus {
     pub control_waiting: u32,
     pub control_refused: f64,
     pub drives: Vec<DriveStatus>,
+    pub spares: Vec<SpareStatus>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     pub operations: Vec<OperationCounters>,
@@ -35,6 +36,14 @@ pub struct EngineStatus {
     pub memory: Vec<Counter>,
     pub degraded_reads: DegradedReadCounters,
     pub work: WorkCounters,
+}
+
+/// A configured path that no slot uses.
+#[napi(object)]
+pub struct SpareStatus {
+    pub path: String,
+    /// Why it cannot replace a failed drive. Empty if it can.
+    pub problem: String,
 }
 
 /// `WorkCounts` of native/io, summed over all cores.
@@ -238,6 +247,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         control_waiting: status.control_waiting,
         control_refused: status.control_refused as f64,
         drives: status.drives.into_iter().map(drive_object).collect(),
+        spares: status.spares.into_iter().map(|(path, problem)| SpareStatus { path, problem }).collect(),
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
         operations: operations.collect(),

@@ -64,7 +64,7 @@ mod volume;
 pub use acceptor::fill::Filling;
 pub use device::neighbors::{Neighbor, shared_storage};
 pub use device::options::{Adoption, DriveOptions, MountCheck, Tuning};
-pub use device::places::{Placement, place_drives};
+pub use device::places::{Placement, check_spare, place_drives};
 pub use drive::healing::BackgroundWork;
 pub use drive::{Drive, DriveStatus};
 pub use format::Identity;

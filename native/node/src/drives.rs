@@ -4,3 +4,4 @@ pub(crate) mod detach;
 pub(crate) mod failed;
 pub(crate) mod missing;
 pub(crate) mod opening;
+mod spare;

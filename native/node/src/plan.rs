@@ -46,6 +46,8 @@ impl DrivePlan {
 pub struct NodeSettings {
     #[serde(rename = "io.pin")]
     pub pin: bool,
+    #[serde(rename = "io.spare_delay_ms", default)]
+    pub spare_delay_ms: u64,
     #[serde(rename = "limits.peer_timeout_ms")]
     pub peer_timeout_ms: u64,
     /// `None`: sized automatically.
@@ -86,6 +88,8 @@ pub struct NodePlan {
     /// Memory of each core for buffers that no request holds: in the pool, in the arena, and in zero-copy sends.
     pub kept_buffer_bytes: usize,
     pub drives: Vec<DrivePlan>,
+    /// Drives without a slot, which replace failed ones. Only the options that belong to a path are used.
+    pub spares: Vec<DriveOptions>,
     /// Served instead of drives. The fields about the cluster are then ignored.
     pub folder: Option<Folder>,
 }

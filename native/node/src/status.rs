@@ -40,6 +40,8 @@ pub struct NodeStatus {
     pub control_waiting: u32,
     pub control_refused: u64,
     pub drives: Vec<DriveReport>,
+    /// The path of each spare drive, and why it cannot be used, or an empty text if it can.
+    pub spares: Vec<(String, String)>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     /// Per kind of request, as in [`ServerCounters`].
@@ -161,6 +163,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         control_waiting: node.control.waiting.load(Ordering::Relaxed),
         control_refused: node.control.refused.load(Ordering::Relaxed),
         drives: Vec::new(),
+        spares: node.places.spares(),
         peers: Vec::new(),
         port: node.port.status(),
         operations: BTreeMap::new(),

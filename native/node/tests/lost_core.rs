@@ -114,6 +114,7 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
         body_budget_bytes: 8 << 20,
         kept_buffer_bytes: 1 << 20,
         drives: drives.collect(),
+        spares: Vec::new(),
         folder: None,
     }
 }

@@ -57,6 +57,7 @@ pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodeP
         body_budget_bytes: 0,
         kept_buffer_bytes: KEPT_BUFFER_BYTES,
         drives: Vec::new(),
+        spares: Vec::new(),
         folder: Some(folder),
     })
 }

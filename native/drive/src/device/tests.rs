@@ -64,3 +64,12 @@ fn of_several_holders_the_successor_counts_and_then_the_right_place() {
     assert_eq!(assign(&two, &[holding(0, 1), holding(0, 2)]), [1, 0]);
     assert_eq!(assign(&two, &[holding(1, 3), holding(1, 3)]), [0, 1]);
 }
+
+#[test]
+fn a_spare_is_assigned_only_to_the_drive_that_it_holds() {
+    let two = drives(2);
+    assert_eq!(assign(&two, &[None, holding(1, 1), None]), [0, 1], "a blank spare stays unused");
+    assert_eq!(assign(&two, &[holding(0, 1), holding(1, 1), holding(0, 2)]), [2, 1]);
+    assert_eq!(assign(&two, &[None, holding(1, 1), holding(0, 2)]), [2, 1]);
+    assert_eq!(assign(&two, &[holding(0, 1), holding(1, 1), holding(0, 0)]), [0, 1], "never adopted");
+}

@@ -7,6 +7,7 @@ use crate::data_core;
 use crate::drives::detach::detach;
 use crate::drives::failed::try_to_close;
 use crate::drives::opening::{least_boot, take_in};
+use crate::drives::spare;
 use crate::node::Node;
 use crate::node::drive_record::{DriveIdentity, Pause};
 use crate::plan::DrivePlan;
@@ -25,12 +26,18 @@ const PAUSE: Duration = Duration::from_secs(60);
 const PAUSE_FACTOR: u32 = 10;
 /// Pause after a drive was taken in early and could not be opened in the end.
 const PAUSE_OF_UNOPENED: Duration = Duration::from_secs(600);
+/// Spare drives are checked once a minute.
+const LOOKS_PER_SPARE_CHECK: u64 = 12;
 const NEVER: Instant = Instant(u64::MAX);
 
 /// Looks for missing drives as long as the node runs.
 pub(crate) async fn keep_looking(runtime: Runtime, node: Arc<Node>) {
-    loop {
+    for look in 0..u64::MAX {
+        node.places.check_spares(&runtime, look.is_multiple_of(LOOKS_PER_SPARE_CHECK)).await;
         runtime.sleep(LOOK_EVERY).await;
+        if let Some(plan) = spare::choose(&runtime, &node).await {
+            open_spare(&node, plan);
+        }
         node.post_all(|| {
             let node = node.clone();
             Box::new(move |runtime| detach_lost(runtime, &node))
@@ -41,6 +48,7 @@ pub(crate) async fn keep_looking(runtime: Runtime, node: Arc<Node>) {
             continue;
         }
         let indexes: Vec<u32> = missing.iter().map(|drive| drive.index).collect();
+        indexes.iter().for_each(|index| note_failed(&runtime, &node, *index));
         let found = node.places.search_again(&runtime, &indexes, &*node.control_plane).await;
         let now = runtime.now();
         for (plan, id) in found {
@@ -60,6 +68,26 @@ pub(crate) async fn keep_looking(runtime: Runtime, node: Arc<Node>) {
     }
 }
 
+fn note_failed(runtime: &Runtime, node: &Node, index: u32) {
+    node.change_drive(index, |drive| drive.failed_at = drive.failed_at.or(Some(runtime.now())));
+}
+
+/// Closes the failed drive, if it is open, and opens its slot at the path of `plan`.
+fn open_spare(node: &Arc<Node>, plan: DrivePlan) {
+    let Some(owner) = node.remote(node.plan.core_of(&plan)) else {
+        return;
+    };
+    node.change_drive(plan.index, |drive| drive.is_opening = true);
+    let node = node.clone();
+    owner.post(Box::new(move |runtime| {
+        if let Some(failed) = data_core::owned_drives().into_iter().find(|owned| owned.index == plan.index) {
+            detach(&node, &failed, "a spare drive is replacing it".to_owned(), None);
+        }
+        node.change_drive(plan.index, |drive| drive.failed_at = None);
+        runtime.spawn(try_again(runtime.clone(), node, plan, None));
+    }));
+}
+
 /// Closes the drives of this core that can't serve any more, so that their disks can be unmounted, wiped or replaced.
 fn detach_lost(runtime: &Runtime, node: &Arc<Node>) {
     for owned in data_core::owned_drives() {
@@ -72,12 +100,16 @@ fn detach_lost(runtime: &Runtime, node: &Arc<Node>) {
             }
             (Some(Over::Gone(reason)), _) => (reason, None),
             (None, DriveState::Failed(reason)) => {
+                note_failed(runtime, node, owned.index);
                 try_to_close(runtime, node, owned, reason);
                 continue;
             }
-            (None, DriveState::Rebuilding(_)) => continue,
+            (None, DriveState::Rebuilding(_)) => {
+                node.change_drive(owned.index, |drive| drive.failed_at = None);
+                continue;
+            }
             (None, DriveState::Healthy | DriveState::Suspect(_)) => {
-                node.change_drive(owned.index, |drive| drive.reopening.is_closed = false);
+                node.change_drive(owned.index, |drive| (drive.reopening.is_closed, drive.failed_at) = (false, None));
                 continue;
             }
         };
@@ -101,6 +133,7 @@ async fn try_again(runtime: Runtime, node: Arc<Node>, plan: DrivePlan, id: Optio
     });
     node.change_drive(plan.index, |drive| {
         drive.is_opening = false;
+        drive.failed_at = drive.failed_at.filter(|_| result.is_err());
         drive.path = plan.options.path.display().to_string();
         drive.mount_check = plan.options.mount_check;
         drive.pause = has_wrong_content.then_some(Pause { until, found: id });

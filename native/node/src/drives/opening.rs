@@ -22,7 +22,7 @@ pub(crate) fn least_boot(runtime: &Runtime) -> u32 {
 pub(crate) async fn open_drives(core: usize, runtime: &Runtime, node: &Node) -> (Vec<OwnedDrive>, Vec<DriveRecord>) {
     let boot_at_least = least_boot(runtime);
     if core == 0 {
-        node.places.search(runtime, &node.plan.drives, &*node.control_plane).await;
+        node.places.search(runtime, &node.plan, &*node.control_plane).await;
     }
     let mut plans = node.places.found().await;
     plans.retain(|plan| node.plan.core_of(plan) == core);
@@ -47,6 +47,7 @@ pub(crate) async fn open_drives(core: usize, runtime: &Runtime, node: &Node) -> 
             result: identity.map_err(|error| plan.describe(error)),
             was_open: false,
             is_opening: false,
+            failed_at: None,
             pause: None,
             reopening: Default::default(),
         });

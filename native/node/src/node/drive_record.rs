@@ -20,6 +20,8 @@ pub struct DriveRecord {
     pub(crate) was_open: bool,
     /// It is being opened right now.
     pub(crate) is_opening: bool,
+    /// Since when it has been failed or missing.
+    pub(crate) failed_at: Option<Instant>,
     pub(crate) pause: Option<Pause>,
     pub(crate) reopening: Reopening,
 }

@@ -8,7 +8,7 @@ use crate::set::degraded_reads::DegradedReads;
 use crate::set::placement;
 use crate::set::preservation::Preservation;
 use crate::set::quorum::Quorum;
-use crate::set::silence::{Silence, describe};
+use crate::set::silence::{Silence, describe, is_backfilling};
 use crate::set::slot_mask::{SlotMask, bit};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
@@ -384,16 +384,6 @@ impl Operation {
             text.push_str(&format!("; slot {slot} (node {node}): {reason}"));
         }
         text
-    }
-}
-
-/// Whether the answering drive is being backfilled.
-fn is_backfilling(answer: &Answer) -> bool {
-    match answer {
-        Answer::State { state, .. } | Answer::Promise(state) => state.backfilling.is_some(),
-        Answer::Refuse { backfilling, .. } => backfilling.is_some(),
-        Answer::Page { backfilling, .. } => *backfilling,
-        _ => false,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Why slots did not answer, for the text of an error.
+//! Why slots did not answer, or may lack what they were asked for.
 
 use openlake_drive::Answer;
 use openlake_peer::CallError;
@@ -26,5 +26,15 @@ pub(super) fn describe(error: &CallError, limit: Duration) -> String {
         CallError::Unreachable(text) => text.clone(),
         CallError::Timeout => format!("no answer within {} ms", limit.as_millis()),
         CallError::Lost => "the connection was lost".to_owned(),
+    }
+}
+
+/// Whether the answering drive is being backfilled.
+pub(super) fn is_backfilling(answer: &Answer) -> bool {
+    match answer {
+        Answer::State { state, .. } | Answer::Promise(state) => state.backfilling.is_some(),
+        Answer::Refuse { backfilling, .. } => backfilling.is_some(),
+        Answer::Page { backfilling, .. } => *backfilling,
+        _ => false,
     }
 }

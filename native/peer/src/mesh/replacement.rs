@@ -21,6 +21,7 @@ impl Mesh {
     /// Whether a machine with slots of `set` that is now known to be replaced has responded since `since`. An operation of that age may
     /// have counted its drives.
     pub fn heard_replaced_machine(&self, set: &SetLayout, since: Instant) -> bool {
+        self.follow_incarnations();
         let heard = self.home.replaced_heard.borrow();
         heard
             .iter()
