@@ -43,6 +43,8 @@ export function engineSamples(status: EngineStatus): Sample[] {
     ]),
     ...portSamples(status),
     ...status.drives.flatMap(driveSamples),
+    sample('spareDrives', { state: 'available' }, status.spares.filter(({ problem }) => problem === '').length),
+    sample('spareDrives', { state: 'unusable' }, status.spares.filter(({ problem }) => problem !== '').length),
     ...rdmaSamples(status.rdma),
     sample('hintsHeld', {}, hintsHeld(status)),
   ];

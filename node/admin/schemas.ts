@@ -198,6 +198,8 @@ export const InfoView = Type.Object(
     uptimeSeconds: Type.Number(),
     ready: Type.Boolean(),
     drives: Type.Array(DriveView),
+    /** The paths that no slot uses, if any. `problem` is empty if the drive there can replace a failed one. */
+    spares: Type.Optional(Type.Array(Type.Object({ path: Type.String(), problem: Type.String() }, closed))),
     cluster: Type.Object({ id: Type.String(), name: Type.String(), bootstrapped: Type.Boolean() }, closed),
   },
   closed,

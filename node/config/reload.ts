@@ -4,6 +4,7 @@
  * A pure comparison. The node applies the live keys and reports the others on its admin API; the operator restarts nodes
  * for those only.
  */
+import type { Problem } from './check.ts';
 import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 
 export type ReloadDecision = {
@@ -34,6 +35,15 @@ export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDec
     decision[change === 'never' ? 'refused' : change].push(key);
   }
   return decision;
+}
+
+/** Members whose incarnation is lower in `next`. After a restart with it, the node would serve a replaced machine again. */
+export function loweredIncarnations(current: NodeConfig, next: NodeConfig): Problem[] {
+  const before = new Map(current.nodes.map(({ id, incarnation = 0 }) => [id, incarnation]));
+  return next.nodes.flatMap(({ id, incarnation = 0 }) => {
+    const least = before.get(id) ?? 0;
+    return incarnation < least ? [{ path: `incarnation of node ${id}`, value: incarnation, expected: `at least ${least}` }] : [];
+  });
 }
 
 /** `current` with the values that `next` has for the keys in `live`. */

@@ -99,6 +99,10 @@ function thisNodeIsListed(config: NodeConfig): Problem[] {
   if (self.address !== config.node.address) {
     problems.push({ path: 'node.address', value: config.node.address, expected: `the address of this node in [[nodes]], ${self.address}` });
   }
+  const [own, current] = [config.node.incarnation ?? 0, self.incarnation ?? 0];
+  if (own > current) {
+    problems.push({ path: 'node.incarnation', value: own, expected: `at most the incarnation of this node in [[nodes]], ${current}` });
+  }
   for (const name of ['s3', 'peer', 'admin'] as const) {
     const port = splitEndpoint(config.listen[name])?.port;
     const listed = self[`${name}_port`];
@@ -149,7 +153,10 @@ function slotsReferToNodesAndDrives(config: NodeConfig): Problem[] {
     set.slots.flatMap((slot, index): Problem[] => {
       const place = `sets[${setIndex}].slots[${index}]`;
       if (!ids.has(slot.node)) return [{ path: `${place}.node`, value: slot.node, expected: 'an id listed in [[nodes]]' }];
-      if (slot.node !== config.node.id || slot.drive < config.drives.length) return [];
+      if (slot.node !== config.node.id) return [];
+      if (config.drives[slot.drive]?.spare === true)
+        return [{ path: `${place}.drive`, value: slot.drive, expected: 'a drive without spare = true' }];
+      if (slot.drive < config.drives.length) return [];
       return [{ path: `${place}.drive`, value: slot.drive, expected: `a drive of this node, 0 to ${config.drives.length - 1}` }];
     }),
   );

@@ -32,6 +32,8 @@ export const Port = Type.Integer({ minimum: 1, maximum: 65535 });
 /** u32; node 0 is valid. */
 const NodeId = Type.Integer({ minimum: 0, maximum: 4294967295 });
 
+export const Incarnation = Type.Integer({ minimum: 0, maximum: 4294967295, fallback: 0, change: 'live' });
+
 export const Region = Type.String({
   pattern: '^[a-z0-9][-a-z0-9]{0,62}$',
   expected: 'a region name such as us-east-1',
@@ -70,6 +72,11 @@ const Node = Type.Object(
     name: Name,
     /** The IP address at which clients and peers reach the node. */
     address: Address,
+    /**
+     * The incarnation of the member that this machine holds. If `[[nodes]]` has a higher one, the machine was replaced and serves nothing.
+     * A change makes the process restart.
+     */
+    incarnation: Type.Optional(Incarnation),
   },
   closed,
 );
@@ -228,6 +235,8 @@ const Drive = Type.Object(
     mount_check: Type.Enum(['strict', 'directory'], { default: 'strict' }),
     /** If `true`, a blank drive in a previously used slot replaces the lost drive and is backfilled. Otherwise it is rejected. */
     adopt_blank: Type.Optional(Type.Boolean()),
+    /** If `true`, the drive has no slot and [replaces a failed drive](docs/operating/drives.md#spare-drives) of this node. */
+    spare: Type.Optional(Type.Boolean()),
     /** How much of the drive the node may use. If absent, all of it. */
     capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
   },
@@ -246,6 +255,8 @@ const Member = Type.Object(
     peer_port: Type.Integer({ ...Port, default: DEFAULT_PEER_PORT }),
     /** Its admin port. */
     admin_port: Type.Integer({ ...Port, default: DEFAULT_ADMIN_PORT }),
+    /** Increases by one each time the member is given to another machine. Machines with a lower one are fenced. It never decreases. */
+    incarnation: Type.Optional(Incarnation),
   },
   live,
 );

@@ -45,6 +45,8 @@ export const Io = Type.Object(
     pin: Type.Boolean({ default: false }),
     /** Memory budget of the data plane: buffers, indexes and caches. */
     memory_bytes: Type.Integer({ minimum: MINIMUM_MEMORY_BYTES, default: DEFAULT_MEMORY_BYTES, unit: 'bytes' }),
+    /** How long a drive must be failed or missing before a [spare drive](docs/operating/drives.md#spare-drives) replaces it. */
+    spare_delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: 604_800_000, unit: 'ms', fallback: 600_000 })),
   },
   closed,
 );

@@ -6,7 +6,7 @@ import { joinEndpoint } from '../config/check.ts';
 import { masterKeysOf } from '../config/master-keys.ts';
 import type { PeerTls } from '../config/peer-tls.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
-import type { NodeConfig } from '../config/schema.ts';
+import type { DriveConfig, NodeConfig } from '../config/schema.ts';
 import type { EngineConfig, LayoutConfig, LiveConfig } from './addon.ts';
 
 /** Inputs that come from the node's environment. */
@@ -31,6 +31,7 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
   return {
     cluster: config.cluster.id,
     node: config.node.id,
+    incarnation: config.node.incarnation ?? 0,
     bootstrap: config.cluster.bootstrap,
     ...liveConfig(config, { peerTls, s3Tls }),
     listenS3: config.listen.s3,
@@ -44,6 +45,9 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
     cores: config.io.cores === 'auto' ? 0 : config.io.cores,
     memoryBytes: config.io.memory_bytes,
     drives: drivesInSlots(config),
+    spares: config.drives.flatMap((drive, index) =>
+      drive.spare === true ? [{ ...driveOptions(drive), index, set: 0, slot: 0, adoptBlank: true }] : [],
+    ),
   };
 }
 
@@ -58,7 +62,11 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
     epoch: config.layout.epoch,
     hash: config.layout.hash,
     sets: config.sets.map(({ id, data, parity, weight, slots }) => ({ id, data, parity, weight, slots })),
-    nodes: config.nodes.map((node) => ({ id: node.id, address: joinEndpoint(node.address, node.peer_port) })),
+    nodes: config.nodes.map(({ id, address, peer_port, incarnation = 0 }) => ({
+      id,
+      address: joinEndpoint(address, peer_port),
+      incarnation,
+    })),
   };
 }
 
@@ -66,18 +74,17 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
 function drivesInSlots(config: NodeConfig): EngineConfig['drives'] {
   return config.drives.flatMap((drive, index) => {
     const place = slotOf(config, index);
-    if (place === undefined) return [];
-    return [
-      {
-        index,
-        path: drive.path ?? drive.device ?? '',
-        ...place,
-        mustBeMount: drive.mount_check === 'strict',
-        adoptBlank: drive.adopt_blank ?? false,
-        capacityBytes: drive.capacity_bytes ?? 0,
-      },
-    ];
+    return place === undefined ? [] : [{ index, ...place, ...driveOptions(drive) }];
   });
+}
+
+function driveOptions(drive: DriveConfig): Omit<EngineConfig['drives'][number], 'index' | 'set' | 'slot'> {
+  return {
+    path: drive.path ?? drive.device ?? '',
+    mustBeMount: drive.mount_check === 'strict',
+    adoptBlank: drive.adopt_blank ?? false,
+    capacityBytes: drive.capacity_bytes ?? 0,
+  };
 }
 
 /** The set and slot that a drive of this node fills. */

@@ -7,17 +7,16 @@
  */
 
 import type { Server } from 'node:net';
-import { availableParallelism } from 'node:os';
 import type { FastifyInstance } from 'fastify';
 import { type ConfigState, type NodeState, NotStartedError } from '../admin/node-state.ts';
 import { createAdminServer } from '../admin/server.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
 import type { NodeFiles } from '../config/node-files.ts';
-import { compareConfigs, takeLiveKeys } from '../config/reload.ts';
+import { compareConfigs, loweredIncarnations, takeLiveKeys } from '../config/reload.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { Notice } from '../engine/addon.ts';
-import { every, later, monotonicMs, wallMs, within } from '../engine/clock.ts';
+import { later, monotonicMs, wallMs, within } from '../engine/clock.ts';
 import { type Engine, startEngine } from '../engine/engine.ts';
 import { engineConfig, liveConfig } from '../engine/engine-config.ts';
 import { addIamRoutes, type IamAdmin } from '../iam/admin-routes.ts';
@@ -29,8 +28,6 @@ import { readNics } from '../rdma/ports.ts';
 import { messageOf } from '../text/message-of.ts';
 import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './certificates.ts';
 import { controlRouter } from './control-router.ts';
-import { cpuWatch } from './cpu-watch.ts';
-import { driveWatch } from './drive-watch.ts';
 import type { FirstFiles } from './first-files.ts';
 import type { HostCluster, Opening } from './host-cluster.ts';
 import { maintainIdentities } from './identity-maintenance.ts';
@@ -40,13 +37,11 @@ import { restartDelayMs } from './lost-core.ts';
 import { nodeTables } from './node-tables.ts';
 import { checkPortIsFree } from './ports.ts';
 import { pinningOf, rdmaLinks } from './rdma-links.ts';
-import { rdmaWatch } from './rdma-watch.ts';
+import { watchStatus } from './status-watch.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
 
 /** Time for the drives to flush after the last request. */
 const STOP_TIMEOUT_MS = 10_000;
-/** How often the state of the drives is checked for the log. */
-const DRIVES_EVERY_MS = 2_000;
 
 const waitingFor = {
   starting: 'starting: opening drives',
@@ -66,7 +61,7 @@ export type NodeOptions = {
   readonly keep: (files: NodeFiles) => Promise<void>;
   /** Called when the node cannot continue, with the reason. */
   readonly onFatal: (reason: string) => void;
-  /** Called when the node still serves, but needs a restart to recover a data core. */
+  /** Called when the node still serves, but needs a restart to recover a data core or to take a new incarnation. */
   readonly onRestartNeeded: () => void;
   /** Called when the admin API requests a shutdown. */
   readonly onDrain: () => void;
@@ -85,6 +80,8 @@ export class StorageNode {
   #certificates: Certificates;
   #configState: ConfigState;
   #phase: keyof typeof waitingFor = 'starting';
+  /** Why this machine no longer holds its member; empty while it does. */
+  #replaced = '';
   #engine: Engine | undefined;
   #iam: IamService | undefined;
   #admin: FastifyInstance | undefined;
@@ -107,6 +104,13 @@ export class StorageNode {
 
   /** From nothing to serving. Rejects with the reason when that is impossible; waits for peers as long as it takes. */
   async start(): Promise<void> {
+    await this.#start().catch((error: unknown) => {
+      if (this.#replaced === '') throw error;
+    });
+    if (this.#replaced !== '') this.#retire(this.#replaced);
+  }
+
+  async #start(): Promise<void> {
     const { log, first, hosts } = this.#options;
     const { listen } = this.#config;
     warnOfExpired(first, { log, nowMs: wallMs() });
@@ -174,7 +178,7 @@ export class StorageNode {
       [this.#config, this.#certificates, this.#configState] = [config, certificates, configState];
       this.refuse(messageOf(error));
     }
-    await this.#reportDrives();
+    this.#watch = await watchStatus(this.#engine, this.#config, log);
     this.#phase = 'joining';
     log.info('joining the cluster', { cluster: config.cluster.name, bootstrap: opening.cluster.bootstrap });
     const watching = hosts?.watchOthers(() => this.#config);
@@ -191,11 +195,22 @@ export class StorageNode {
   #onNotice({ kind, message }: Notice): void {
     const { log, onFatal, onRestartNeeded } = this.#options;
     if (kind === 'Log') return log.info(message);
+    if (kind === 'Replaced') return this.#retire(message);
     log.error(message);
     if (kind === 'Fatal') return onFatal(message);
     const waitMs = restartDelayMs(monotonicMs() - this.#startMs);
     if (waitMs > 0) log.warn('the other cores continue to serve; the node restarts later', { seconds: Math.ceil(waitMs / 1000) });
     later(waitMs, onRestartNeeded);
+  }
+
+  /** Closes the S3 port and the drives. The process stays, so that its admin API reports the reason and nothing restarts it. */
+  #retire(reason: string): void {
+    const { log } = this.#options;
+    if (this.#replaced === '') log.error('this machine was replaced and serves nothing: stop it, and wipe its drives for reuse', { reason });
+    const engine = this.#engine;
+    [this.#replaced, this.#phase, this.#engine] = [reason, 'stopped', undefined];
+    this.#watch?.[Symbol.dispose]();
+    void engine?.stop().catch((error: unknown) => log.error(messageOf(error)));
   }
 
   /** The id of a cluster without an operator is that of its record, even if its files now imply another. */
@@ -233,6 +248,9 @@ export class StorageNode {
     const { log } = this.#options;
     const decision = compareConfigs(this.#config, next);
     if (decision.refused.length > 0) throw new Error(`these keys are immutable: ${decision.refused.join(', ')}`);
+    const lowered = loweredIncarnations(this.#config, next);
+    if (lowered.length > 0) throw new Error(lowered.map(describeProblem).join('; '));
+    const isReincarnated = (next.node.incarnation ?? 0) !== (this.#config.node.incarnation ?? 0);
     const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
     const config = takeLiveKeys(this.#config, next, decision.live);
     if (live.length > 0) this.#reloadEngine(config, good);
@@ -245,6 +263,8 @@ export class StorageNode {
     log.info('configuration changed', { live: live.join(' '), restart: decision.restart.join(' ') });
     this.#files = files;
     if (this.#engine !== undefined) this.#keep(files);
+    // Its drives may have been replaced in between, which they check only when they are opened.
+    if (isReincarnated) this.#options.onRestartNeeded();
   }
 
   /** Saves files sequentially, in the background. A failure does not stop the node. */
@@ -306,36 +326,19 @@ export class StorageNode {
   }
 
   #isEnding(): boolean {
-    return this.#stopping !== undefined;
+    return this.#stopping !== undefined || this.#replaced !== '';
   }
 
   #reason(): string {
+    if (this.#replaced !== '') return `replaced: ${this.#replaced}`;
     const others = this.#options.hosts?.waiting ?? '';
     if (this.#phase === 'starting' && others !== '') return `starting: waiting for hosts: ${others}`;
     if (this.#phase === 'joining') return ['joining: ', this.#engine?.joinStatus() ?? '', others && `; ${others}`].join('');
     return waitingFor[this.#phase];
   }
 
-  async #reportDrives(): Promise<void> {
-    const status = await this.#engine?.status();
-    if (status === undefined) return;
-    const { log } = this.#options;
-    const processors = availableParallelism();
-    const { engineKind: engine, engineReason: reason, cores, boot } = status;
-    log.info('data plane runs', { engine, reason, cores, processors, boot });
-    const watch = driveWatch(log);
-    watch(status.drives);
-    const watchCpus = this.#config.io.cores === 'auto' ? cpuWatch(log, cores) : () => undefined;
-    const watchRdma = rdmaWatch(log);
-    const look = async (): Promise<void> => {
-      watchCpus();
-      const now = await this.#engine?.status();
-      if (now === undefined) return;
-      watch(now.drives);
-      watchRdma(now.rdma);
-    };
-    // An engine that is ending answers nothing any more.
-    this.#watch = every(DRIVES_EVERY_MS, () => void look().catch(() => undefined), { background: true });
+  #unavailable(): string {
+    return this.#replaced === '' ? waitingFor[this.#phase] : this.#reason();
   }
 
   #iamAdmin(): IamAdmin {
@@ -358,17 +361,18 @@ export class StorageNode {
       isBootstrapped: () => this.#phase === 'serving' || this.#phase === 'draining',
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
       status: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
+        if (this.#engine === undefined) throw new NotStartedError(this.#unavailable());
         return await this.#engine.status();
       },
       memory: () => this.#engine?.memory(),
       usage: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
+        if (this.#engine === undefined) throw new NotStartedError(this.#unavailable());
         return await this.#engine.primitives.usage();
       },
       samples: () => [
         ...this.#counters.samples(),
         ...certificateSamples(this.#certificates),
+        { metric: 'replaced', labels: {}, value: this.#replaced === '' ? 0 : 1 },
         { metric: 'configRefused', labels: {}, value: this.#configState.refusal === '' ? 0 : 1 },
       ],
       drain: () => this.#options.onDrain(),

@@ -197,6 +197,8 @@ export const metricDefinitions = {
     [],
     "Expiry of the node's mTLS certificate, in Unix time. Absent without mTLS.",
   ),
+  replaced: gauge('openlake_replaced', [], '1 if the member was given to another machine, so that this one serves nothing.'),
+  spareDrives: gauge('openlake_spare_drives', ['state'], 'Spare drives of the node, by state: `available` or `unusable`.'),
   configRefused: gauge(
     'openlake_config_refused',
     [],

@@ -10,6 +10,7 @@ import { local } from './local.ts';
 import { operator } from './operator.ts';
 import { bench, bucket, drive, fabric, key, node, policy, serve, user } from './pass-on.ts';
 import { plan } from './plan.ts';
+import { replace } from './replace.ts';
 import { status } from './status.ts';
 import { up } from './up.ts';
 
@@ -18,6 +19,7 @@ const commands: readonly Command[] = [
   down,
   status,
   plan,
+  replace,
   local,
   serve,
   kube,

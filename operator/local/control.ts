@@ -1,7 +1,8 @@
 /**
- * The control API of a running supervisor, over HTTP on its own loopback port: stops or starts one node.
+ * The control API of a running supervisor, over HTTP on its own loopback port: stops, starts or replaces one node.
  *
- *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start        Authorization: Bearer ADMIN_TOKEN
+ *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start      POST /v1/pods/NAME/replace?by=NEW
+ *     Authorization: Bearer ADMIN_TOKEN
  */
 
 import { timingSafeEqual } from 'node:crypto';
@@ -10,7 +11,8 @@ import { httpRequest } from '../../node/client/http-request.ts';
 
 export type ControlOrder =
   | { readonly kind: 'stop'; readonly name: string; readonly signal: NodeJS.Signals }
-  | { readonly kind: 'start'; readonly name: string };
+  | { readonly kind: 'start'; readonly name: string }
+  | { readonly kind: 'replace'; readonly name: string; readonly by: string };
 
 export type ControlReply = { readonly status: number; readonly message: string };
 
@@ -39,19 +41,26 @@ export async function sendOrder(
   order: ControlOrder,
   supervisor: { readonly control: string; readonly token: string },
 ): Promise<ControlReply> {
-  const query = order.kind === 'stop' ? `?signal=${order.signal}` : '';
+  const query = queryOf(order);
   const url = `http://${supervisor.control}/v1/pods/${encodeURIComponent(order.name)}/${order.kind}${query}`;
   const { status, body } = await httpRequest(url, { method: 'POST', headers: { authorization: `Bearer ${supervisor.token}` } });
   return { status, message: messageIn(body) };
 }
 
+function queryOf(order: ControlOrder): string {
+  if (order.kind === 'replace') return `?by=${encodeURIComponent(order.by)}`;
+  return order.kind === 'stop' ? `?signal=${order.signal}` : '';
+}
+
 /** The command in a request, or why it is invalid. */
 export function parseOrder(method: string | undefined, url: string): ControlOrder | string {
   const { pathname, searchParams } = new URL(url, 'http://supervisor');
-  const match = /^\/v1\/pods\/([^/]+)\/(stop|start)$/.exec(pathname);
-  if (method !== 'POST' || match === null) return `unknown request ${method} ${pathname}: expected POST /v1/pods/NAME/stop or /start`;
+  const match = /^\/v1\/pods\/([^/]+)\/(stop|start|replace)$/.exec(pathname);
+  if (method !== 'POST' || match === null)
+    return `unknown request ${method} ${pathname}: expected POST /v1/pods/NAME/stop or /start or /replace`;
   const name = decodeURIComponent(match[1] ?? '');
   if (match[2] === 'start') return { kind: 'start', name };
+  if (match[2] === 'replace') return { kind: 'replace', name, by: searchParams.get('by') ?? '' };
   const signal = parseSignal(searchParams.get('signal') ?? 'SIGTERM');
   return signal === undefined
     ? `no signal ${searchParams.get('signal')}: expected one of ${SIGNALS.join(', ')}`

@@ -12,10 +12,12 @@ import { alreadyRuns, takeLock } from './directory/lock.ts';
 import type { DataPaths } from './directory/paths.ts';
 import { writeState } from './directory/state-file.ts';
 import { LocalError } from './local-error.ts';
+import type { LocalPod } from './pods/pod.ts';
 import { type PodEvent, SupervisedPod } from './pods/supervised-pod.ts';
 import { readyText } from './ready-text.ts';
 import { checkStart } from './start/check-start.ts';
 import { type PreparedCluster, type PrepareOptions, prepareCluster } from './start/prepare-cluster.ts';
+import { replaceMember } from './start/replace-member.ts';
 
 export type RunOptions = PrepareOptions & {
   /** Created when the cluster is ready. */
@@ -57,7 +59,7 @@ class Supervisor {
   readonly #paths: DataPaths;
   readonly #prepared: PreparedCluster;
   readonly #options: RunOptions;
-  readonly #pods: readonly SupervisedPod[];
+  #pods: readonly SupervisedPod[];
   /** How often each pod exited before it first became ready. */
   readonly #earlyExits = new Map<string, number>();
   readonly #everReady = new Set<string>();
@@ -71,10 +73,12 @@ class Supervisor {
     this.#prepared = prepared;
     this.#options = options;
     this.#state = prepared.state;
-    this.#pods = prepared.pods.map((pod): SupervisedPod => {
-      const supervised: SupervisedPod = new SupervisedPod(pod, (event) => this.#onEvent(supervised, event));
-      return supervised;
-    });
+    this.#pods = prepared.pods.map((pod) => this.#supervise(pod));
+  }
+
+  #supervise(pod: LocalPod): SupervisedPod {
+    const supervised: SupervisedPod = new SupervisedPod(pod, (event) => this.#onEvent(supervised, event));
+    return supervised;
   }
 
   async run(): Promise<void> {
@@ -139,20 +143,23 @@ class Supervisor {
     return 'stopped';
   }
 
-  /** Waits for the stop signal, and meanwhile for the moment when every erasure set is healthy for the first time. */
+  /** Waits for the stop signal, and meanwhile for the moment when every erasure set is healthy for the first time, or after a replacement. */
   async #untilStopped(): Promise<void> {
     const { cluster, secrets } = this.#prepared;
     const tls = readAdminTls(this.#paths);
     const access = { adminPort: cluster.spec.network.adminPort, token: secrets.adminToken, timeoutMs: 2_000, nowMs: Date.now, tls };
     while (!this.#options.stop.aborted) {
       const { layout, members, bootstrapped, portOffsets } = this.#state;
-      if (
-        layout !== undefined &&
-        !bootstrapped &&
-        isBootstrapped(bootstrapped, await fetchSetHealth({ members, layout }, { ...access, portOffsets }))
-      ) {
+      const isPending = members.some(({ backfillPending }) => backfillPending === true);
+      const isWaiting = layout !== undefined && (!bootstrapped || isPending);
+      const sets = isWaiting ? await fetchSetHealth({ members, layout }, { ...access, portOffsets }) : [];
+      const isRedundant = sets.every((set) => set.state === 'Healthy' && set.healing === '' && set.agreeing.length === members.length);
+      if (isWaiting && !bootstrapped && isBootstrapped(bootstrapped, sets)) {
         this.#update({ bootstrapped: true });
-        this.#write(this.#prepared.markBootstrapped);
+        this.#write(() => void this.#prepared.reconfigure(this.#state));
+      } else if (isWaiting && isPending && isRedundant && members === this.#state.members) {
+        this.#update({ members: members.map(({ backfillPending: _, ...member }) => member) });
+        this.#options.print('the drives of the new nodes are backfilled');
       } else if (this.#writeError !== '') this.#update({});
       await this.#pause(500);
     }
@@ -179,6 +186,7 @@ class Supervisor {
         message: `no node ${order.name}: expected one of ${this.#pods.map((candidate) => candidate.pod.name).join(', ')}`,
       };
     }
+    if (order.kind === 'replace') return await this.#replace(pod, order.by).catch((error: unknown) => ({ status: 409, message: messageOf(error) }));
     if (order.kind === 'start') {
       pod.start();
     } else {
@@ -186,6 +194,29 @@ class Supervisor {
     }
     this.#update({});
     return { status: 200, message: `node ${order.name} is ${order.kind === 'start' ? 'starting' : 'stopped'}` };
+  }
+
+  /** Stops the old node, whose address the new one takes. The other nodes reload their configurations. */
+  async #replace(old: SupervisedPod, to: string): Promise<ControlReply> {
+    const from = old.pod.name;
+    const plan = (): LocalState => {
+      if (this.#state.phase !== 'Ready') throw new LocalError(`Cannot replace ${from}: the cluster is ${this.#state.phase}, not Ready`);
+      return replaceMember(this.#state, { from, to }, this.#paths);
+    };
+    plan();
+    await old.stop('SIGTERM');
+    // Again, as another request may have changed the state meanwhile.
+    const state = plan();
+    // Before any node learns of it: the next start must not lower an incarnation.
+    writeState(this.#paths, state);
+    this.#state = state;
+    this.#pods = this.#pods.filter((pod) => pod !== old);
+    const pods = this.#prepared.reconfigure(state);
+    const added = pods.filter(({ name }) => name === to).map((pod) => this.#supervise(pod));
+    this.#pods = [...this.#pods, ...added];
+    for (const pod of added) pod.start();
+    this.#update({});
+    return { status: 200, message: `node ${to} replaces ${from}` };
   }
 
   #onEvent(pod: SupervisedPod, event: PodEvent): void {

@@ -42,7 +42,8 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
         cores: status.cores,
         uptimeSeconds: state.uptimeSeconds(),
         ready: state.readiness().ready,
-        drives: viewDrives(state, status),
+        drives: viewDrives(state, status).filter(({ index }) => config.drives[index]?.spare !== true),
+        ...(status.spares.length === 0 ? {} : { spares: status.spares }),
         cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
       };
     },

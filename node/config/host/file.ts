@@ -41,6 +41,7 @@ const LONG_NAMES: readonly (readonly [RegExp, string])[] = [
   [/\bs3_tls\.certificate_file\b/g, 's3_tls.cert_path'],
   [/\bs3_tls\.key_file\b/g, 's3_tls.key_path'],
   [/\bdrives(\[\d+\])(\.path)?/g, 'data_dirs$1'],
+  [/\bnode\.incarnation\b/g, 'self_incarnation'],
   [/\blisten\.s3\b/g, 's3_addr'],
   [/\blisten\.peer\b/g, 'rpc_addr'],
 ];
@@ -108,6 +109,8 @@ function normalize(document: Table): { readonly given: Table; readonly warnings:
   if (typeof given['data_dirs'] === 'string') given['data_dirs'] = [given['data_dirs']];
   const self = process.env['OPENLAKE_SELF_ID'];
   if (self !== undefined) given['self_id'] = readWholeNumber(self) ?? self;
+  const incarnation = process.env['OPENLAKE_SELF_INCARNATION'];
+  if (incarnation !== undefined) given['self_incarnation'] = readWholeNumber(incarnation) ?? incarnation;
   for (const [key, reason] of Object.entries(MEANINGLESS)) {
     if (given[key] !== undefined) warnings.push(`${key} is ignored: ${reason}`);
     delete given[key];
@@ -126,7 +129,8 @@ function longForm(file: HostFile, cluster: string | undefined): Table {
   const members = nodes.map((node) => {
     const place = splitEndpoint(node.rpc_addr);
     const s3_port = node.id === id ? s3Port : (node.s3_port ?? s3Port);
-    return { id: node.id, address: place?.address, s3_port, peer_port: place?.port, admin_port: adminPort(node, nodes) };
+    const ports = { s3_port, peer_port: place?.port, admin_port: adminPort(node, nodes) };
+    return { id: node.id, address: place?.address, ...ports, ...incarnationOf(node.incarnation) };
   });
   const self = members.find((member) => member.id === id);
   const listen = {
@@ -138,16 +142,11 @@ function longForm(file: HostFile, cluster: string | undefined): Table {
   return {
     cluster: { id: cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
     layout: { epoch: 1, hash: layoutHash({ epoch: 1, sets }) },
-    node: { id, name: `node-${id}`, address: self?.address },
+    node: { id, name: `node-${id}`, address: self?.address, ...incarnationOf(file.self_incarnation) },
     listen,
     secrets: secretsOf(file),
     credentials: file.credentials,
-    drives: file.data_dirs.map((folder) => ({
-      path: path.resolve(folder),
-      mount_check: 'directory',
-      adopt_blank: file.adopt_blank ?? false,
-      ...(file.capacity_bytes === undefined ? {} : { capacity_bytes: file.capacity_bytes }),
-    })),
+    drives: drivesOf(file),
     nodes: members.toSorted((left, right) => left.id - right.id),
     sets,
     io: ioOf(file),
@@ -155,6 +154,22 @@ function longForm(file: HostFile, cluster: string | undefined): Table {
     ...s3TlsOf(file),
     ...Object.fromEntries(Object.entries({ s3, encryption, network, limits, log }).filter(([, table]) => table !== undefined)),
   };
+}
+
+function incarnationOf(incarnation = 0): Table {
+  return incarnation === 0 ? {} : { incarnation };
+}
+
+function drivesOf({ data_dirs, spare_dirs = [], adopt_blank = false, capacity_bytes }: HostFile): Table[] {
+  const driveAt = (folder: string): Table => ({
+    path: path.resolve(folder),
+    mount_check: 'directory',
+    adopt_blank,
+    ...(capacity_bytes === undefined ? {} : { capacity_bytes }),
+  });
+  // A blank plain folder may be the mount point of a missing disk.
+  const spare = { spare: true, mount_check: adopt_blank ? 'directory' : 'strict' };
+  return [...data_dirs.map(driveAt), ...spare_dirs.map((folder) => ({ ...driveAt(folder), ...spare }))];
 }
 
 /**

@@ -9,7 +9,7 @@
  */
 import { Type } from 'typebox';
 import { MAXIMUM_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
-import { Credential, Endpoint, Port, Region } from '../schema.ts';
+import { Credential, Endpoint, Incarnation, Port, Region } from '../schema.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -28,6 +28,7 @@ const HostNode = Type.Object(
     /** Absent: as on this host, and the port after that of rpc_addr. */
     s3_port: Type.Optional(Port),
     admin_port: Type.Optional(Port),
+    incarnation: Type.Optional(Incarnation),
   },
   closed,
 );
@@ -51,8 +52,11 @@ export const HostFileSchema = Type.Object(
   {
     /** OPENLAKE_SELF_ID in the environment wins over it, so that all hosts can have the same file. */
     self_id: HostId,
+    /** Never taken from `[[nodes]]`: a replaced host that gets the new list must not pass for its successor. */
+    self_incarnation: Type.Optional(Incarnation),
     /** A disk is known by its place in this list. */
     data_dirs: Type.Array(Place, { minItems: 1, maxItems: 64, expected: 'the folder of each disk' }),
+    spare_dirs: Type.Optional(Type.Array(Place, { maxItems: 63, expected: 'the folder of each spare disk' })),
     s3_addr: Endpoint,
     rpc_addr: Endpoint,
     set_drive_count: Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE }),

@@ -44,10 +44,10 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   const configs = readNodeConfigs(paths);
   const newest = configs.toSorted((left, right) => right.layout.epoch - left.layout.epoch)[0];
   if (newest === undefined || configs.every((config) => config.cluster.bootstrap)) return undefined;
-  const members = newest.nodes.map(({ id, address }): MemberStatus => {
+  const members = newest.nodes.map(({ id, address, incarnation }): MemberStatus => {
     const pool = newest.sets.find((set) => set.slots.some((slot) => slot.node === id))?.pool ?? '';
     const own = configs.find((config) => config.node.id === id);
-    return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '' };
+    return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '', ...(incarnation === undefined ? {} : { incarnation }) };
   });
   const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
   const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));
@@ -128,13 +128,15 @@ function describeCluster(
   };
 }
 
-/** All valid configurations in the directory. */
+/** All valid configurations in the directory, except those that replaced nodes have left. */
 export function readNodeConfigs(paths: DataPaths): NodeConfig[] {
-  return foldersOf(paths.root).flatMap((name) => {
+  const configs = foldersOf(paths.root).flatMap((name) => {
     const text = readIfPresent(path.join(paths.node(name).config, `${name}.toml`));
     const result = text === undefined ? undefined : parseNodeConfig(text);
     return result?.kind === 'ok' ? [result.config] : [];
   });
+  const members = configs.flatMap(({ nodes }) => nodes);
+  return configs.filter(({ node }) => members.every(({ id, incarnation = 0 }) => id !== node.id || incarnation <= (node.incarnation ?? 0)));
 }
 
 function foldersOf(folder: string): string[] {

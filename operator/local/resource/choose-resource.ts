@@ -94,7 +94,8 @@ function refusal(given: ResourceSource, found: { readonly problems: readonly Pro
 function noteKept(cluster: OpenLakeCluster, previous: LocalState): string[] {
   return cluster.spec.pools.flatMap(({ name, nodes, weight }) => {
     const members = previous.members.filter((member) => member.pool === name).map((member) => member.nodeName);
-    const renamed = nodes.names !== undefined && nodes.names.some((node) => !members.includes(node));
+    const replaced = previous.members.filter((member) => member.pool === name && (member.incarnation ?? 0) > 0);
+    const renamed = (nodes.names ?? []).filter((node) => !members.includes(node)).length > replaced.length;
     const set = previous.layout?.sets.find((candidate) => candidate.pool === name);
     return [
       ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), under which their data is stored`] : []),

@@ -26,6 +26,7 @@ export function localize(
   const asked = Math.floor(parseBytes(io.memory) / 2 ** 20);
   if (asked > share) notes.push(`io.memory is ${share}Mi per node instead of ${io.memory}: all nodes share this machine`);
   if (adopt !== undefined) notes.push('adopt is ignored: the data directory determines which cluster its drives belong to');
+  if (spec.replacement?.automatic !== undefined) notes.push('replacement.automatic is ignored: there are no spare nodes on this machine');
   if (kms !== undefined) notes.push('encryption.kms is ignored: Secrets exist only on Kubernetes');
   if (credentials.root !== undefined) notes.push('root credentials are generated; Secrets exist only on Kubernetes');
   return {

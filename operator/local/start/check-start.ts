@@ -23,6 +23,7 @@ import { localDriveNames, localize } from '../resource/localize.ts';
 import type { ResourceSource } from '../resource/read-resource.ts';
 import { nodeNames, planLocally } from './local-plan.ts';
 import { readPeerTls } from './peer-tls.ts';
+import { applyReplacements } from './replace-member.ts';
 import { readS3Tls } from './s3-tls.ts';
 
 export type StartOptions = {
@@ -48,11 +49,12 @@ export type CheckedStart = {
 /** Throws LocalError if the start would fail. Changes nothing. */
 export async function checkStart(paths: DataPaths, options: StartOptions): Promise<CheckedStart> {
   const repairs: string[] = [];
-  const { state: previous, forgotten } = forgetUnusedPools(
+  const { state: stored, forgotten } = forgetUnusedPools(
     readState(paths, (line) => repairs.push(line)),
     paths,
   );
-  const chosen = chooseResource(previous, options.resource);
+  const chosen = chooseResource(stored, options.resource);
+  const previous = stored?.bootstrapped === true ? applyReplacements(stored, chosen.cluster, paths) : stored;
   const { cluster, notes } = localize(chosen.cluster, { cores: os.availableParallelism(), memoryBytes: os.totalmem() });
   const names = nodeNames(cluster, previous?.members ?? []);
   refuseNames(names);

@@ -28,8 +28,8 @@ export type PreparedCluster = {
   readonly endpoint: string;
   readonly pods: readonly LocalPod[];
   readonly state: LocalState;
-  /** Writes the configurations again, after all nodes were in service for the first time. */
-  readonly markBootstrapped: () => void;
+  /** Writes the configurations again for a changed state, and returns its pods. */
+  readonly reconfigure: (state: LocalState) => readonly LocalPod[];
 };
 
 /** Throws LocalError if the cluster can't start. */
@@ -45,23 +45,19 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
   const firstNode = (port: number): string => joinEndpoint(placements[0]?.address ?? '', port + (placements[0]?.portOffset ?? 0));
   const secrets = { ...ensureSecrets(paths, cluster.spec.encryption.masterKey), peerTls: checked.peerTls, s3Tls: checked.s3Tls };
 
-  const apply = (bootstrapped: boolean): LocalPlan =>
-    planLocally({
-      cluster,
-      secrets,
-      names,
-      addresses: placements.map(({ address }) => address),
-      portOffsets,
-      recorded: { members: previous?.members ?? [], layout: previous?.layout, bootstrapped },
-    });
   const bootstrapped = previous?.bootstrapped ?? false;
-  const first = apply(bootstrapped);
+  const first = planLocally({
+    cluster,
+    secrets,
+    names,
+    addresses: placements.map(({ address }) => address),
+    portOffsets,
+    recorded: { members: previous?.members ?? [], layout: previous?.layout, bootstrapped },
+  });
   for (const warning of first.warnings) options.print(`warning: ${warning}`);
 
-  const addresses = new Map(first.members.map((member) => [member.nodeName, member.address]));
-  const host = { ...options, paths, driveBytes, addresses, portOffsets };
-  const pods = first.children.daemonSets.flatMap((daemonSet) => podsOf(daemonSet, host));
-  for (const pod of pods) mountPod(pod, { config: first.children.config, firstStart: previous?.layout === undefined });
+  const host = { ...options, paths, driveBytes };
+  const pods = mountPods(first, { ...host, portOffsets }, { firstStart: previous?.layout === undefined });
 
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
   const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
@@ -82,11 +78,28 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
     pods: [],
   };
   writeState(paths, state);
-  const markBootstrapped = (): void => {
-    const { config } = apply(true).children;
-    for (const pod of pods) mountPod(pod, { config, firstStart: false });
+  const reconfigure = ({ members, layout, bootstrapped: isBootstrapped, portOffsets: offsetsNow }: LocalState): LocalPod[] => {
+    const nodes = { names: members.map(({ nodeName }) => nodeName), addresses: members.map(({ address }) => address) };
+    const recorded = { members, layout, bootstrapped: isBootstrapped };
+    const plan = planLocally({ cluster, secrets, ...nodes, portOffsets: offsetsNow, recorded });
+    return mountPods(plan, { ...host, portOffsets: offsetsNow }, { firstStart: false });
   };
-  return { cluster, secrets, reservation, endpoint, pods, state, markBootstrapped };
+  return { cluster, secrets, reservation, endpoint, pods, state, reconfigure };
+}
+
+/** Creates the volumes of the plan's pods. The new node of a replaced member gets blank drives, as at a first start. */
+function mountPods(
+  { members, children }: LocalPlan,
+  host: Omit<Parameters<typeof podsOf>[1], 'addresses'>,
+  { firstStart }: { readonly firstStart: boolean },
+): LocalPod[] {
+  const addresses = new Map(members.map((member) => [member.nodeName, member.address]));
+  const pods = children.daemonSets.flatMap((daemonSet) => podsOf(daemonSet, { ...host, addresses }));
+  for (const pod of pods) {
+    const isNew = members.some(({ nodeName, backfillPending }) => nodeName === pod.name && backfillPending === true);
+    mountPod(pod, { config: children.config, firstStart: firstStart || isNew });
+  }
+  return pods;
 }
 
 /** The resource to roll back to if the nodes do not become ready with the new one. */

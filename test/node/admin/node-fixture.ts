@@ -33,6 +33,7 @@ export function healthyStatus(): EngineStatus {
     offloadedDigestBytes: 0,
     controlWaiting: 0,
     controlRefused: 0,
+    spares: [],
     drives: [
       {
         index: 0,

@@ -9,6 +9,8 @@ export type HostText = {
   /** Order of `[[nodes]]`, by id. */
   readonly order?: readonly number[];
   readonly address?: (id: number) => string;
+  /** By id. */
+  readonly incarnations?: Readonly<Record<number, number>>;
   /** Whatever follows. */
   readonly tables?: string;
 };
@@ -21,6 +23,7 @@ export function hostText({
   credentials = [['openlake', 'secret-of-the-hosts']],
   order = disks.map((_, id) => id),
   address = (id) => `10.0.0.${id + 1}:9100`,
+  incarnations = {},
   tables = '',
 }: HostText = {}): string {
   const folders = Array.from({ length: disks[self] ?? 1 }, (_, disk) => `"/data/disk${disk}"`);
@@ -35,7 +38,8 @@ export function hostText({
     ...top,
   };
   const pairs = credentials.map(([access, secret]) => `[[credentials]]\naccess_key = "${access}"\nsecret_key = "${secret}"\n`);
-  const nodes = order.map((id) => `[[nodes]]\nid = ${id}\nrpc_addr = "${address(id)}"\ndisk_count = ${disks[id]}\n`);
+  const incarnation = (id: number): string => (id in incarnations ? `incarnation = ${incarnations[id]}\n` : '');
+  const nodes = order.map((id) => `[[nodes]]\nid = ${id}\nrpc_addr = "${address(id)}"\ndisk_count = ${disks[id]}\n${incarnation(id)}`);
   const first = Object.entries(lines).flatMap(([key, value]) => (value === '' ? [] : [`${key} = ${value}\n`]));
   return [...first, ...pairs, ...nodes, tables].join('');
 }

@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { S3Client } from '@aws-sdk/client-s3';
-import { waitUntil } from '../../support/wait.ts';
+import { waitForValue, waitUntil } from '../../support/wait.ts';
 import { hostText } from '../config/host-text.ts';
 
 const MAIN = fileURLToPath(new URL('../../../node/main.ts', import.meta.url));
@@ -19,19 +19,25 @@ export type HostWish = {
   readonly top?: Readonly<Record<string, string>>;
   readonly order?: readonly number[];
   readonly credentials?: readonly Credential[];
+  /** By id. Each incarnation has its own address. */
+  readonly incarnations?: Readonly<Record<number, number>>;
 };
+
+const addressOf = (id: number, incarnation = 0): string => `${NETWORK}.${id + 1 + 10 * incarnation}`;
 
 export class Host implements AsyncDisposable {
   readonly id: number;
+  readonly address: string;
   readonly folder: string;
   readonly file: string;
   #child: ChildProcess | undefined;
   #log = '';
 
   /** With two disks, as plain folders that share one filesystem. */
-  constructor(folder: string, id: number) {
+  constructor(folder: string, id: number, incarnation = 0) {
     this.id = id;
-    this.folder = path.join(folder, `host${id}`);
+    this.address = addressOf(id, incarnation);
+    this.folder = path.join(folder, `host${id}${incarnation === 0 ? '' : `.${incarnation}`}`);
     this.file = path.join(this.folder, 'node.toml');
     for (const disk of [0, 1]) mkdirSync(this.disk(disk), { recursive: true });
     this.write();
@@ -42,15 +48,16 @@ export class Host implements AsyncDisposable {
   }
 
   /** Writes the file of this host. */
-  write({ top = {}, order = [0, 1, 2, 3], credentials = [FIRST_CREDENTIAL] }: HostWish = {}): void {
+  write({ top = {}, order = [0, 1, 2, 3], credentials = [FIRST_CREDENTIAL], incarnations = {} }: HostWish = {}): void {
     const own = { data_dirs: JSON.stringify([this.disk(0), this.disk(1)]), capacity_bytes: '268435456' };
     const text = hostText({
       self: this.id,
       order,
-      address: (id) => `${NETWORK}.${id + 1}:9100`,
+      address: (id) => `${addressOf(id, incarnations[id])}:9100`,
+      incarnations,
       top: { ...own, ...top },
       credentials,
-      tables: '[io]\ncores = 1\nmemory_bytes = 134217728\n[limits]\ndrain_delay_ms = 0\n',
+      tables: '[io]\ncores = 1\nmemory_bytes = 134217728\nspare_delay_ms = 0\n[limits]\ndrain_delay_ms = 0\n',
     });
     writeFileSync(this.file, text);
   }
@@ -77,6 +84,16 @@ export class Host implements AsyncDisposable {
     );
   }
 
+  /** Waits until a route of the admin port that needs no token returns this. */
+  async reports(route: string, pattern: RegExp): Promise<void> {
+    const ask = (): Promise<string> => fetch(`http://${this.address}:9101${route}`).then((response) => response.text(), String);
+    await waitForValue(`host ${this.id} to return ${pattern} for ${route}`, ask, (text) => pattern.test(text));
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child?.kill(signal);
+  }
+
   /** Sends a signal; resolves with the exit code, null where the signal ended it. */
   async end(signal: NodeJS.Signals): Promise<number | null> {
     this.#child?.kill(signal);
@@ -91,7 +108,7 @@ export class Host implements AsyncDisposable {
 
   client([accessKeyId, secretAccessKey]: Credential = FIRST_CREDENTIAL): S3Client {
     return new S3Client({
-      endpoint: `http://${NETWORK}.${this.id + 1}:9000`,
+      endpoint: `http://${this.address}:9000`,
       region: 'us-east-1',
       forcePathStyle: true,
       credentials: { accessKeyId, secretAccessKey },
