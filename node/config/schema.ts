@@ -293,7 +293,7 @@ export const NodeConfigSchema = Type.Object(
     s3_tls: Type.Optional(S3Tls),
     encryption: Type.Optional(Encryption),
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
-    drives: Type.Array(Drive, { minItems: 1, maxItems: 64 }),
+    drives: Type.Array(Drive, { minItems: 1, maxItems: 72 }),
     nodes: Type.Array(Member, { minItems: 1, maxItems: 256 }),
     sets: Type.Array(ErasureSet, { minItems: 1, maxItems: 4096 }),
     io: Io,

@@ -98,6 +98,21 @@ const PoolDrives = Type.Object(
         { ...closed, description: 'Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.' },
       ),
     ),
+    spares: Type.Optional(
+      Type.Array(
+        Type.String({
+          pattern: '^([A-Za-z0-9][-._A-Za-z0-9]{0,62}|/dev(/[A-Za-z0-9][-._:+A-Za-z0-9]*)+)$',
+          maxLength: 256,
+          expected: 'a name without "/" and "..", or a path below /dev',
+        }),
+        {
+          maxItems: 8,
+          description:
+            'Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. ' +
+            'Requires 0.2.0 on all nodes. Keep an entry once a spare has been used.',
+        },
+      ),
+    ),
     adoptBlank: Type.Boolean({
       default: true,
       description: 'Whether a blank drive at the path of a lost one automatically replaces it and is healed. If false, it is rejected.',

@@ -92,6 +92,17 @@ export const drivesRules: readonly Rule<PoolSpec['drives']>[] = [
     expected: 'unique paths',
     broken: (drives) => repeated(drives.devices?.paths, 'devices.paths'),
   },
+  {
+    cel:
+      "!has(self.spares) || self.spares.all(s, s.startsWith('/') == has(self.devices) && self.spares.exists_one(x, x == s) && " +
+      '!(has(self.devices) && s in self.devices.paths) && !(has(self.directories) && s in self.directories.names))',
+    expected: 'spares of the same kind as the other drives, each listed once',
+    broken: ({ spares = [], directories, devices }) => {
+      const all = [...(directories?.names ?? []), ...(devices?.paths ?? []), ...spares];
+      const wrong = spares.find((spare) => spare.startsWith('/') !== (devices !== undefined) || all.indexOf(spare) !== all.lastIndexOf(spare));
+      return wrong === undefined ? undefined : { field: 'spares', value: wrong };
+    },
+  },
 ];
 
 export const networkRules: readonly Rule<ClusterSpec['network']>[] = [

@@ -182,15 +182,12 @@ function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeCon
 }
 
 function driveConfigs(pool: PoolSpec): DriveConfig[] {
-  const { directories, devices, adoptBlank } = pool.drives;
-  if (directories !== undefined) {
-    return directories.names.map((name) => ({
-      path: `${directories.parent}/${name}`,
-      mount_check: lower(directories.mountCheck),
-      adopt_blank: adoptBlank,
-    }));
-  }
-  return (devices?.paths ?? []).map((device) => ({ device, mount_check: 'strict', adopt_blank: adoptBlank }));
+  const { directories, devices, spares = [], adoptBlank } = pool.drives;
+  const driveAt = (place: string): DriveConfig =>
+    directories === undefined
+      ? { device: place, mount_check: 'strict', adopt_blank: adoptBlank }
+      : { path: `${directories.parent}/${place}`, mount_check: lower(directories.mountCheck), adopt_blank: adoptBlank };
+  return [...(directories?.names ?? devices?.paths ?? []).map(driveAt), ...spares.map((place) => ({ ...driveAt(place), spare: true }))];
 }
 
 function lower<T extends string>(text: T): Lowercase<T> {

@@ -216,9 +216,9 @@ function driveVolumes(pool: PoolSpec): V1Volume[] {
 
 /** Each plain directory is a volume of its own, as the kubelet creates only directories that are mounted. */
 function plainDirectories(pool: PoolSpec): { readonly name: string; readonly path: string }[] {
-  const { directories } = pool.drives;
+  const { directories, spares = [] } = pool.drives;
   if (directories?.mountCheck !== 'Directory') return [];
-  return directories.names.map((name, index) => ({ name: `drive-${index}`, path: `${directories.parent}/${name}` }));
+  return [...directories.names, ...spares].map((name, index) => ({ name: `drive-${index}`, path: `${directories.parent}/${name}` }));
 }
 
 function driveMounts(pool: PoolSpec): V1VolumeMount[] {

@@ -19,7 +19,7 @@ test('the nodes of a local cluster are replaced', async (context) => {
   const run = (...words: string[]): Promise<Finished> => openlake([...words, '--data', paths.root]);
   const upWith = (members: readonly object[]): Promise<Finished> => {
     const file = join(paths.root, 'resource.yaml');
-    writeFileSync(file, `${MINIMAL}  replacement:\n    members: ${JSON.stringify(members)}\n`);
+    writeFileSync(file, `${MINIMAL.replace('      drives:\n', '$&        spares: [s0]\n')}  replacement:\n    members: ${JSON.stringify(members)}\n`);
     return run('up', '--detach', '--file', file);
   };
   const members = (): string[] => readState(paths)?.members.map(({ nodeName, incarnation = 0 }) => `${nodeName}@${incarnation}`) ?? [];
@@ -76,6 +76,12 @@ test('the nodes of a local cluster are replaced', async (context) => {
       await settled();
       assert.deepEqual(members(), ['p0-0@0', 'p0-1@0', 'next@1', 'fresh@1']);
     }
+  });
+
+  await context.test('the spare drives of the resource are no drives of a set', async () => {
+    const { nodes } = await cluster.status();
+    assert.ok(nodes.every(({ drives }) => drives.length === 1));
+    assert.match(readFileSync(join(paths.node('next').config, 'next.toml'), 'utf8'), /s0"\nspare = true/);
   });
 
   await context.test('the new nodes alone have the object', async () => {

@@ -57,6 +57,7 @@ const breaking: Readonly<Record<string, Change>> = {
   'exactly one of directories and devices': { 'pools.0.drives.devices': { paths: ['/dev/nvme0n1'] } },
   'unique names': { 'pools.0.drives.directories.names': ['d0', 'd0'] },
   'unique paths': { 'pools.0.drives': { devices: { paths: ['/dev/nvme0n1', '/dev/nvme0n1'] } } },
+  'spares of the same kind as the other drives, each listed once': { 'pools.0.drives.spares': ['d0'] },
   'three different ports': { network: { s3Port: 9000, peerPort: 9000 } },
   'true: nodes listen on their host addresses, which the pod network does not have': { network: { host: false } },
   'resource or resources, not both': { transport: { rdma: { resource: 'Auto', resources: ['rdma/rail0'] } } },

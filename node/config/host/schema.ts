@@ -56,7 +56,7 @@ export const HostFileSchema = Type.Object(
     self_incarnation: Type.Optional(Incarnation),
     /** A disk is known by its place in this list. */
     data_dirs: Type.Array(Place, { minItems: 1, maxItems: 64, expected: 'the folder of each disk' }),
-    spare_dirs: Type.Optional(Type.Array(Place, { maxItems: 63, expected: 'the folder of each spare disk' })),
+    spare_dirs: Type.Optional(Type.Array(Place, { maxItems: 8, expected: 'the folder of each spare disk' })),
     s3_addr: Endpoint,
     rpc_addr: Endpoint,
     set_drive_count: Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE }),

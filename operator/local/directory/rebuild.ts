@@ -86,6 +86,8 @@ function describeCluster(
     const members = from.members.filter((member) => member.pool === name);
     const one = from.configs.find(({ node }) => members.some((member) => member.id === node.id));
     const set = config.sets.find((candidate) => candidate.pool === name);
+    const namesOf = (isSpare: boolean): string[] =>
+      one?.drives.filter(({ spare = false }) => spare === isSpare).map((drive) => path.basename(drive.path ?? '')) ?? [];
     const size = set?.slots.length ?? 0;
     return {
       name,
@@ -93,9 +95,10 @@ function describeCluster(
       drives: {
         directories: {
           parent: '/mnt/openlake',
-          names: one?.drives.map((drive) => path.basename(drive.path ?? '')) ?? [],
+          names: namesOf(false),
           mountCheck: 'Directory',
         },
+        ...(namesOf(true).length === 0 ? {} : { spares: namesOf(true) }),
       },
       erasure: { setSize: size, parity: set?.parity ?? 0 },
       weight: set?.weight ?? 0,

@@ -15,7 +15,7 @@ import { type LocalPod, mapConfig } from './pod.ts';
  * Creates the pod's folders, and writes its configuration as one file if it changed.
  *
  * The folders of drives are created at the first start only. If one is missing later, the drive is lost, and a new folder would be a blank
- * drive.
+ * drive. Spares may be added at any time.
  */
 export function mountPod(pod: LocalPod, source: { readonly config: V1Secret; readonly firstStart: boolean }): void {
   mkdirSync(path.dirname(pod.logFile), { recursive: true });
@@ -32,7 +32,7 @@ export function mountPod(pod: LocalPod, source: { readonly config: V1Secret; rea
     const known = new Set(further.map(([name]) => name));
     const old = readdirSync(mount.outside).filter((name) => name.startsWith(PEER_TLS_FILES) && !known.has(name));
     for (const name of old) rmSync(path.join(mount.outside, name));
-    if (source.firstStart) makeDrives(mapped);
+    makeDrives(mapped, source);
   }
 }
 
@@ -54,10 +54,11 @@ function writeIfNew(file: string, text: string): void {
   if (readIfPresent(file) !== text) replaceFile(file, { text, mode: 0o600 });
 }
 
-function makeDrives(text: string): void {
+function makeDrives(text: string, { firstStart }: { readonly firstStart: boolean }): void {
   const result = parseNodeConfig(text);
   if (result.kind === 'invalid') return;
   for (const drive of result.config.drives) {
-    if (drive.path !== undefined) mkdirSync(drive.path, { recursive: true, mode: 0o700 });
+    if (drive.path !== undefined && (firstStart || drive.spare === true))
+      mkdirSync(drive.path, { recursive: true, mode: 0o700 });
   }
 }

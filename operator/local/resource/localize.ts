@@ -53,7 +53,8 @@ function localizeDrives(pool: PoolSpec, notes: string[]): PoolSpec['drives'] {
     return { ...rest, directories: { ...directories, mountCheck: 'Directory' } };
   }
   notes.push(`pool ${pool.name}: drives are plain directories, not raw devices`);
-  return { ...rest, directories: { parent: '/mnt/openlake', names: localDriveNames(pool.drives), mountCheck: 'Directory' } };
+  const spares = rest.spares === undefined ? {} : { spares: rest.spares.map((_device, index) => `spare-device${index}`) };
+  return { ...rest, ...spares, directories: { parent: '/mnt/openlake', names: localDriveNames(pool.drives), mountCheck: 'Directory' } };
 }
 
 /** The names of the directories that serve as a node's drives. */

@@ -8,6 +8,7 @@ mod failure;
 mod paced;
 mod piggyback;
 mod rdma;
+mod replacement;
 mod simulated;
 mod simulated_tls;
 mod tls;
