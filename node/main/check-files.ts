@@ -42,7 +42,8 @@ export function checkFiles(files: readonly string[]): { readonly text: string; r
 
 function describeFile(file: string, { config, hostWarnings = [] }: Loaded): string[] {
   const { s3, peer, admin } = config.listen;
-  const place = `${file}: node ${config.node.id} with ${config.drives.filter(({ spare }) => spare !== true).length} disks; S3 ${s3}, other nodes ${peer}, admin ${admin}`;
+  const disks = config.drives.filter(({ spare }) => spare !== true).length;
+  const place = `${file}: node ${config.node.id} with ${disks} disks; S3 ${s3}, other nodes ${peer}, admin ${admin}`;
   return [place, ...hostWarnings.map((warning) => `${file}: warning: ${warning}`)];
 }
 

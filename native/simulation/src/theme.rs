@@ -21,7 +21,7 @@ pub enum Theme {
     Uploads,
     /// The power of several nodes fails at once, while large bodies are written.
     PowerCuts,
-    /// As `Replacing`, with whole machines, whose predecessors keep serving their clients. No seed draws it, so that seeds keep their runs.
+    /// As `Replacing`, with whole machines, whose predecessors keep serving their clients. No seed draws it, so seeds keep their runs.
     Machines,
 }
 

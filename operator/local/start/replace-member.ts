@@ -1,4 +1,4 @@
-/** Gives a member of a local cluster to a new node: a new folder with blank drives, at the same address. The old folder is left as it is. */
+/** Gives a member of a local cluster to a new node: a new folder with blank drives, at the same address. The old folder stays. */
 import { existsSync, readdirSync } from 'node:fs';
 import { check } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';

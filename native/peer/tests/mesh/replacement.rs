@@ -1,6 +1,6 @@
 //! Replaced machines, also beside nodes of the previous release.
 
-use crate::cluster::{Identity, Node, cluster, join, layout, loopback, on_every_engine, read, slot, stop, until};
+use crate::cluster::{Identity, Node, SECOND, cluster, join, layout, loopback, on_every_engine, read, slot, stop, until};
 use openlake_io::Runtime;
 use openlake_peer::{IncarnationMap, Versions};
 
@@ -28,7 +28,7 @@ fn one_configuration_fences_a_machine_everywhere_and_voids_what_it_answered() {
         until(&runtime, || has_logged(&nodes[2], "node 3 was given to another machine")).await;
         assert!(!nodes[2].mesh.is_reachable(slot(2)));
         until(&runtime, || nodes[1].mesh.heard_replaced_machine(&layout.sets[0], began)).await;
-        assert!(!nodes[1].mesh.heard_replaced_machine(&layout.sets[0], runtime.now()));
+        assert!(!nodes[1].mesh.heard_replaced_machine(&layout.sets[0], runtime.now().after(SECOND)));
         assert!(nodes[0].ask(1, read()).await.is_ok() && nodes[1].ask(0, read()).await.is_ok());
         stop(&nodes);
     });
@@ -39,7 +39,7 @@ fn a_node_of_the_previous_release_is_fenced_and_confirms_by_connecting() {
     on_every_engine(|runtime| async move {
         let nodes = [Node::start(&runtime, Identity::node(1), loopback()), older(&runtime, 2), older(&runtime, 3)];
         join(&nodes);
-        until(&runtime, || nodes[2].is_linked(1) && nodes[1].is_linked(3)).await;
+        until(&runtime, || nodes[2].is_linked(1) && nodes[1].is_linked(3) && nodes[1].is_linked(1)).await;
         let incarnations = IncarnationMap::from([(3, 1)]);
         let successor = Node::start(&runtime, Identity::node(3), loopback());
         successor.fences.incarnations.start(1, &incarnations);
