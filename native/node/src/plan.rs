@@ -11,7 +11,7 @@ use crate::plan::rdma_links::RdmaLinks;
 use openlake_drive::{DriveOptions, OpenError};
 use openlake_folder::Folder;
 use openlake_object::MasterKey;
-use openlake_peer::{ClusterLayout, PeerTls, SlotId};
+use openlake_peer::{ClusterLayout, IncarnationMap, PeerTls, SlotId};
 use serde::Deserialize;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -46,6 +46,8 @@ impl DrivePlan {
 pub struct NodeSettings {
     #[serde(rename = "io.pin")]
     pub pin: bool,
+    #[serde(rename = "io.spare_delay_ms", default)]
+    pub spare_delay_ms: u64,
     #[serde(rename = "limits.peer_timeout_ms")]
     pub peer_timeout_ms: u64,
     /// `None`: sized automatically.
@@ -59,6 +61,9 @@ pub struct NodeSettings {
 pub struct NodePlan {
     pub cluster: [u8; 16],
     pub node: u32,
+    /// The incarnation of this machine, and those of all members.
+    pub incarnation: u32,
+    pub incarnations: IncarnationMap,
     /// The cluster is being created.
     pub bootstrap: bool,
     pub secrets: Vec<Vec<u8>>,
@@ -83,6 +88,8 @@ pub struct NodePlan {
     /// Memory of each core for buffers that no request holds: in the pool, in the arena, and in zero-copy sends.
     pub kept_buffer_bytes: usize,
     pub drives: Vec<DrivePlan>,
+    /// Drives without a slot, which replace failed ones. Only the options that belong to a path are used.
+    pub spares: Vec<DriveOptions>,
     /// Served instead of drives. The fields about the cluster are then ignored.
     pub folder: Option<Folder>,
 }

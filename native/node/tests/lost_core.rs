@@ -92,6 +92,8 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
     NodePlan {
         cluster: [1; 16],
         node: 0,
+        incarnation: 0,
+        incarnations: Default::default(),
         bootstrap: true,
         master_keys: Vec::new(),
         secrets: vec![vec![0; 32]],
@@ -112,6 +114,7 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
         body_budget_bytes: 8 << 20,
         kept_buffer_bytes: 1 << 20,
         drives: drives.collect(),
+        spares: Vec::new(),
         folder: None,
     }
 }

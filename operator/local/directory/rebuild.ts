@@ -44,10 +44,10 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   const configs = readNodeConfigs(paths);
   const newest = configs.toSorted((left, right) => right.layout.epoch - left.layout.epoch)[0];
   if (newest === undefined || configs.every((config) => config.cluster.bootstrap)) return undefined;
-  const members = newest.nodes.map(({ id, address }): MemberStatus => {
+  const members = newest.nodes.map(({ id, address, incarnation }): MemberStatus => {
     const pool = newest.sets.find((set) => set.slots.some((slot) => slot.node === id))?.pool ?? '';
     const own = configs.find((config) => config.node.id === id);
-    return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '' };
+    return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '', ...(incarnation === undefined ? {} : { incarnation }) };
   });
   const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
   const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));
@@ -86,6 +86,8 @@ function describeCluster(
     const members = from.members.filter((member) => member.pool === name);
     const one = from.configs.find(({ node }) => members.some((member) => member.id === node.id));
     const set = config.sets.find((candidate) => candidate.pool === name);
+    const namesOf = (isSpare: boolean): string[] =>
+      one?.drives.filter(({ spare = false }) => spare === isSpare).map((drive) => path.basename(drive.path ?? '')) ?? [];
     const size = set?.slots.length ?? 0;
     return {
       name,
@@ -93,9 +95,10 @@ function describeCluster(
       drives: {
         directories: {
           parent: '/mnt/openlake',
-          names: one?.drives.map((drive) => path.basename(drive.path ?? '')) ?? [],
+          names: namesOf(false),
           mountCheck: 'Directory',
         },
+        ...(namesOf(true).length === 0 ? {} : { spares: namesOf(true) }),
       },
       erasure: { setSize: size, parity: set?.parity ?? 0 },
       weight: set?.weight ?? 0,
@@ -128,13 +131,15 @@ function describeCluster(
   };
 }
 
-/** All valid configurations in the directory. */
+/** All valid configurations in the directory, except those that replaced nodes have left. */
 export function readNodeConfigs(paths: DataPaths): NodeConfig[] {
-  return foldersOf(paths.root).flatMap((name) => {
+  const configs = foldersOf(paths.root).flatMap((name) => {
     const text = readIfPresent(path.join(paths.node(name).config, `${name}.toml`));
     const result = text === undefined ? undefined : parseNodeConfig(text);
     return result?.kind === 'ok' ? [result.config] : [];
   });
+  const members = configs.flatMap(({ nodes }) => nodes);
+  return configs.filter(({ node }) => members.every(({ id, incarnation = 0 }) => id !== node.id || incarnation <= (node.incarnation ?? 0)));
 }
 
 function foldersOf(folder: string): string[] {

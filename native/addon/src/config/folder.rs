@@ -33,6 +33,8 @@ pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodeP
     Ok(NodePlan {
         cluster: [0; 16],
         node: 0,
+        incarnation: 0,
+        incarnations: Default::default(),
         bootstrap: false,
         secrets: Vec::new(),
         master_keys: Vec::new(),
@@ -55,6 +57,7 @@ pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodeP
         body_budget_bytes: 0,
         kept_buffer_bytes: KEPT_BUFFER_BYTES,
         drives: Vec::new(),
+        spares: Vec::new(),
         folder: Some(folder),
     })
 }
