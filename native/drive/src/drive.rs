@@ -256,6 +256,7 @@ impl Drive {
                     limit,
                     barrier,
                 } => Box::pin(queries.heal_scan((bucket, space), from, limit, barrier)).await,
+                Request::InlineShards { names } => Box::pin(queries.inline_shards(names)).await,
                 Request::Digest { bucket, space, from, to } => Box::pin(queries.digest(bucket, space, from, to)).await,
                 Request::Missed { keys, lost } => {
                     parts.repairs.note_missed(keys, lost);

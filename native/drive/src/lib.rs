@@ -76,11 +76,12 @@ pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
 pub use protocol::state_codec;
 pub use protocol::{
-    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, RESERVED_BUCKET,
-    RESTORED_MARK, Record, Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, SlotOwner, Space, Step, Want, WriteId,
-    behind_prefix, common_prefix_bytes,
+    ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MOST_INLINE_SHARDS,
+    RESERVED_BUCKET, RESTORED_MARK, Record, Request, RowView, ScanRow, ScanRows, SetView, Shard, ShardBytes, ShardName, SlotOwner, Space,
+    Step, Want, WriteId, behind_prefix, common_prefix_bytes,
 };
 pub use repair::gaps::HealProgress;
+pub use repair::scrub_progress::ScrubProgress;
 pub use versions::ReplacedManifest;
 
 #[cfg(test)]

@@ -62,6 +62,8 @@ pub enum Mutation {
     HealBeforeAdoption,
     /// A filled version takes the place of newer ones.
     HealByForce,
+    /// The backfill cursor passes ranges that were listed but are still being filled.
+    CursorAhead,
     /// A blank drive is adopted although others may have been, just now, that it cannot see.
     AdoptUnseen,
     /// A drive serves before it knows whether it was replaced while it was unavailable.
@@ -98,7 +100,7 @@ pub enum Mutation {
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 45] = [
+    pub const ALL: [Mutation; 46] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,
@@ -128,6 +130,7 @@ impl Mutation {
         Mutation::HealWithoutBarrier,
         Mutation::HealBeforeAdoption,
         Mutation::HealByForce,
+        Mutation::CursorAhead,
         Mutation::AdoptUnseen,
         Mutation::ServeUnasked,
         Mutation::HeldFromStage,

@@ -18,7 +18,7 @@ pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};
 pub use key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 pub use key_state::{Head, KeyState, ScanRow};
-pub use message::{Answer, Covers, Request, ShardBytes, Want};
+pub use message::{Answer, Covers, MOST_INLINE_SHARDS, Request, ShardBytes, ShardName, Want};
 pub use record::{ADDITION_MARK, Coding, Kind, Record, Shard};
 pub(crate) use scan_rows::RowPacker;
 pub use scan_rows::{RowView, ScanRows};

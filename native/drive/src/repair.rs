@@ -2,4 +2,5 @@
 
 pub mod gaps;
 pub mod queue;
+pub mod scrub_progress;
 pub mod unrecoverable;

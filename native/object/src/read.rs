@@ -11,5 +11,6 @@ pub(crate) mod reconstruct;
 pub(crate) mod resolve;
 pub(crate) mod sealed_reader;
 pub(crate) mod span;
+pub(crate) mod span_workers;
 pub(crate) mod stripe_reader;
 pub(crate) mod version;

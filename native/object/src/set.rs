@@ -3,6 +3,7 @@
 pub(crate) mod ballots;
 pub(crate) mod bucket_view;
 pub(crate) mod calls;
+pub(crate) mod client_latency;
 pub(crate) mod clocks;
 pub(crate) mod cluster_version;
 pub(crate) mod coordinator;

@@ -66,6 +66,8 @@ use std::time::Duration;
 
 /// Longest object key, in bytes.
 const MOST_KEY_BYTES: usize = 1024;
+/// The duration of a longer upload depends on the client more than on the store.
+const TIMED_BODY_BYTES: u64 = 64 << 10;
 
 /// What a store needs to begin.
 #[derive(Clone)]
@@ -137,10 +139,13 @@ impl Store {
                 cluster_version: state.cluster_version.clone(),
             },
         );
+        let latency = state.client_latency.clone();
+        latency.add_core(coordinator.client_latency.clone());
+        coordinator.slots.report_latency(Box::new(move || latency.counts()));
         let buckets = Buckets::new(&coordinator, state.buckets.clone(), state.fences.clone());
         let revisions: Weak<Buckets> = Rc::downgrade(&buckets);
         coordinator.set_buckets(revisions);
-        let healing = Healing::new(&coordinator, state.buckets.clone(), options.drives);
+        let healing = Healing::new(&coordinator, &state, options.drives);
         let settings_cache = Rc::default();
         Store {
             lifecycle: Rc::new(Lifecycle::new(&healing, &buckets, &settings_cache)),
@@ -216,11 +221,15 @@ impl Store {
         Box::pin(async move {
             check_key(&target.key)?;
             self.coordinator.note_client();
+            let began = self.coordinator.runtime.now();
             let _admission = self.admit(&target, body.length()).await?;
             body.want_checksum(None).map_err(StoreError::Body)?;
             let operation = self.write_operation(&target)?;
             let (origin, label) = put::put_body(&operation, self.write_id(&target, call), body, &target.condition).await?;
             end_write(&operation);
+            if body.length() <= TIMED_BODY_BYTES {
+                self.coordinator.note_served(began);
+            }
             let version = target.bucket.versioning.id_of_new(origin);
             Ok(info_of_label(&label, body.length(), origin, version))
         })

@@ -28,6 +28,8 @@ pub enum NodeRequest {
     Region {
         bytes: u32,
     },
+    /// Asks for the latencies of the node's clients, by which healing throttles itself.
+    Latency,
 }
 
 /// A node's answer.
@@ -43,6 +45,8 @@ pub enum NodeAnswer {
     },
     /// `None` if the node has no memory region available.
     Region(Option<RemoteRegion>),
+    /// A histogram of client requests since the node started. The object layer defines the buckets.
+    Latency(Vec<u64>),
 }
 
 /// A link as status shows it.

@@ -24,6 +24,7 @@ use std::sync::Arc;
 const MAX_REFUSALS: usize = 64;
 
 type TouchedListener = Rc<dyn Fn(&str, u64, Ballot)>;
+type LatencySource = Box<dyn Fn() -> Vec<u64>>;
 type EventListener = Rc<dyn Fn(&PeerEvent)>;
 
 /// This node on this core.
@@ -61,6 +62,7 @@ pub struct Home {
     /// The boot numbers of the nodes that currently respond at their addresses.
     pub linked_boots: RefCell<HashMap<u32, u32>>,
     pub touched: RefCell<Vec<TouchedListener>>,
+    pub latency: RefCell<Option<LatencySource>>,
     pub events: RefCell<Vec<EventListener>>,
     /// Some peer's session began.
     pub arrived: Notify,
@@ -197,6 +199,7 @@ impl Home {
             }
             // Only sessions expose memory regions. A local call needs none.
             NodeRequest::Region { .. } => NodeAnswer::Region(None),
+            NodeRequest::Latency => NodeAnswer::Latency(self.latency.borrow().as_ref().map_or_else(Vec::new, |source| source())),
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
                 loaded: self.fences.node.is_loaded(),

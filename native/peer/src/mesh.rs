@@ -107,6 +107,7 @@ impl Mesh {
             anonymous_refusal: RefCell::default(),
             linked_boots: RefCell::default(),
             touched: RefCell::default(),
+            latency: RefCell::default(),
             events: RefCell::default(),
             arrived: Notify::default(),
         });
@@ -143,6 +144,11 @@ impl Mesh {
     /// Called on every `Touched` that arrives (marks the table row stale).
     pub fn on_touched(&self, listener: impl Fn(&str, u64, Ballot) + 'static) {
         self.home.touched.borrow_mut().push(Rc::new(listener));
+    }
+
+    /// Sets the source of the responses to `Latency`.
+    pub fn report_latency(&self, source: Box<dyn Fn() -> Vec<u64>>) {
+        *self.home.latency.borrow_mut() = Some(source);
     }
 
     /// Called on everything about links that is worth a line in the log.

@@ -6,6 +6,7 @@
 //! healed        how far a backfilling drive has come: its ballot F 16, then the first key that is still missing: bucket 8, space 1, name
 //! heirs         who took over the slots of its set: round 16, then for each slot 1, generation 4, drive 16, filled 1
 //! irreparable   unrecoverable keys: for each the ballot up to which it is unknown 16, bucket 8, space 1, name length 2, name
+//! scrub         when the scrub is due, in ms since 1970, 8; while it runs, the key at which it continues: bucket 8, space 1, name
 //! ```
 
 use crate::acceptor::Acceptor;

@@ -3,8 +3,9 @@
 use crate::acceptor::fill::Filling;
 use crate::drive::Drive;
 use crate::health::Health;
-use crate::protocol::{Answer, Ballot, Key, Record, WriteId};
+use crate::protocol::{Answer, Ballot, Key, Record, Want, WriteId};
 use crate::repair::gaps::HealProgress;
+use crate::repair::scrub_progress::ScrubProgress;
 use crate::versions::ReplacedManifest;
 use futures_util::future::LocalBoxFuture;
 use openlake_io::Instant;
@@ -77,6 +78,24 @@ impl Drive {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
             self.parts().acceptor.end_healing().await
+        })
+    }
+    /// What [`Drive::store_scrub_progress`] stored last, also before a restart.
+    pub fn scrub_progress(&self) -> LocalBoxFuture<'_, Result<Option<ScrubProgress>, Answer>> {
+        Box::pin(async move {
+            self.refuse_unless_serving().map_err(Answer::Failed)?;
+            match self.parts().queries.read(ScrubProgress::key(), Want::Heads).await {
+                Answer::State { state, .. } => Ok(state.records.first().and_then(|head| ScrubProgress::decode(&head.metadata))),
+                other => Err(other),
+            }
+        })
+    }
+    /// Stores the scrub's schedule and position durably.
+    pub fn store_scrub_progress(&self, progress: &ScrubProgress) -> LocalBoxFuture<'_, Result<(), Answer>> {
+        let bytes = progress.encode();
+        Box::pin(async move {
+            self.refuse_unless_serving().map_err(Answer::Failed)?;
+            self.parts().acceptor.keep_local(ScrubProgress::key(), bytes).await
         })
     }
     /// Takes up to `limit` keys that this drive missed, according to hints.

@@ -20,6 +20,16 @@ pub enum Want {
     Blocks { first: u32, count: u32 },
 }
 
+/// Names the shard that a drive holds of one version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShardName {
+    pub key: Key,
+    pub write_id: WriteId,
+}
+
+/// The most shards in one `InlineShards` request.
+pub const MOST_INLINE_SHARDS: usize = 64;
+
 /// A request to one drive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
@@ -118,6 +128,10 @@ pub enum Request {
         limit: u32,
         barrier: Ballot,
     },
+    /// The inline shards of up to [`MOST_INLINE_SHARDS`] versions, for healing.
+    InlineShards {
+        names: Vec<ShardName>,
+    },
     /// A digest over (key, newest committed ballot) of the names `from..=to` of one space; no `to`: to its end.
     Digest {
         bucket: u64,
@@ -167,6 +181,8 @@ pub enum Answer {
         shard: Option<ShardBytes>,
     },
     Blocks(ShardBytes),
+    /// In the order of the request. `None`: the shard is not held, not inline, or damaged.
+    InlineShards(Vec<Option<Block>>),
     Staged {
         min_ballot: Ballot,
     },
@@ -247,6 +263,7 @@ impl Answer {
             | Answer::Behind => true,
             Answer::State { .. }
             | Answer::Blocks(_)
+            | Answer::InlineShards(_)
             | Answer::Staged { .. }
             | Answer::Promise(_)
             | Answer::Ack

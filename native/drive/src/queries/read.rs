@@ -1,8 +1,9 @@
 //! Reading one key: what the drive knows of it, and blocks of a version.
 
-use crate::protocol::{Answer, Key, KeyState, Kind, ShardBytes, Want, WriteId};
+use crate::protocol::{Answer, Key, KeyState, Kind, MOST_INLINE_SHARDS, ShardBytes, ShardName, Want, WriteId};
 use crate::queries::Queries;
 use crate::versions::Entry;
+use futures_util::future::join_all;
 use std::rc::Rc;
 
 impl Queries {
@@ -76,6 +77,18 @@ impl Queries {
             Ok(None) => Answer::Gone,
             Err(answer) => answer,
         }
+    }
+    /// The inline shards of several versions.
+    pub async fn inline_shards(&self, names: Vec<ShardName>) -> Answer {
+        if names.len() > MOST_INLINE_SHARDS {
+            let count = names.len();
+            return Answer::Failed(format!("the request names {count} shards: expected at most {MOST_INLINE_SHARDS}"));
+        }
+        let reads = names.iter().map(|name| async move {
+            let entry = self.held(&name.key, name.write_id).await.ok()??;
+            self.reader.inline_block(&entry).await
+        });
+        Answer::InlineShards(join_all(reads).await)
     }
     /// A durable version named by its write id, also one that was overwritten just now.
     pub(super) async fn held(&self, key: &Key, write_id: WriteId) -> Result<Option<Rc<Entry>>, Answer> {

@@ -122,6 +122,18 @@ impl ShardReader {
             blocks,
         }
     }
+    /// An inline shard of one block, if it is intact. It does not enter the cache: healing reads each shard once, and would evict what
+    /// clients read.
+    pub async fn inline_block(&self, entry: &Entry) -> Option<Block> {
+        if entry.extents.is_some() || entry.blocks() != 1 {
+            return None;
+        }
+        let tail = match self.cached_tail(entry) {
+            Some(tail) => tail,
+            None => self.read_tail(entry).await?,
+        };
+        inline_blocks(entry, &tail).pop()?
+    }
     /// Checksums and inline payload of a record, from memory or the device.
     async fn tail(&self, entry: &Entry) -> Option<Bytes> {
         let place = entry.place()?;

@@ -3,7 +3,9 @@
 use crate::bucket::quota_ledger::QuotaLedger;
 use crate::bucket::table::BucketTable;
 use crate::bucket::usage::LastUsage;
+use crate::read::span_workers::SpanWorkers;
 use crate::set::ballots::Ballots;
+use crate::set::client_latency::NodeLatency;
 use crate::set::cluster_version::RecordedVersion;
 use openlake_encryption::KeyRing;
 use openlake_peer::{Clock, Fences};
@@ -19,6 +21,8 @@ pub struct NodeState {
     pub(crate) quotas: Arc<QuotaLedger>,
     pub(crate) keys: Arc<KeyRing>,
     pub(crate) cluster_version: Arc<RecordedVersion>,
+    pub(crate) client_latency: Arc<NodeLatency>,
+    pub(crate) span_workers: Arc<SpanWorkers>,
     join_status: Mutex<String>,
 }
 
@@ -33,6 +37,8 @@ impl NodeState {
             quotas: Arc::default(),
             keys: Arc::default(),
             cluster_version: Arc::default(),
+            client_latency: Arc::default(),
+            span_workers: Arc::default(),
             join_status: Mutex::new("not started".to_owned()),
         })
     }

@@ -1,14 +1,30 @@
 //! Backfills a drive: walks all keys of the other drives in order, behind a barrier, with one durable cursor (protocol.md, "Backfilling").
+//!
+//! Listing the next range, filling several ranges and storing the cursor overlap, so that none of them waits for a round trip or a flush of
+//! another.
 
+use crate::heal::barrier::Answered;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
-use crate::heal::walk::KeyRange;
+use crate::heal::pace::MOST_AT_ONCE;
+use crate::heal::plan::{Failures, Plan};
+use crate::heal::window::{Ticket, Window};
 use bytes::Bytes;
+use futures_util::future::{Either, LocalBoxFuture, select};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Key, Space, Step};
+use openlake_drive::{Ballot, Key, MOST_INLINE_SHARDS, Space, Step};
+use std::pin::pin;
 
-/// A place in the walk: a space, and a name in it.
-type Spot = ((u64, Space), Bytes);
+/// The end of one of the activities of a pass.
+enum Event {
+    /// A range, and the start of the next one.
+    Listed(Result<(Plan, Option<Key>), HealError>),
+    Healed(Ticket, Failures),
+    /// `Some`: why the cursor cannot pass the finished ranges.
+    Closed(Result<Option<HealError>, HealError>),
+}
 
 impl Healer {
     /// Backfills the drive up to `min_ballot`, from its cursor on. After an error, the next call continues from there.
@@ -17,90 +33,118 @@ impl Healer {
             return self.fill_from_memory().await;
         }
         let answered = self.raise_barrier(min_ballot).await?;
+        let (own_keys, slots) = (self.drive.status().keys, self.slots() as u64);
         self.report(|status| {
-            status.shards_least = 0;
-            status.objects_left = answered.keys;
+            (status.blank, status.backfilling) = (false, true);
+            (status.shards_least, status.shards_all) = (0, slots);
+            status.objects_left = answered.keys.saturating_sub(own_keys);
         });
         // Learn from the other drives again which drives own the slots.
         let views = self.ask_set(Step::Ask, usize::MAX).await?;
         self.drive.learn_slot_owners(views.round(), &views.owners()).await?;
-        let operation = self.set_operation()?;
-        let (slots, needed) = (operation.quorum.slots(), operation.quorum.slots() - 1);
-        if answered.slots < needed || answered.backfilling > 0 {
-            // Other drives lack something too: first heal what has the fewest shards left, wherever it is.
-            self.pass(min_ballot, None, Some(slots - 2)).await?;
-        }
-        let cursor = self.drive.heal_progress().healed;
-        if let Some(reason) = self.pass(min_ballot, cursor, None).await? {
-            return Err(reason);
-        }
+        let filled = self.monitored(self.passes(min_ballot, answered)).await;
+        self.pace.set_level(None);
+        self.report(|status| (status.seconds_left, status.throttled) = (0, false));
+        filled?;
         self.drive.end_healing().await?;
         self.filled_announced = false;
         self.report(|status| (status.objects_left, status.bytes_left) = (0, 0));
         Ok(())
     }
 
-    /// One walk over all keys from `cursor` on. `endangered`: only objects with at most this many shards on the other drives; then the
-    /// cursor does not move. Returns why a key could not be healed, if so. The cursor waits before such a key, but passes unrecoverable
-    /// ones.
-    async fn pass(&self, min_ballot: Ballot, cursor: Option<Key>, endangered: Option<usize>) -> Result<Option<HealError>, HealError> {
-        let barrier = self.barrier_of(min_ballot);
-        let mut stuck: Option<HealError> = None;
-        let mut spot: Option<Spot> = match cursor {
-            Some(key) => Some(((key.bucket, key.space), key.name)),
-            None => self.next_space(None).await?.map(|space| (space, Bytes::new())),
-        };
-        while let Some((space, from)) = spot {
-            let drive_min_ballot = self.drive.min_ballot();
-            let key_range = self.key_range(space, &from, barrier).await?;
-            let mut failed = self.heal_keys(&key_range, drive_min_ballot, endangered).await?;
-            if endangered.is_none() {
-                failed = self.set_apart(failed, min_ballot).await;
-            }
-            stuck = stuck.or(failed.into_iter().next().map(|(_, reason)| reason));
-            self.heal_waiting().await;
-            spot = match key_range.next() {
-                Some(name) => Some((space, name)),
-                None => self.next_space(Some(space)).await?.map(|space| (space, Bytes::new())),
-            };
-            if let (None, None, Some(((bucket, space), name))) = (&stuck, endangered, &spot) {
-                let key = Key::new(*bucket, *space, name.clone());
-                self.drive.note_healed(key).await?;
-            }
-            let passed = key_range.keys.len() as u64;
-            if endangered.is_none() {
-                self.report(|status| {
-                    status.objects_left = status.objects_left.saturating_sub(passed);
-                    status.bytes_left = status.objects_left * status.bytes.checked_div(status.objects).unwrap_or(0);
-                });
-            }
+    async fn monitored<T>(&self, work: impl Future<Output = T>) -> T {
+        let (work, monitor) = (pin!(work), pin!(self.monitor()));
+        match select(work, monitor).await {
+            Either::Left((result, _)) => result,
+            Either::Right((never, _)) => match never {},
         }
-        Ok(stuck)
     }
 
-    /// Heals the keys of a range, those with the fewest shards first. Returns those that could not be healed, and why.
-    pub async fn heal_keys(
-        &self,
-        key_range: &KeyRange,
-        drive_min_ballot: Ballot,
-        endangered: Option<usize>,
-    ) -> Result<Vec<(Key, HealError)>, HealError> {
-        let operation = self.set_operation()?;
-        let shards = |name: &Bytes| key_range.keys.get(name).map_or(0, |answers| self.shards_of(&operation, answers));
-        let mut names: Vec<(usize, &Bytes)> = key_range.keys.keys().map(|name| (shards(name), name)).collect();
-        names.sort_unstable();
-        let names = names
-            .into_iter()
-            .filter(|(shards, _)| endangered.is_none_or(|most| *shards <= most));
-        let failed = self.heal_each(names, |(_, name)| async move {
-            let answers = key_range.keys.get(name).cloned().unwrap_or_default();
-            let key = key_range.key(name);
-            let healed = self.heal_key(&key, answers, drive_min_ballot, false).await;
-            healed.map_err(|reason| (key, reason))
-        });
-        let failed = failed.await;
-        self.report(|status| status.failed += failed.len() as u64);
-        Ok(failed)
+    async fn passes(&self, min_ballot: Ballot, answered: Answered) -> Result<(), HealError> {
+        if answered.slots + 1 < self.slots() || answered.backfilling > 0 {
+            // Other drives lack something too: first heal what has the fewest shards left, wherever it is. An unavailable drive endangers
+            // all objects equally, so those that every responding drive has are left to the pass that moves the cursor.
+            let fewest = answered.slots.saturating_sub(answered.backfilling.max(1));
+            for most_shards in fewest..answered.slots {
+                self.pass(min_ballot, Some(most_shards)).await?;
+            }
+        }
+        self.pass(min_ballot, None).await?.map_or(Ok(()), Err)
+    }
+
+    /// One walk over all keys from the cursor on. `most_shards`: only objects with at most this many shards on the other drives; then the
+    /// cursor does not move. Returns why a key could not be healed, if so. The cursor waits before such a key, but passes unrecoverable
+    /// ones.
+    async fn pass(&self, min_ballot: Ballot, most_shards: Option<usize>) -> Result<Option<HealError>, HealError> {
+        let mut unlisted = match self.drive.heal_progress().healed {
+            Some(cursor) => Some(cursor),
+            None => self.start_of_space_after(None).await?,
+        };
+        let mut window = Window::default();
+        let mut events: FuturesUnordered<LocalBoxFuture<'_, Event>> = FuturesUnordered::new();
+        let (mut stuck, mut error): (Option<HealError>, Option<HealError>) = (None, None);
+        // One at a time, because each rewrites the cursor and the list of unrecoverable keys.
+        let mut is_closing = false;
+        // After an error, the open ranges are still finished: dropping a task would leave its staged bytes in use.
+        loop {
+            if !is_closing && let Some((failures, next)) = window.take_finished() {
+                is_closing = true;
+                let failures = if most_shards.is_none() { failures } else { Vec::new() };
+                let cursor = next.filter(|_| most_shards.is_none() && stuck.is_none());
+                events.push(self.close_ranges(failures, cursor, min_ballot).map(Event::Closed).boxed_local());
+            }
+            if error.is_none()
+                && window.has_room()
+                && let Some(from) = unlisted.take()
+            {
+                events.push(self.list_range(from, min_ballot, most_shards).map(Event::Listed).boxed_local());
+            }
+            while let Some((ticket, task)) = window.start_task(self.pace.at_once(MOST_AT_ONCE), self.pace.scaled(MOST_INLINE_SHARDS)) {
+                events.push(self.run_task(task).map(move |failures| Event::Healed(ticket, failures)).boxed_local());
+            }
+            match events.next().await {
+                Some(Event::Listed(Ok((plan, next)))) => {
+                    unlisted.clone_from(&next);
+                    window.open(plan, next);
+                }
+                Some(Event::Listed(Err(reason))) => error = error.or(Some(reason)),
+                Some(Event::Healed(ticket, failures)) => window.end_task(ticket, failures),
+                Some(Event::Closed(closed)) => {
+                    is_closing = false;
+                    error = error.or(closed.clone().err());
+                    stuck = stuck.or(closed.unwrap_or_else(Some));
+                }
+                None => return error.map_or(Ok(stuck), Err),
+            }
+        }
+    }
+
+    /// Plans the range that starts at a key. Also returns the start of the next one.
+    async fn list_range(&self, from: Key, min_ballot: Ballot, most_shards: Option<usize>) -> Result<(Plan, Option<Key>), HealError> {
+        self.pace.resumed().await;
+        let (space, drive_min_ballot) = ((from.bucket, from.space), self.drive.min_ballot());
+        let key_range = self.key_range(space, &from.name, self.barrier_of(min_ballot)).await?;
+        let next = match key_range.next() {
+            Some(name) => Some(Key::new(from.bucket, from.space, name)),
+            None => self.start_of_space_after(Some(space)).await?,
+        };
+        Ok((self.plan(key_range, drive_min_ballot, most_shards)?, next))
+    }
+
+    async fn start_of_space_after(&self, last: Option<(u64, Space)>) -> Result<Option<Key>, HealError> {
+        let next = self.next_space(last).await?;
+        Ok(next.map(|(bucket, space)| Key::new(bucket, space, Bytes::new())))
+    }
+
+    /// Moves the cursor behind finished ranges, unless one of their keys has to be retried. Returns why, if so.
+    async fn close_ranges(&self, failures: Failures, cursor: Option<Key>, min_ballot: Ballot) -> Result<Option<HealError>, HealError> {
+        let stuck = self.set_apart(failures, min_ballot).await.into_iter().next();
+        if let (None, Some(cursor)) = (&stuck, cursor) {
+            self.drive.note_healed(cursor).await?;
+            self.report(|status| status.reason.clear());
+        }
+        self.heal_waiting().await;
+        Ok(stuck.map(|(_, reason)| reason))
     }
 
     /// A mutation: heals only from what was read before the adoption.

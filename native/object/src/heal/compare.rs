@@ -12,8 +12,8 @@ use openlake_drive::{Answer, Ballot, Covers, Request, ScanRow, Space};
 const RANGE_ROWS: u32 = 512;
 
 impl Healer {
-    /// One walk over everything. `scrub`: also reads all stored blocks.
-    pub async fn compare(&self, scrub: bool) -> Result<(), HealError> {
+    /// One walk over everything.
+    pub async fn compare(&self) -> Result<(), HealError> {
         self.report(|status| status.shards_least = 0);
         self.review_unrecoverable(true).await?;
         let mut last = None;
@@ -21,10 +21,7 @@ impl Healer {
         while let Some(space) = self.next_of_all(last).await? {
             let mut from = Some(Bytes::new());
             while let Some(start) = from {
-                let (rows, to) = self.pace.step(self.own_page(space, &start)).await?;
-                if scrub {
-                    self.scrub(space, &rows).await;
-                }
+                let (_, to) = self.pace.step(self.own_page(space, &start)).await?;
                 if self.pace.step(self.differs(space, &start, to.as_ref())).await? {
                     self.report(|status| status.scrub_differences += 1);
                     stuck = stuck.or(self.heal_range(space, start, to.as_ref()).await?);
@@ -43,12 +40,17 @@ impl Healer {
 
     /// The next space in which this drive or another one has keys.
     async fn next_of_all(&self, last: Option<(u64, Space)>) -> Result<Option<(u64, Space)>, HealError> {
-        let own = match self.drive.handle(Request::NextSpace { after: last }).await {
-            Answer::Space(space) => space,
-            other => return Err(other.into()),
-        };
+        let own = self.own_space(last).await?;
         let others = self.next_space(last).await?;
         Ok(own.into_iter().chain(others).min())
+    }
+
+    /// The next space in which this drive has keys.
+    pub async fn own_space(&self, last: Option<(u64, Space)>) -> Result<Option<(u64, Space)>, HealError> {
+        match self.drive.handle(Request::NextSpace { after: last }).await {
+            Answer::Space(space) => Ok(space),
+            other => Err(other.into()),
+        }
     }
 
     /// Rows of this drive from a name on, and the name that they reach to; `None`: the end of the space.
@@ -101,10 +103,10 @@ impl Healer {
                 .iter()
                 .filter(|(key, _)| (key.bucket, key.space) == space)
                 .for_each(|(key, _)| drop(key_range.keys.remove(&key.name)));
-            let failed = self.heal_keys(&key_range, drive_min_ballot, None).await?;
+            from = key_range.next();
+            let failed = self.heal_keys(key_range, drive_min_ballot).await?;
             let waiting = self.set_apart(failed, Ballot::ZERO).await;
             stuck = stuck.or(waiting.into_iter().next().map(|(_, reason)| reason));
-            from = key_range.next();
         }
         Ok(stuck)
     }

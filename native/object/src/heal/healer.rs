@@ -5,23 +5,23 @@ use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
 use crate::heal::pace::Pace;
 use crate::heal::status::HealStatus;
+use crate::read::span_workers::healing_operation;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::quorum::Quorum;
 use bytes::Bytes;
+use foldhash::HashSet;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Ballot, Drive, Key, KeyState, Space};
+use openlake_drive::{Ballot, Drive, Key, KeyState, ScrubProgress, Space, WriteId};
 use openlake_io::Instant;
 use openlake_peer::SlotId;
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
 /// Keys of hints and damaged blocks per step, and consecutive steps: enough for all hints that one node holds for another.
 const KEYS_A_STEP: usize = 64;
 const STEPS_IN_A_ROW: usize = 256;
-
-/// An interrupted scrub is repeated at this multiple of the usual frequency.
-const SCRUBS_WHERE_CUT_SHORT: u32 = 8;
 
 /// First pause between checks whether the drive was replaced.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -45,8 +45,13 @@ pub(crate) struct Healer {
     pub filled_announced: bool,
     /// For a mutation: what was read from the others before the adoption.
     pub early: Vec<(Key, Vec<(u8, KeyState)>)>,
+    /// Shards that are being staged. Two reconstructions of one shard would disturb each other's bytes.
+    pub staging: RefCell<HashSet<WriteId>>,
     pub compare_at: Instant,
-    pub scrub_at: Instant,
+    /// `None` until it is read from the drive.
+    pub scrub_progress: Option<ScrubProgress>,
+    /// What the drive has stored of it, and since when.
+    pub stored_scrub: (Option<ScrubProgress>, Instant),
     pub collect_at: Instant,
     /// The time by which tombstones are old.
     pub now_ms: u64,
@@ -69,8 +74,10 @@ impl Healer {
             registered: identity.generation != 0,
             filled_announced: false,
             early: Vec::new(),
+            staging: RefCell::default(),
             compare_at: coordinator.runtime.now(),
-            scrub_at: coordinator.after(options.scrub_every),
+            scrub_progress: None,
+            stored_scrub: (None, coordinator.runtime.now()),
             collect_at: coordinator.after(options.collect_every),
             now_ms: 0,
             drive,
@@ -128,14 +135,13 @@ impl Healer {
             self.filled_announced = true;
         }
         let now = self.coordinator.runtime.now();
-        let scrub = now >= self.scrub_at;
         let lost = self.drive.take_lost();
         if lost {
             self.report(|status| status.compared = false);
         }
         let mut compared = Ok(());
-        if lost || now >= self.compare_at || scrub {
-            compared = self.compare(scrub).await;
+        if lost || now >= self.compare_at {
+            compared = self.compare().await;
             self.report(|status| status.compared |= compared.is_ok());
             let is_complete = compared.is_ok();
             let again = if is_complete {
@@ -144,17 +150,13 @@ impl Healer {
                 self.options.pause * 10
             };
             self.compare_at = self.coordinator.after(again);
-            if scrub {
-                // A scrub reads the whole drive. If it failed, it is not repeated at once.
-                let share = if is_complete { 1 } else { SCRUBS_WHERE_CUT_SHORT };
-                self.scrub_at = self.coordinator.after(self.options.scrub_every / share);
-            }
         }
+        let scrubbed = self.scrub().await;
         if self.slot.slot == 0 && now >= self.collect_at {
             self.collect_at = self.coordinator.after(self.options.collect_every);
             self.collect().await?;
         }
-        compared
+        compared.and(scrubbed)
     }
 
     /// Heals keys that were missed or are damaged. Those that could not be healed stay for the next time.
@@ -196,12 +198,7 @@ impl Healer {
 
     /// An operation on a key of the drive's own set.
     pub fn operation(&self, key: Key) -> Result<Rc<Operation>, HealError> {
-        let layout = self.coordinator.slots.layout();
-        let position = layout.sets.iter().position(|set| set.id == self.slot.set);
-        let position = position.ok_or_else(|| format!("the layout has no set {}", self.slot.set))?;
-        let operation = Operation::in_set(&self.coordinator, key, None, layout, position)?;
-        operation.note_healing();
-        Ok(operation)
+        Ok(healing_operation(&self.coordinator, self.slot.set, key)?)
     }
     /// An operation on the entire set.
     pub fn set_operation(&self) -> Result<Rc<Operation>, HealError> {

@@ -1,7 +1,9 @@
 //! State that the healers of one core share.
 
 use crate::bucket::table::BucketTable;
+use crate::cluster::node_state::NodeState;
 use crate::heal::status::HealStatuses;
+use crate::read::span_workers::SpanWorkers;
 use crate::set::coordinator::Coordinator;
 use openlake_drive::Drive;
 use openlake_io::Instant;
@@ -14,6 +16,7 @@ pub(crate) struct Healing {
     pub coordinator: Rc<Coordinator>,
     /// Names the buckets of objects that cannot be recovered.
     pub bucket_names: Arc<BucketTable>,
+    pub span_workers: Arc<SpanWorkers>,
     /// The drives that this core owns at present.
     pub drives: RefCell<Vec<Drive>>,
     pub statuses: HealStatuses,
@@ -22,10 +25,11 @@ pub(crate) struct Healing {
 }
 
 impl Healing {
-    pub fn new(coordinator: &Rc<Coordinator>, bucket_names: Arc<BucketTable>, drives: Vec<Drive>) -> Rc<Healing> {
+    pub fn new(coordinator: &Rc<Coordinator>, state: &NodeState, drives: Vec<Drive>) -> Rc<Healing> {
         Rc::new(Healing {
             coordinator: coordinator.clone(),
-            bucket_names,
+            bucket_names: state.buckets.clone(),
+            span_workers: state.span_workers.clone(),
             drives: RefCell::new(drives),
             statuses: HealStatuses::default(),
             forgotten_parts: Cell::default(),

@@ -1,18 +1,32 @@
 //! Heals one key: writes the set's committed version to the drive that lacks it.
 
-use crate::body::stripe::Geometry;
+use crate::body::stripe::{Geometry, INLINE_BYTES};
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::protocol::evaluate::{Finding, evaluate};
-use crate::protocol::proposal::Proposal;
+use crate::protocol::proposal::record_of;
 use crate::read::resolve::resolve;
-use crate::set::slot_mask::{SlotMask, bit, count};
+use crate::read::version::Located;
+use crate::set::operation::Operation;
+use crate::set::slot_mask::{bit, count};
 use futures_util::future::join_all;
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{Answer, Ballot, Filling, Head, Key, KeyState, Request, Shard, Want};
+use openlake_drive::{Answer, Ballot, Filling, Head, Key, KeyState, Kind, Request, Shard, ShardBytes, Want};
+use smallvec::SmallVec;
+use std::rc::Rc;
+use std::time::Duration;
 
 /// How often a key may change while it is being healed.
 const ROUNDS: u32 = 6;
+/// How often a task checks whether another one still stages the same shard.
+const STAGING_POLL: Duration = Duration::from_millis(20);
+
+/// What a batch has read for one of its keys.
+pub(crate) struct Prefetched {
+    /// The drive's own state, read after the answers of the others.
+    pub own: KeyState,
+    pub shards: Vec<(u8, ShardBytes)>,
+}
 
 impl Healer {
     /// Asks the others for a key, and heals it. `replaces`: the drive's own bytes of it are damaged.
@@ -54,7 +68,11 @@ impl Healer {
             want: Want::Heads,
         };
         self.pace.note_own(1);
-        match self.drive.handle(request).await {
+        let answer = match self.drive.answer_in_memory(&request) {
+            Some(answer) => answer,
+            None => self.drive.handle(request).await,
+        };
+        match answer {
             Answer::State { state, .. } => Ok(state),
             other => Err(other.into()),
         }
@@ -65,22 +83,40 @@ impl Healer {
     pub async fn heal_key(
         &self,
         key: &Key,
-        mut answers: Vec<(u8, KeyState)>,
-        mut drive_min_ballot: Ballot,
+        answers: Vec<(u8, KeyState)>,
+        drive_min_ballot: Ballot,
         replaces: bool,
+    ) -> Result<(), HealError> {
+        let filling = Filling {
+            drive_min_ballot,
+            replaces,
+        };
+        self.heal_key_with(key, answers, filling, None).await
+    }
+
+    /// The same. `prefetched` serves the first attempt, which the batch then throttles as a whole.
+    pub async fn heal_key_with(
+        &self,
+        key: &Key,
+        mut answers: Vec<(u8, KeyState)>,
+        mut filling: Filling,
+        mut prefetched: Option<Prefetched>,
     ) -> Result<(), HealError> {
         for round in 0..ROUNDS {
             let operation = self.operation(key.clone())?;
             if round > 0 {
                 operation.back_off(round).await;
-                drive_min_ballot = self.drive.min_ballot();
+                filling.drive_min_ballot = self.drive.min_ballot();
                 answers = self.pace.step(self.ask(key)).await?;
             }
-            let own = self.pace.step(self.own_state(key)).await?;
+            let (mut own, shards) = match prefetched.take() {
+                Some(Prefetched { own, shards }) => (own, Some(shards)),
+                None => (self.pace.step(self.own_state(key)).await?, None),
+            };
             let finding = {
                 let states = answers.iter().map(|(slot, state)| (*slot, state));
-                let states: Vec<(u8, &KeyState)> = states.chain([(self.slot.slot, &own)]).collect();
-                evaluate(operation.quorum, &states)
+                let states: SmallVec<[(u8, &KeyState); 16]> = states.chain([(self.slot.slot, &own)]).collect();
+                evaluate(operation.quorum, states.as_slice())
             };
             let found = match finding {
                 Finding::Absent => None,
@@ -88,13 +124,15 @@ impl Healer {
                 // A mutation ignores whatever came later.
                 Finding::InDoubt(_) | Finding::TooFew if is_on(Mutation::HealBeforeAdoption) => None,
                 Finding::InDoubt(_) | Finding::TooFew => {
-                    let resolved = resolve(&operation).await?;
+                    // Boxed, because it is rare and a batch holds many of these futures.
+                    let resolved = Box::pin(resolve(&operation)).await?;
+                    own = self.own_state(key).await?;
                     resolved.map(|located| (located.head, located.holders))
                 }
             };
             let Some((head, holders)) = found else { return Ok(()) };
-            let own = self.own_state(key).await?;
-            match self.bring_up(&head, key, holders, &own, drive_min_ballot, replaces).await {
+            let located = Located::new(head, holders & !bit(self.slot.slot));
+            match self.bring_up(&operation, located, &own, filling, shards).await {
                 Ok(true) => return Ok(()),
                 Ok(false) | Err(HealError::Overwritten) => {}
                 Err(error) => return Err(error),
@@ -103,23 +141,22 @@ impl Healer {
         Err(format!("key '{}' was overwritten during every attempt", key.name.escape_ascii()).into())
     }
 
-    /// Makes the drive hold the committed version of `head`. False: look again.
+    /// Makes the drive hold a committed version that is `located` on other slots. False: look again.
     async fn bring_up(
         &self,
-        head: &Head,
-        key: &Key,
-        holders: SlotMask,
+        operation: &Rc<Operation>,
+        mut located: Located,
         own: &KeyState,
-        drive_min_ballot: Ballot,
-        replaces: bool,
+        mut filling: Filling,
+        prefetched: Option<Vec<(u8, ShardBytes)>>,
     ) -> Result<bool, HealError> {
-        let slot = self.slot.slot;
+        let (key, head, slot) = (&operation.key, located.head.clone(), self.slot.slot);
         let held = own.records.iter().any(|record| record.ballot == head.ballot);
         if own.committed > Some(head.ballot) {
             return Ok(true);
         }
-        let others = holders & !bit(slot);
-        let sound = count(others) + usize::from(held && !replaces);
+        let replaces = filling.replaces;
+        let sound = count(located.holders) + usize::from(held && !replaces);
         self.report(|status| {
             let sound = sound as u64;
             status.shards_least = if status.shards_least == 0 {
@@ -135,30 +172,62 @@ impl Healer {
             }
             return Ok(true);
         }
+        filling.replaces &= held;
+        let is_batched = prefetched.is_some();
         let same_bytes = |record: &Head| record.write_id == head.write_id && record.coding == head.coding && record.slot == slot;
-        let shard = if !replaces && !held && own.records.iter().any(same_bytes) {
+        let shard = if !replaces && own.records.iter().any(same_bytes) {
             Shard::Held
+        } else if head.kind == Kind::Tombstone || head.payload_size == 0 {
+            Shard::None
+        } else if Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64 {
+            located.shards = prefetched.unwrap_or_default();
+            self.step_unless(is_batched, || self.rebuild_inline(operation, located)).await?
         } else {
-            self.rebuild(key, head, others).await?
+            return Box::pin(self.stage_and_fill(key, &located, filling)).await;
         };
-        let proposal = Proposal::of_head(head, vec![Some(shard.clone()); usize::from(slot) + 1]);
-        let Some(record) = proposal.record(slot, false) else {
+        self.step_unless(is_batched, || self.fill(key, &head, shard, filling)).await
+    }
+
+    /// Throttles a step, unless it is part of one.
+    async fn step_unless<F: Future>(&self, is_part: bool, work: impl FnOnce() -> F) -> F::Output {
+        if is_part { work().await } else { self.pace.step(work()).await }
+    }
+
+    /// Reconstructs and fills a large shard. False: look again.
+    async fn stage_and_fill(&self, key: &Key, located: &Located, filling: Filling) -> Result<bool, HealError> {
+        let head = &located.head;
+        let is_first = self.staging.borrow_mut().insert(head.write_id);
+        if !is_first {
+            let is_staging = || self.staging.borrow().contains(&head.write_id);
+            while is_staging() {
+                self.coordinator.runtime.sleep(STAGING_POLL).await;
+            }
             return Ok(false);
+        }
+        let filled = match self.rebuild_staged(key, located).await {
+            Ok(shard) => self.pace.step(self.fill(key, head, shard, filling)).await,
+            Err(error) => Err(error),
         };
-        let filling = Filling {
-            drive_min_ballot,
-            replaces: replaces && held,
-        };
-        let answer = self.pace.step(self.drive.fill(key.clone(), record, filling)).await;
-        if !matches!(answer, Answer::Ack) && matches!(shard, Shard::Staged { .. }) {
+        if filled != Ok(true) {
             self.drive.discard_staged(head.write_id);
         }
-        match answer {
+        self.staging.borrow_mut().remove(&head.write_id);
+        filled
+    }
+
+    /// Writes the record. False: look again.
+    async fn fill(&self, key: &Key, head: &Head, shard: Shard, filling: Filling) -> Result<bool, HealError> {
+        let slot = self.slot.slot;
+        let bytes = match shard {
+            Shard::None => 0,
+            _ => Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot)),
+        };
+        match self.drive.fill(key.clone(), record_of(head, slot, shard), filling).await {
             Answer::Ack => {
-                let bytes = Geometry::new(head.coding, head.payload_size).shard_length(usize::from(slot));
                 self.report(|status| {
                     status.objects += 1;
-                    status.bytes += if matches!(shard, Shard::None) { 0 } else { bytes };
+                    status.bytes += bytes;
+                    status.objects_left = status.objects_left.saturating_sub(1);
                 });
                 Ok(true)
             }

@@ -20,7 +20,7 @@ pub struct HealOptions {
     pub grace: Duration,
     /// How long the parts of a replaced or deleted object stay for readers, unless a drive lacks space. Ongoing reads extend it.
     pub parts_grace: Duration,
-    /// Percent of the time that healing may work while clients use the drive.
+    /// Percent of the time that healing may work while clients use the drive. A backfill exceeds it if their latency allows.
     pub busy_share: u32,
 }
 

@@ -1,5 +1,5 @@
 //! Throttles healing. While clients use a drive or this core, healing works only part of the time, and on fewer keys at once if it slows
-//! the drive down.
+//! the drive down. During a backfill, the latency of clients overrides that (`throttle.rs`).
 
 use crate::set::coordinator::Coordinator;
 use openlake_drive::Drive;
@@ -30,6 +30,9 @@ pub(crate) struct Pace {
     busy: Cell<bool>,
     /// Keys at once while clients are busy.
     crowd: Cell<usize>,
+    /// What the latency of clients allows, from 1 to `MOST_AT_ONCE`. `None`: it is not measured.
+    level: Cell<Option<usize>>,
+    paused_until: Cell<Instant>,
 }
 
 impl Pace {
@@ -42,13 +45,46 @@ impl Pace {
             own: Cell::default(),
             busy: Cell::default(),
             crowd: Cell::new(1),
+            level: Cell::default(),
+            paused_until: Cell::default(),
             coordinator: coordinator.clone(),
             drive: drive.clone(),
         }
     }
     /// How many things to do at once, at most `most`.
     pub fn at_once(&self, most: usize) -> usize {
-        if self.busy.get() { self.crowd.get().min(most) } else { most }
+        self.limits().0.min(most)
+    }
+    /// The part of `most` that corresponds to the present concurrency, at least 1.
+    pub fn scaled(&self, most: usize) -> usize {
+        (most * self.limits().0 / MOST_AT_ONCE).max(1)
+    }
+    pub fn is_throttled(&self) -> bool {
+        self.limits() != (MOST_AT_ONCE, 100)
+    }
+    pub fn set_level(&self, level: Option<usize>) {
+        self.level.set(level);
+    }
+    /// Makes [`Pace::resumed`] wait for this long from now.
+    pub fn pause(&self, duration: Duration) {
+        self.paused_until.set(self.coordinator.after(duration));
+    }
+    /// Waits for the end of a pause. To be awaited before an operation's deadline starts.
+    pub async fn resumed(&self) {
+        while self.coordinator.runtime.now() < self.paused_until.get() {
+            self.coordinator.runtime.sleep_until(self.paused_until.get()).await;
+        }
+    }
+    /// Tasks at once, and the percentage of the time that they may work.
+    fn limits(&self) -> (usize, u32) {
+        match self.level.get() {
+            Some(level) => {
+                let extra = (100 - self.busy_share) * (level as u32 - 1) / (MOST_AT_ONCE as u32 - 1);
+                (level, self.busy_share + extra)
+            }
+            None if self.busy.get() => (self.crowd.get(), self.busy_share),
+            None => (MOST_AT_ONCE, 100),
+        }
     }
     /// Records healing's own requests to the drive, which do not count as client load.
     pub fn note_own(&self, requests: u64) {
@@ -68,10 +104,11 @@ impl Pace {
         let runtime = &self.coordinator.runtime;
         let now = runtime.now();
         self.measure(now);
-        if !self.busy.get() {
+        let (_, share) = self.limits();
+        if share == 100 {
             return runtime.yield_now().await;
         }
-        let rest = now.since(began) * (100 - self.busy_share) / self.busy_share;
+        let rest = now.since(began) * (100 - share) / share;
         runtime.sleep(rest.min(LONGEST_REST)).await;
     }
     fn measure(&self, now: Instant) {

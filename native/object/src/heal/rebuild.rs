@@ -1,58 +1,47 @@
-//! Reconstructs the drive's shard of a large object, some stripes at a time, so that little of it is in memory. Every block that is used
-//! was verified by its checksum.
+//! Reconstructs the drive's shard of an object. A large one is staged some stripes at a time, so that little of it is in memory.
 
-use crate::body::stripe::INLINE_BYTES;
+use crate::body::stripe::Geometry;
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
+use crate::read::span_workers::WantedSpan;
 use crate::read::version::{Located, Version};
-use crate::set::slot_mask::{SlotMask, bit};
+use crate::set::operation::Operation;
+use crate::set::slot_mask::bit;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use openlake_drive::{Answer, Block, Chunk, Head, Key, Kind, Request, Shard};
+use openlake_drive::{Answer, Key, Request, Shard};
 use std::ops::Range;
+use std::rc::Rc;
 
 /// Bytes read from each source and written to the drive at a time, if there is memory for them: enough that the cost of a request hardly
 /// matters.
 const SPAN_BYTES: u64 = 512 << 10;
-/// Such spans of one shard at once, if there is memory for them.
-const SPANS_AT_ONCE: usize = 2;
+/// Spans of one shard in flight in addition to one for each core: one that waits for its sources, and one that waits for the drive.
+const WAITING_SPANS: usize = 2;
 
 impl Healer {
-    /// The shard in the form that `fill` takes. The bytes of a large one are staged on the drive by then. `holders`: slots that have the
-    /// version.
-    pub async fn rebuild(&self, key: &Key, head: &Head, holders: SlotMask) -> Result<Shard, HealError> {
-        if head.kind == Kind::Tombstone || head.payload_size == 0 {
-            return Ok(Shard::None);
-        }
-        let operation = self.operation(key.clone())?;
-        let slot = self.slot.slot;
-        let mut version = Version::new(&operation, Located::new(head.clone(), holders));
+    /// An inline shard. Blocks that `located` does not bring are read.
+    pub async fn rebuild_inline(&self, operation: &Rc<Operation>, located: Located) -> Result<Shard, HealError> {
+        operation.restart_clock();
+        let mut version = Version::new(operation, located);
         version.unhurried = true;
-        if version.geometry.shard_length(0) <= INLINE_BYTES as u64 {
-            let blocks = self.pace.step(version.blocks(0, bit(slot))).await?;
-            let bytes = blocks.into_iter().next().map(|(_, bytes)| bytes).unwrap_or_default();
-            return Ok(Shard::Inline(bytes));
-        }
-        let length = version.geometry.shard_length(usize::from(slot));
-        // The writer that left this slot out has unstaged what it sent there.
-        self.drive.allow_staging(head.write_id);
-        let rebuilt = self.rebuild_spans(&version).await;
-        if rebuilt.is_err() {
-            self.drive.discard_staged(head.write_id);
-        }
-        rebuilt.map(|()| Shard::Staged { length })
+        let blocks = version.blocks(0, bit(self.slot.slot)).await?;
+        Ok(Shard::Inline(blocks.into_iter().next().map(|(_, bytes)| bytes).unwrap_or_default()))
     }
 
-    /// Stages the whole shard. When this returns, also with an error, no request is in flight, so the staged bytes may be dropped.
-    async fn rebuild_spans(&self, version: &Version) -> Result<(), HealError> {
-        let stripes = version.geometry.stripes();
+    /// Stages a large shard. When this returns, also with an error, no request is in flight, so the staged bytes may be dropped.
+    pub async fn rebuild_staged(&self, key: &Key, located: &Located) -> Result<Shard, HealError> {
+        // The writer that left this slot out has unstaged what it sent there.
+        self.drive.allow_staging(located.head.write_id);
+        let geometry = Geometry::new(located.head.coding, located.head.payload_size);
+        let (stripes, most_spans) = (geometry.stripes(), self.healing.span_workers.count() + WAITING_SPANS);
         let (mut next, mut failure) = (0, None);
         let mut running = FuturesUnordered::new();
         loop {
-            while failure.is_none() && next < stripes && running.len() < self.pace.at_once(SPANS_AT_ONCE) {
-                let mut count = (SPAN_BYTES / version.geometry.block()).clamp(1, stripes - next);
+            while failure.is_none() && next < stripes && running.len() < self.pace.scaled(most_spans) {
+                let mut count = (SPAN_BYTES / geometry.block()).clamp(1, stripes - next);
                 let hold = loop {
-                    let hold = self.coordinator.body_budget.take((count * version.geometry.stripe()) as usize);
+                    let hold = self.coordinator.body_budget.take((count * geometry.stripe()) as usize);
                     if hold.is_some() || count == 1 {
                         break hold;
                     }
@@ -61,42 +50,46 @@ impl Healer {
                 if hold.is_none() && !running.is_empty() {
                     break;
                 }
-                let rebuilt = self.pace.step(self.rebuild_span(version, next..next + count));
+                let span = next..next + count;
                 next += count;
                 running.push(async move {
                     let _hold = hold;
-                    rebuilt.await
+                    self.pace.resumed().await;
+                    self.pace.step(self.stage_span(key, located, span)).await
                 });
             }
             match running.next().await {
                 Some(Ok(())) => {}
                 Some(Err(error)) => failure = failure.or(Some(error)),
-                None => return failure.map_or(Ok(()), Err),
+                None => break,
             }
         }
+        let length = geometry.shard_length(usize::from(self.slot.slot));
+        failure.map_or(Ok(Shard::Staged { length }), Err)
     }
 
     /// Stages the blocks of some stripes.
-    async fn rebuild_span(&self, version: &Version, stripes: Range<u64>) -> Result<(), HealError> {
-        let (operation, head, slot) = (&version.operation, &version.head, self.slot.slot);
-        operation.restart_clock();
-        let ahead = version.fetch(stripes.clone(), bit(slot)).await;
-        self.coordinator.runtime.bulk_turn().await;
-        let mut chunk = Chunk::default();
-        for index in stripes.clone() {
-            let blocks = version.blocks_with(index, bit(slot), &ahead).await?.into_iter();
-            let blocks = blocks.filter(|(_, bytes)| !bytes.is_empty());
-            chunk.blocks.extend(blocks.map(|(_, bytes)| Block::new(bytes)));
-        }
+    async fn stage_span(&self, key: &Key, located: &Located, stripes: Range<u64>) -> Result<(), HealError> {
+        let head = &located.head;
+        let geometry = Geometry::new(head.coding, head.payload_size);
+        let offset = stripes.start * geometry.block();
+        let span = WantedSpan {
+            slot: self.slot,
+            key: key.clone(),
+            head: head.clone(),
+            holders: located.holders,
+            stripes,
+        };
+        let chunk = self.healing.span_workers.reconstruct(&self.coordinator, span).await?;
         if chunk.is_empty() {
             return Ok(());
         }
         let stage = Request::Stage {
-            key: operation.key.clone(),
+            key: key.clone(),
             write_id: head.write_id,
             block_shift: head.coding.block_shift,
-            shard_length: version.geometry.shard_length(usize::from(slot)),
-            offset: stripes.start * version.geometry.block(),
+            shard_length: geometry.shard_length(usize::from(self.slot.slot)),
+            offset,
             chunk,
         };
         self.pace.note_own(1);

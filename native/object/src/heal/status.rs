@@ -21,9 +21,12 @@ pub struct HealStatus {
     pub bytes: u64,
     /// Failed tries. They are repeated.
     pub failed: u64,
-    /// What is left of the current walk, about.
+    /// Estimates for the rest of a backfill. 0: nothing is left, or it is not known yet.
     pub objects_left: u64,
     pub bytes_left: u64,
+    pub seconds_left: u64,
+    /// The backfill runs below full speed because of clients.
+    pub throttled: bool,
     pub hints_waiting: u64,
     pub damaged_waiting: u64,
     /// Unrecoverable objects, as bucket and key. Too few sound shards are left: they have to be deleted or written again.
@@ -36,6 +39,8 @@ pub struct HealStatus {
     pub scrub_objects: u64,
     pub scrub_bytes: u64,
     pub scrub_damaged: u64,
+    /// When the current or next scrub is due, in milliseconds since 1970. 0: the schedule is not loaded yet.
+    pub scrub_due_ms: u64,
     /// Ranges whose digest differed between drives.
     pub scrub_differences: u64,
     /// Complete comparisons with the other drives.

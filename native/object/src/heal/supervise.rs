@@ -8,8 +8,9 @@ use crate::heal::replaced_parts;
 use openlake_drive::{Drive, DriveState};
 use std::rc::Rc;
 
-/// Heals the drives of this core, and sends hints to others.
+/// Heals the drives of this core, reconstructs shards for those of other cores, and sends hints to other nodes.
 pub(crate) async fn run(healing: &Rc<Healing>, options: HealOptions) {
+    healing.span_workers.join(&healing.coordinator);
     for drive in healing.drives.borrow().iter() {
         let healer = Healer::new(healing, drive.clone(), options.clone());
         begin(healing, healer);

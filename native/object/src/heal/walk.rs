@@ -5,7 +5,6 @@
 use crate::heal::error::HealError;
 use crate::heal::healer::Healer;
 use crate::list::set_cursor::after;
-use crate::protocol::evaluate::{Finding, evaluate};
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -152,15 +151,6 @@ impl Healer {
             last = Some(space);
         }
         Ok(all)
-    }
-
-    /// How many slots have the newest version.
-    pub fn shards_of(&self, operation: &Operation, answers: &[(u8, KeyState)]) -> usize {
-        let states: Vec<(u8, &KeyState)> = answers.iter().map(|(slot, state)| (*slot, state)).collect();
-        match evaluate(operation.quorum, &states) {
-            Finding::Committed(found) | Finding::InDoubt(found) => crate::set::slot_mask::count(found.holders),
-            Finding::Absent | Finding::TooFew => operation.quorum.slots(),
-        }
     }
 
     fn too_few(&self, operation: &Operation, had: usize) -> HealError {

@@ -49,23 +49,7 @@ impl Proposal {
     }
     /// A version found, to be re-proposed as its own coordinator wrote it.
     pub fn of_head(head: &Head, shards: Vec<Option<Shard>>) -> Proposal {
-        let template = Record {
-            ballot: head.ballot,
-            write_id: head.write_id,
-            origin: head.origin,
-            base: head.base,
-            kind: head.kind,
-            unconditional: head.unconditional,
-            size: head.size,
-            etag: head.etag,
-            etag_parts: head.etag_parts,
-            metadata: head.metadata.clone(),
-            coding: head.coding,
-            slot: 0,
-            payload_size: head.payload_size,
-            shard: Shard::None,
-        };
-        Proposal::new(template, shards)
+        Proposal::new(record_of(head, 0, Shard::None), shards)
     }
     pub fn ballot(&self) -> Ballot {
         self.template.ballot
@@ -139,5 +123,25 @@ impl Proposal {
             shard,
             ..self.template.clone()
         })
+    }
+}
+
+/// The record of a version for one slot.
+pub(crate) fn record_of(head: &Head, slot: u8, shard: Shard) -> Record {
+    Record {
+        ballot: head.ballot,
+        write_id: head.write_id,
+        origin: head.origin,
+        base: head.base,
+        kind: head.kind,
+        unconditional: head.unconditional,
+        size: head.size,
+        etag: head.etag,
+        etag_parts: head.etag_parts,
+        metadata: head.metadata.clone(),
+        coding: head.coding,
+        slot,
+        payload_size: head.payload_size,
+        shard,
     }
 }

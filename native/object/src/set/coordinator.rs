@@ -5,6 +5,7 @@ use crate::body::wrapping_keys::WrappingKeys;
 use crate::error::StoreError;
 use crate::set::ballots::Ballots;
 use crate::set::bucket_view::BucketView;
+use crate::set::client_latency::CoreLatency;
 use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
 use crate::set::hints::Hints;
@@ -74,6 +75,8 @@ pub(crate) struct Coordinator {
     pub preserve_budget: Rc<BodyBudget>,
     /// Requests of clients that move bytes, so far: healing steps back while there are many.
     pub client_requests: Cell<u64>,
+    /// Of reads until their first bytes, and of small writes.
+    pub client_latency: Arc<CoreLatency>,
     /// Estimate of the bytes that a drive sends with a head, for which reads request grants before the size is known.
     pub first_blocks: RunningMean,
     pub degraded_reads: RefCell<DegradedReads>,
@@ -98,6 +101,7 @@ impl Coordinator {
             body_budget: BodyBudget::new(options.body_bytes),
             preserve_budget: BodyBudget::new(PRESERVE_BYTES),
             client_requests: Cell::default(),
+            client_latency: Arc::default(),
             first_blocks: RunningMean::default(),
             degraded_reads: RefCell::default(),
             keys: WrappingKeys::new(runtime, options.keys),
@@ -135,6 +139,10 @@ impl Coordinator {
     /// A client reads or writes bytes.
     pub fn note_client(&self) {
         self.client_requests.set(self.client_requests.get() + 1);
+    }
+    /// Records the latency of a client's request that has succeeded.
+    pub fn note_served(&self, began: Instant) {
+        self.client_latency.record(self.runtime.now().since(began));
     }
     /// Waits for the memory that a client's body needs to make progress. It is kept until the body's end.
     pub async fn admit(&self, bytes: u64) -> Result<Hold, StoreError> {

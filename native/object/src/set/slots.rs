@@ -61,6 +61,8 @@ pub trait Slots {
     fn call_node(&self, node: u32, request: NodeRequest, deadline: Duration) -> LocalBoxFuture<'static, Result<NodeAnswer, CallError>>;
     /// Sets the listener for changed buckets.
     fn on_touched(&self, listener: TouchedListener);
+    /// Sets the source of this node's responses to `NodeRequest::Latency`.
+    fn report_latency(&self, _source: Box<dyn Fn() -> Vec<u64>>) {}
 }
 
 impl Slots for Mesh {
@@ -118,5 +120,8 @@ impl Slots for Mesh {
     }
     fn on_touched(&self, listener: TouchedListener) {
         Mesh::on_touched(self, listener);
+    }
+    fn report_latency(&self, source: Box<dyn Fn() -> Vec<u64>>) {
+        Mesh::report_latency(self, source);
     }
 }

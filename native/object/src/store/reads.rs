@@ -48,8 +48,10 @@ impl Store {
         purpose: Purpose,
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
         self.coordinator.note_client();
+        let began = self.coordinator.runtime.now();
         let object = (object_key(bucket, key), version);
         let (head, first, length, body) = get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await?;
+        self.coordinator.note_served(began);
         Ok((ObjectInfo::of(&head), first, length, body))
     }
 }

@@ -201,6 +201,7 @@ impl Acceptor {
             Request::Barrier { .. }
             | Request::NextSpace { .. }
             | Request::HealScan { .. }
+            | Request::InlineShards { .. }
             | Request::Digest { .. }
             | Request::SlotOwnership { .. } => Answer::Failed("not played here".to_owned()),
             Request::Missed { .. } => Answer::Ack,

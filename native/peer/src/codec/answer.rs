@@ -22,6 +22,7 @@
 //! 19 digest        digest u64, keys u64
 //! 20 set view      generation u32, backfilling u8, serves u8, round 16, owners list owner
 //! 21 usage         list (bucket u64, 8 numbers u64, in the order of a drive's manifest), has more u8, is whole u8
+//! 22 inline shards list option block
 //! ```
 
 use super::record::{decode_spot, encode_spot};
@@ -168,6 +169,10 @@ impl Wire for Answer {
                 writer.u8(u8::from(*has_more));
                 writer.u8(u8::from(*is_complete));
             }
+            Answer::InlineShards(blocks) => {
+                writer.u8(22);
+                blocks.encode(writer);
+            }
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
         }
     }
@@ -221,6 +226,7 @@ impl Wire for Answer {
                 has_more: cursor.flag("has more")?,
                 is_complete: cursor.flag("is whole")?,
             },
+            22 => Answer::InlineShards(Wire::decode(cursor)?),
             value => {
                 return Err(DecodeError::Unknown {
                     field: "answer",

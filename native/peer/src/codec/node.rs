@@ -4,14 +4,19 @@
 //! request  1 touched  bucket u64, revision 16, name text
 //!          2 ping
 //!          3 region   bytes u32                                                     (version 2)
+//!          4 latency                                                                (version 3; before: ping)
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
 //!          4 region   option region                                                 (version 2)
+//!          5 latency  buckets u8, for each the number of requests u64               (version 3)
 //! ```
 
 use super::{Cursor, DecodeError, Wire, Writer};
 use crate::{NodeAnswer, NodeRequest};
+
+/// The protocol version that added `latency`.
+const LATENCY_SINCE: u8 = 3;
 
 impl Wire for NodeRequest {
     const MIN_BYTES: usize = 1;
@@ -28,6 +33,8 @@ impl Wire for NodeRequest {
                 writer.u8(3);
                 writer.u32(*bytes);
             }
+            NodeRequest::Latency if writer.version() < LATENCY_SINCE => NodeRequest::Ping.encode(writer),
+            NodeRequest::Latency => writer.u8(4),
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeRequest, DecodeError> {
@@ -39,6 +46,7 @@ impl Wire for NodeRequest {
             },
             2 => NodeRequest::Ping,
             3 => NodeRequest::Region { bytes: cursor.u32()? },
+            4 => NodeRequest::Latency,
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node request",
@@ -64,6 +72,12 @@ impl Wire for NodeAnswer {
                 writer.u8(4);
                 region.encode(writer);
             }
+            NodeAnswer::Latency(counts) => {
+                let buckets = u8::try_from(counts.len()).unwrap_or(u8::MAX);
+                writer.u8(5);
+                writer.u8(buckets);
+                counts.iter().take(usize::from(buckets)).for_each(|count| writer.u64(*count));
+            }
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeAnswer, DecodeError> {
@@ -75,6 +89,10 @@ impl Wire for NodeAnswer {
                 loaded: cursor.flag("loaded")?,
             },
             4 => NodeAnswer::Region(Wire::decode(cursor)?),
+            5 => {
+                let buckets = cursor.u8()?;
+                NodeAnswer::Latency((0..buckets).map(|_| cursor.u64()).collect::<Result<_, _>>()?)
+            }
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node answer",

@@ -9,7 +9,7 @@
 //! ```
 
 use super::{Cursor, DecodeError, Wire, Writer};
-use openlake_drive::{Coding, Key, Kind, Record, Shard, Space, WriteId};
+use openlake_drive::{Coding, Key, Kind, Record, Shard, ShardName, Space, WriteId};
 
 const WHOLE: u8 = 1;
 const MANIFEST: u8 = 2;
@@ -79,6 +79,20 @@ impl Wire for Key {
             bucket: cursor.u64()?,
             space: decode_space(cursor)?,
             name: cursor.bytes()?,
+        })
+    }
+}
+
+impl Wire for ShardName {
+    const MIN_BYTES: usize = Key::MIN_BYTES + WriteId::MIN_BYTES;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        self.key.encode(writer);
+        self.write_id.encode(writer);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<ShardName, DecodeError> {
+        Ok(ShardName {
+            key: Wire::decode(cursor)?,
+            write_id: Wire::decode(cursor)?,
         })
     }
 }

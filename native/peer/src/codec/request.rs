@@ -21,18 +21,25 @@
 //! 18 usage         from u64, limit u32                                                            (version 2; before: next space)
 //! 20 stage share   key, write id 16, source key, source write id 16                                (version 3)
 //! 21 stage blocks  key, write id 16, block shift u8, shard length u64, offset u64, list block      (version 3; before: stage)
+//! 22 inline shards list (key, write id 16)                                                        (version 3; before: next space)
 //! ```
 
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
 use super::{Cursor, DecodeError, Wire, Writer};
-use openlake_drive::{Key, Request, Space, Want, WriteId};
+use openlake_drive::{Key, Request, ShardName, Space, Want, WriteId};
 
-/// The protocol versions that added `list`, `stage copy`, `usage` and `stage share`.
+/// The protocol versions that added `list`, `stage copy`, `usage`, `stage share` and `inline shards`.
 const LISTS_SINCE: u8 = 2;
 const COPIES_SINCE: u8 = 2;
 const USAGE_SINCE: u8 = 2;
 const SHARES_SINCE: u8 = 3;
+const INLINE_SHARDS_SINCE: u8 = 3;
+
+/// Replaces a query that an older node does not support. It is free, and the caller finds nothing in its response.
+const PAST_LAST_BUCKET: Request = Request::NextSpace {
+    after: Some((u64::MAX, Space::Part)),
+};
 
 /// Replaces a stage request that an older node does not support: a read of nonexistent blocks, to which it responds `Gone`.
 fn nobodys_blocks(key: &Key, write_id: WriteId) -> Request {
@@ -245,11 +252,12 @@ impl Wire for Request {
                 keys.encode(writer);
                 writer.u8(u8::from(*lost));
             }
-            // A peer without this request gets a query past the last bucket instead. That is free, and its response reports no usage.
-            Request::Usage { .. } if writer.version() < USAGE_SINCE => {
-                let after = Some((u64::MAX, Space::Part));
-                Request::NextSpace { after }.encode(writer);
+            Request::InlineShards { .. } if writer.version() < INLINE_SHARDS_SINCE => PAST_LAST_BUCKET.encode(writer),
+            Request::InlineShards { names } => {
+                writer.u8(22);
+                names.encode(writer);
             }
+            Request::Usage { .. } if writer.version() < USAGE_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::Usage { from, limit } => {
                 writer.u8(18);
                 writer.u64(*from);
@@ -347,6 +355,9 @@ impl Wire for Request {
                 write_id: Wire::decode(cursor)?,
                 source: Wire::decode(cursor)?,
                 source_write_id: Wire::decode(cursor)?,
+            },
+            22 => Request::InlineShards {
+                names: Vec::<ShardName>::decode(cursor)?,
             },
             18 => Request::Usage {
                 from: cursor.u64()?,

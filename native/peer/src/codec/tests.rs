@@ -2,6 +2,7 @@
 
 mod first_version;
 mod golden;
+mod healing;
 mod slot_ownership;
 mod stage;
 mod usage;
@@ -200,6 +201,7 @@ fn request() -> impl Strategy<Value = Request> {
         (vec(key(), 0..3), any::<bool>()).prop_map(|(keys, lost)| Request::Missed { keys, lost }),
         slot_ownership::step().prop_map(|step| Request::SlotOwnership { step }),
         usage::request(),
+        healing::request(),
     ]
 }
 
@@ -245,6 +247,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         any::<(u64, u64)>().prop_map(|(digest, keys)| Answer::Digest { digest, keys }),
         slot_ownership::set_view().prop_map(Answer::SetView),
         usage::answer(),
+        healing::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {
             rows: rows.into_iter().collect(),
             covers,

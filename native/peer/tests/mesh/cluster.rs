@@ -67,6 +67,7 @@ impl SlotServer for Slot {
                 Request::Drop { .. } | Request::Missed { .. } => Answer::Ack,
                 Request::Barrier { .. }
                 | Request::NextSpace { .. }
+                | Request::InlineShards { .. }
                 | Request::Digest { .. }
                 | Request::Usage { .. }
                 | Request::SlotOwnership { .. }
