@@ -1,8 +1,4 @@
-/**
- * The healing progress of this node's drives, from the counters of the data plane.
- *
- * The remaining time is estimated from the rate since the pass was first observed, which is the only state between requests.
- */
+/** The healing progress of this node's drives, from the counters of the data plane. */
 import type { DriveStatus, EngineStatus } from '../engine/addon.ts';
 import type { DriveHealView, HealState, HealView, Redundancy } from './schemas.ts';
 
@@ -23,34 +19,10 @@ export function hintsHeld(status: Pick<EngineStatus, 'drives'>): number {
   return status.drives.reduce((sum, drive) => sum + counterOf(drive, 'hints_held'), 0);
 }
 
-/** When the pass of each drive was first seen, and what was healed by then. */
-export class HealRates {
-  readonly #begun = new Map<number, { readonly atSeconds: number; readonly objects: number }>();
-
-  /** Seconds that `left` objects take at the rate so far; null if the rate is unknown or nothing is left. */
-  secondsLeft(drive: number, now: { readonly atSeconds: number; readonly objects: number; readonly left: number }): number | null {
-    if (now.left === 0) {
-      this.#begun.delete(drive);
-      return null;
-    }
-    const begun = this.#begun.get(drive);
-    if (begun === undefined || now.objects < begun.objects) {
-      this.#begun.set(drive, { atSeconds: now.atSeconds, objects: now.objects });
-      return null;
-    }
-    const healed = now.objects - begun.objects;
-    return healed === 0 ? null : (now.left * (now.atSeconds - begun.atSeconds)) / healed;
-  }
-}
-
 /** The response of GET /v1/heal. */
-export function viewHeal(
-  status: Pick<EngineStatus, 'drives'>,
-  seen: { readonly uptimeSeconds: number; readonly rates: HealRates },
-): HealView {
+export function viewHeal(status: Pick<EngineStatus, 'drives'>): HealView {
   const drives = status.drives.map((drive): DriveHealView => {
     const counter = (name: string): number => counterOf(drive, name);
-    const [objects, left] = [counter('heal_objects_total'), counter('heal_objects_left')];
     return {
       index: drive.index,
       setId: drive.set,
@@ -60,12 +32,13 @@ export function viewHeal(
       reason: drive.healReason,
       unrecoverable: [...drive.healUnrecoverable],
       irreparable: [...drive.healUnrecoverable],
-      objectsTotal: objects,
+      objectsTotal: counter('heal_objects_total'),
       bytesTotal: counter('heal_bytes_total'),
       failedTotal: counter('heal_failed_total'),
-      objectsLeft: left,
+      objectsLeft: counter('heal_objects_left'),
       bytesLeft: counter('heal_bytes_left'),
-      secondsLeft: seen.rates.secondsLeft(drive.index, { atSeconds: seen.uptimeSeconds, objects, left }),
+      secondsLeft: counter('heal_seconds_left') || null,
+      throttled: counter('heal_throttled') === 1,
       hintsWaiting: counter('heal_hints_waiting'),
       damagedWaiting: counter('heal_damaged_waiting'),
       leastShards: counter('heal_shards_least') || null,
@@ -76,6 +49,7 @@ export function viewHeal(
         damaged: counter('scrub_damaged_total'),
         differences: counter('scrub_differences_total'),
         passes: counter('scrub_passes_total'),
+        dueMs: counter('scrub_due_ms') || null,
       },
     };
   });

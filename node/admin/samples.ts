@@ -101,6 +101,8 @@ const BY_NAME: Readonly<Record<string, readonly [MetricKey, Readonly<Record<stri
   heal_failed_total: ['healFailures', {}],
   heal_objects_left: ['healObjectsLeft', {}],
   heal_bytes_left: ['healBytesLeft', {}],
+  heal_seconds_left: ['healSecondsLeft', {}],
+  heal_throttled: ['healThrottled', {}],
   heal_hints_waiting: ['healWaiting', { kind: 'hints' }],
   heal_damaged_waiting: ['healWaiting', { kind: 'damaged' }],
   heal_unrecoverable: ['healUnrecoverable', {}],
@@ -135,6 +137,8 @@ function driveSamples(status: DriveStatus): Sample[] {
         return [];
       case 'lifecycle_ended_ms':
         return sample('lifecycleEnded', { drive }, value / 1000);
+      case 'scrub_due_ms':
+        return value === 0 ? [] : sample('scrubDue', { drive }, value / 1000);
       case 'wear_percent':
         return sample('driveWear', { drive }, value / 100);
       case 'rebuild_segments_left':

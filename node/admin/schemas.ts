@@ -90,6 +90,8 @@ export const DriveHealView = Type.Object(
     bytesLeft: Type.Number(),
     /** At the rate so far; null if nothing is left or the rate is unknown. */
     secondsLeft: Type.Union([Type.Number(), Type.Null()]),
+    /** The backfill runs below full speed because of clients. */
+    throttled: Type.Optional(Type.Boolean()),
     /** Queued keys: writes missed while the drive was unavailable, and keys with a damaged block. */
     hintsWaiting: Type.Number(),
     damagedWaiting: Type.Number(),
@@ -98,7 +100,15 @@ export const DriveHealView = Type.Object(
     allShards: Type.Integer(),
     /** What the scrub read, found damaged, found different from other drives, and its completed passes. */
     scrub: Type.Object(
-      { objects: Type.Number(), bytes: Type.Number(), damaged: Type.Number(), differences: Type.Number(), passes: Type.Number() },
+      {
+        objects: Type.Number(),
+        bytes: Type.Number(),
+        damaged: Type.Number(),
+        differences: Type.Number(),
+        passes: Type.Number(),
+        /** When the next scrub is due, in milliseconds since 1970; in the past while one runs. Null until the schedule is loaded. */
+        dueMs: Type.Optional(Type.Union([Type.Number(), Type.Null()])),
+      },
       closed,
     ),
   },

@@ -136,6 +136,8 @@ export const metricDefinitions = {
   healFailures: counter('openlake_heal_failures_total', ['drive'], 'Failed attempts to heal an object. They are retried.'),
   healObjectsLeft: gauge('openlake_heal_left_objects', ['drive'], 'Estimated objects remaining in the current healing pass.'),
   healBytesLeft: gauge('openlake_heal_left_bytes', ['drive'], 'Estimated bytes remaining in the current healing pass.'),
+  healSecondsLeft: gauge('openlake_heal_left_seconds', ['drive'], 'Estimated time until the backfill ends. 0 if there is no estimate.'),
+  healThrottled: gauge('openlake_heal_throttled', ['drive'], '1 while the backfill runs below full speed because of clients.'),
   healWaiting: gauge(
     'openlake_heal_waiting_keys',
     ['drive', 'kind'],
@@ -173,6 +175,11 @@ export const metricDefinitions = {
   scrubDamaged: counter('openlake_scrub_damaged_blocks_total', ['drive'], 'Damaged blocks found by the scrub.'),
   scrubDifferences: counter('openlake_scrub_differences_total', ['drive'], 'Key ranges in which the drives of a set differed.'),
   scrubPasses: counter('openlake_scrub_passes_total', ['drive'], 'Completed scrub passes over a drive.'),
+  scrubDue: gauge(
+    'openlake_scrub_due_timestamp_seconds',
+    ['drive'],
+    'When the next scrub is due, in Unix time. In the past while a scrub runs.',
+  ),
   peerConnected: gauge('openlake_peer_connected', ['peer'], '1 if the connection to the peer is up.'),
   peerEncrypted: gauge('openlake_peer_encrypted', ['peer'], '1 if the connection to the peer uses mTLS.'),
   peerRoundTripSeconds: gauge('openlake_peer_round_trip_seconds', ['peer'], 'Round-trip time to the peer, while it is connected.'),

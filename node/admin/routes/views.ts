@@ -4,7 +4,7 @@ import { masterKeysOf } from '../../config/master-keys.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
-import { HealRates, hintsHeld, viewHeal } from '../heal.ts';
+import { hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';
 import {
@@ -58,9 +58,8 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
     },
   );
 
-  const rates = new HealRates();
   server.get('/heal', { schema: { summary: 'Healing progress by drive', security, response: responses(HealView) } }, async () =>
-    viewHeal(await state.status(), { uptimeSeconds: state.uptimeSeconds(), rates }),
+    viewHeal(await state.status()),
   );
 
   server.get('/buckets', { schema: { summary: 'Usage and quota by bucket', security, response: responses(BucketsView) } }, async () => {

@@ -157,12 +157,13 @@ for (const [connected, ownState, expected, voting] of [
   });
 }
 
-/** The healthy node with its drive being healed: so many objects done and left. */
-function healingStatus(done: number, left: number): ReturnType<typeof healthyStatus> {
+/** The healthy node with its drive being healed: so many objects and seconds left. */
+function healingStatus(left: number, seconds: number): ReturnType<typeof healthyStatus> {
   const status = healthyStatus();
   const counters = Object.entries({
-    heal_objects_total: done,
     heal_objects_left: left,
+    heal_seconds_left: seconds,
+    scrub_due_ms: 5000,
     heal_unrecoverable: 1,
     heal_shards_least: 3,
     heal_shards_all: 4,
@@ -180,8 +181,8 @@ function healingStatus(done: number, left: number): ReturnType<typeof healthySta
 test('healing shows what is left, and how long that takes at the pace so far', async () => {
   const idle = await (await createAdminServer(nodeState())).inject({ url: '/v1/heal', headers: authorized });
   assert.deepEqual([idle.json<HealView>().whole, idle.json<HealView>().drives[0]?.secondsLeft], [true, null]);
-  let [status, uptimeSeconds] = [healingStatus(100, 900), 10];
-  const server = await createAdminServer(nodeState({ status: async () => status, uptimeSeconds: () => uptimeSeconds }));
+  let status = healingStatus(900, 0);
+  const server = await createAdminServer(nodeState({ status: async () => status }));
   const get = async (): Promise<HealView> => (await server.inject({ url: '/v1/heal', headers: authorized })).json<HealView>();
   const first = await get();
   assert.ok(Value.Check(HealView, first), JSON.stringify(first));
@@ -190,12 +191,14 @@ test('healing shows what is left, and how long that takes at the pace so far', a
   assert.deepEqual([state, objectsLeft, secondsLeft, leastShards, allShards], ['Dirty', 900, null, 3, 4]);
   const { redundancy, unrecoverable, irreparable } = first.drives[0] ?? {};
   assert.deepEqual([redundancy, unrecoverable, irreparable], ['Backfilling', ['photos/lost.jpg'], ['photos/lost.jpg']]);
-  [status, uptimeSeconds] = [healingStatus(300, 700), 14];
+  status = healingStatus(700, 14);
   assert.equal((await get()).drives[0]?.secondsLeft, 14);
   const { body } = await server.inject('/metrics');
   for (const line of [
     'openlake_drive_heal_state{drive="0",state="dirty"} 1',
     'openlake_heal_left_objects{drive="0"} 700',
+    'openlake_heal_left_seconds{drive="0"} 14',
+    'openlake_scrub_due_timestamp_seconds{drive="0"} 5',
     'openlake_heal_irreparable_objects{drive="0"} 1',
     'openlake_heal_unrecoverable_objects{drive="0"} 1',
     'openlake_hints_held 2',
