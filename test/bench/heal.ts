@@ -1,14 +1,17 @@
 /**
- * `npm run bench:heal [-- --folder-mib 512] [--objects 20000] [--seconds 3] [--json]`: four storage nodes with one drive each, 2 + 2.
+ * `npm run bench:heal [-- --folder-mib 512] [--objects 20000] [--seconds 3] [--rounds 1] [--addon FILE] [--json]`: four storage nodes with
+ * one drive each, 2 + 2.
  * Measures the cost of a GET with one node down and with all nodes up, and the backfill rate of a replacement drive: for large objects
- * relative to the disk's write throughput (fio), and for small ones in objects per second.
+ * relative to the disk's write throughput (fio), and for small ones in objects per second. With `--addon`, each round also runs
+ * another build of native/openlake.node, and the medians of the rates are compared.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { HealView } from '../../node/admin/schemas.ts';
+import { dataPlaneFile } from '../../node/runtime/installation.ts';
 import { dataPaths } from '../../operator/local/directory/paths.ts';
 import { readSecrets } from '../../operator/local/directory/secrets.ts';
 import { startCluster, type TestCluster } from '../cluster/cluster.ts';
@@ -20,16 +23,31 @@ const { values } = parseArgs({
     'folder-mib': { type: 'string', default: '512' },
     objects: { type: 'string', default: '20000' },
     seconds: { type: 'string', default: '3' },
+    rounds: { type: 'string', default: '1' },
+    addon: { type: 'string' },
     json: { type: 'boolean', default: false },
   },
 });
 const seconds = Number(values.seconds);
+const rounds = Number(values.rounds);
+if (!Number.isInteger(rounds) || rounds < 1) throw new Error(`--rounds is '${values.rounds}': expected a positive integer`);
+try {
+  if (values.addon !== undefined) accessSync(values.addon, constants.R_OK);
+} catch (error) {
+  throw new Error(`--addon is '${values.addon}': expected a readable file`, { cause: error });
+}
+
+/** A data plane to measure. */
+type Build = { readonly name: string; readonly file: string };
+const own: Build = { name: 'this build', file: dataPlaneFile() };
+const other: Build | undefined = values.addon === undefined ? undefined : { name: 'other build', file: resolve(values.addon) };
 const LARGE_MIB = 16;
 /** Of 2 + 2 a drive holds half. */
 const largeObjects = Math.ceil((Number(values['folder-mib']) * 2) / LARGE_MIB);
 /** The only set has its slots in the order of the nodes: this one holds a data shard of every object, which a GET asks for first. */
 const LOST = 1;
 const LOOK_EVERY_MS = 50;
+const START_TIMEOUT_MS = 120_000;
 
 function loadOf(work: string, concurrency: number, objects: number, size: string, unitsEach: number): Load {
   const words = ['--prefix', `${size}/`, '--concurrency', String(concurrency), '--objects', String(objects), '--size', size];
@@ -40,6 +58,7 @@ const large = loadOf(`${LARGE_MIB} MiB GET, c=4, per MiB`, 4, largeObjects, `${L
 
 /** What one load showed. */
 type Result = {
+  readonly build: string;
   readonly work: string;
   readonly unit: string;
   readonly healthy: Figures;
@@ -71,25 +90,42 @@ async function storeOf(cluster: TestCluster, name: string): Promise<Store> {
   };
 }
 
-/** Waits until the node's drive is whole: what was written to it, and in which time. What is looked at behind that is not filling. */
+/**
+ * Waits until the drive of a starting node is whole: what was written to it, and in which time. The time runs from the last poll that saw
+ * nothing written to the first that saw everything.
+ */
 async function watchHealing(cluster: TestCluster, admin: string): Promise<Result['filled']> {
   const token = readSecrets(dataPaths(cluster.dataFolder))?.adminToken ?? '';
-  let [startedMs, endedMs, objects, bytes] = [performance.now(), 0, 0, 0];
+  const watchedMs = performance.now();
+  let [startedMs, endedMs, objects, bytes] = [watchedMs, 0, 0, 0];
   for (;;) {
-    const reply = await fetch(`${admin}/v1/heal`, { headers: { authorization: `Bearer ${token}` } });
-    const view = (await reply.json()) as HealView;
-    const [drive] = view.drives;
+    const askedMs = performance.now();
+    // The node does not listen at first.
+    const reply = await fetch(`${admin}/v1/heal`, { headers: { authorization: `Bearer ${token}` } }).catch(() => undefined);
+    const view = reply?.ok ? ((await reply.json()) as HealView) : undefined;
+    const drive = view?.drives[0];
     if (drive !== undefined && drive.objectsTotal > objects) {
       [objects, bytes, endedMs] = [drive.objectsTotal, drive.bytesTotal, performance.now()];
     }
-    if (objects === 0) startedMs = performance.now();
-    if (view.whole && objects > 0) return { objects, bytes, seconds: (endedMs - startedMs) / 1000 };
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    if (objects === 0) startedMs = askedMs;
+    if (objects === 0 && askedMs - watchedMs > START_TIMEOUT_MS) throw new Error(`the node at ${admin} has not started to heal`);
+    if (view?.whole && objects > 0) return { objects, bytes, seconds: (endedMs - startedMs) / 1000 };
+    await new Promise((done) => setTimeout(done, LOOK_EVERY_MS));
   }
 }
 
-async function measureLoad(load: Load): Promise<Result> {
-  await using cluster = await startCluster(join(import.meta.dirname, 'four-nodes.yaml'));
+/** The nodes inherit their data plane from the supervisor. The load generator stays that of this build. */
+async function startClusterOf(build: Build): Promise<TestCluster> {
+  process.env['OPENLAKE_DATA_PLANE'] = build.file;
+  try {
+    return await startCluster(join(import.meta.dirname, 'four-nodes.yaml'));
+  } finally {
+    process.env['OPENLAKE_DATA_PLANE'] = own.file;
+  }
+}
+
+async function measureLoad(load: Load, build: Build): Promise<Result> {
+  await using cluster = await startClusterOf(build);
   const { nodes } = await cluster.waitHealthy();
   const lost = nodes[LOST];
   if (lost === undefined) throw new Error(`the cluster has ${nodes.length} nodes`);
@@ -101,20 +137,33 @@ async function measureLoad(load: Load): Promise<Result> {
   const drive = join(cluster.dataFolder, lost.name, 'drives/d0');
   rmSync(drive, { recursive: true });
   mkdirSync(drive);
-  await cluster.startNode(lost.name);
-  await cluster.waitFor('the lost node', (status) => status.nodes.every((node) => node.ready));
-  const filled = await watchHealing(cluster, lost.endpoints.admin);
-  return { work: load.work, unit: load.unit, healthy, oneLost, filled };
+  const [filled] = await Promise.all([watchHealing(cluster, lost.endpoints.admin), cluster.startNode(lost.name)]);
+  return { build: build.name, work: load.work, unit: load.unit, healthy, oneLost, filled };
+}
+
+/** In objects per second. */
+function medianRate(results: readonly Result[], load: Load, build: Build): number {
+  const matching = results.filter((result) => result.work === load.work && result.build === build.name);
+  const rates = matching.map(({ filled }) => filled.objects / filled.seconds).toSorted((a, b) => a - b);
+  return ((rates[Math.floor((rates.length - 1) / 2)] ?? Number.NaN) + (rates[Math.floor(rates.length / 2)] ?? Number.NaN)) / 2;
 }
 
 const diskMibPerSecond = writtenMibPerSecond();
-const results = [await measureLoad(small), await measureLoad(large)];
+const builds = other === undefined ? [own] : [own, other];
+const results: Result[] = [];
+for (const load of [small, large]) {
+  for (let round = 0; round < rounds; round++) {
+    // Alternating the order cancels a drift of the machine.
+    for (const build of round % 2 === 0 ? builds : builds.toReversed()) results.push(await measureLoad(load, build));
+  }
+}
 if (values.json) console.log(JSON.stringify({ diskMibPerSecond, results }, null, 2));
 else {
-  for (const { work, unit, healthy, oneLost, filled } of results) {
+  for (const { build, work, unit, healthy, oneLost, filled } of results) {
     const times = (oneLost.processorUs / healthy.processorUs).toFixed(2);
     console.log(
-      `${work}: ${healthy.processorUs.toFixed(1)} us of CPU/${unit}, ${oneLost.processorUs.toFixed(1)} with a node down (${times} x); ` +
+      `${build}, ${work}: ${healthy.processorUs.toFixed(1)} us of CPU/${unit}, ` +
+        `${oneLost.processorUs.toFixed(1)} with a node down (${times} x); ` +
         `p50 ${(healthy.p50Us / 1000).toFixed(2)} and ${(oneLost.p50Us / 1000).toFixed(2)} ms, ` +
         `p99 ${(healthy.p99Us / 1000).toFixed(2)} and ${(oneLost.p99Us / 1000).toFixed(2)} ms`,
     );
@@ -123,5 +172,11 @@ else {
       `  filled ${filled.objects} objects in ${filled.seconds.toFixed(2)} s: ${(filled.objects / filled.seconds).toFixed(0)} objects/s, ` +
         `${mib.toFixed(1)} MiB/s, ${(mib / diskMibPerSecond).toFixed(2)} of disk write throughput (${diskMibPerSecond.toFixed(0)} MiB/s)`,
     );
+  }
+  if (other !== undefined) {
+    for (const load of [small, large]) {
+      const ratio = medianRate(results, load, own) / medianRate(results, load, other);
+      console.log(`${load.work}: this build backfills at ${ratio.toFixed(2)} times the rate of the other`);
+    }
   }
 }
