@@ -111,6 +111,7 @@ impl Mesh {
             enforce_at: Cell::default(),
             replaced_heard: RefCell::default(),
             touched: RefCell::default(),
+            latency: RefCell::default(),
             events: RefCell::default(),
             arrived: Notify::default(),
         });
@@ -147,6 +148,11 @@ impl Mesh {
     /// Called on every `Touched` that arrives (marks the table row stale).
     pub fn on_touched(&self, listener: impl Fn(&str, u64, Ballot) + 'static) {
         self.home.touched.borrow_mut().push(Rc::new(listener));
+    }
+
+    /// Sets the source of the responses to `Latency`.
+    pub fn report_latency(&self, source: Box<dyn Fn() -> Vec<u64>>) {
+        *self.home.latency.borrow_mut() = Some(source);
     }
 
     /// Called on everything about links that is worth a line in the log.
