@@ -1,241 +1,134 @@
-//! Set change: a key moves from an old erasure set to a new one (protocol.md, "Moving keys between sets"). Each set is one atomic register,
-//! which is what the rest of the model shows of it; here are the steps of seal, mover, writers of both epochs and readers in every order.
+//! An object and one of its parts move between erasure sets (rebalancing.md), in every order of movers, drives, clients and layouts.
+//!
+//! A key in a set is one atomic register, as the rest of the model shows. What each of a set's three drives knows of the handoff is
+//! explicit, and a request needs two of them. A crash, a lost message or a full target is a step that never happens. Every write also goes
+//! to `State::truth`, with which every possible read is compared.
 
-use std::collections::{HashSet, VecDeque};
+mod clients;
+mod drives;
+mod mover;
+mod state;
 
-/// What a set holds of the key, and what a reader returns (there a tombstone is [`Value::Absent`]).
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Value {
-    Absent,
-    Tombstone,
-    First,
-    Of(Client),
-}
+use state::State;
+use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
-/// A client's request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Client {
-    /// A write by a coordinator that is one epoch behind.
-    OldWrite,
-    NewWrite,
-    NewDelete,
-    Read,
+/// The layouts that the operator publishes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Change {
+    /// From set 0 to set 1.
+    Move,
+    /// From set 0 to set 1, which is then decommissioned, so the keys return.
+    Return,
+    /// From set 0 to set 1, interrupted at any moment by a growth that takes the keys to set 2.
+    Interrupted,
 }
 
 /// A rule left out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bug {
     None,
-    /// The new set is used before the old one is sealed.
-    NoSeal,
-    /// The mover overwrites what the new set has.
-    MoverForce,
-    /// A tombstone in the new set counts as nothing.
-    TombstoneAbsent,
-    /// A reader that found nothing in the old set does not look into the new one again.
-    NoReread,
-    /// The mover removes before it copies.
-    DeleteFirst,
-    /// A crashed writer's fragments in the old set stay completable while the mover works.
-    NoFreeze,
+    /// The mover compares the sets when only one drive is sealed.
+    SealOfOneDrive,
+    /// A sealed drive refuses only writes.
+    SealAdmitsReads,
+    /// A mover hands off although its seal was lifted.
+    HandoffWithoutCondition,
+    /// The object is handed off without its part.
+    RelativesStay,
+    /// Tombstones are not copied.
+    TombstonesStay,
+    /// The source collects tombstones of keys that are leaving.
+    SourceCollects,
+    /// A copy reads the source before it prepares in the target.
+    ReadBeforePrepare,
+    /// A mover begins before all sets have entered the layout.
+    BeginsEarly,
+    /// A mover passes on whatever its set holds, even a copy of a key whose home is elsewhere.
+    MovesForeignCopies,
+    /// A blank drive serves without a handoff state.
+    BlankServes,
+    /// A blank drive takes its first state from a delayed message.
+    BlankTrustsMessage,
+    /// Drives serve coordinators of earlier layouts.
+    AnyEpoch,
+    /// A set receives keys again before it has purged them.
+    ReturnBeforePurge,
+    /// Drives purge sealed keys.
+    PurgesSealed,
+    /// A listing keeps a target's page from before it learned of the handoff.
+    ListKeepsPage,
+    /// A listing shows rows of keys whose home is elsewhere.
+    ListUnfiltered,
+    /// A sweep looks at keys whose home is elsewhere.
+    SweepUnfiltered,
+    /// A sweep deletes in the new home because of what it missed in the old one.
+    SweepFollows,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, PartialOrd, Ord)]
-enum Progress {
-    Idle,
-    Begun,
-    /// A reader found nothing in the new set; then nothing in the old one either.
-    InOld,
-    Again,
-    /// A writer crashed and left fragments; a reader committed them.
-    Fragments,
-    Completed,
-    Refused,
-    Done,
+/// How often each thing may happen.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Budget {
+    /// Puts and deletes, of either key.
+    pub writes: u8,
+    /// Writes whose coordinator crashes, and which stay in doubt.
+    pub interrupted_writes: u8,
+    /// Copies outside a seal, by any mover, however stale.
+    pub copies: u8,
+    /// Seals that are lifted while their mover continues.
+    pub takeovers: u8,
+    pub collections: u8,
+    pub blank_drives: u8,
+    pub lists: u8,
+    pub sweeps: u8,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Request {
-    progress: Progress,
-    before: u8,
-    result: Value,
+/// What to explore.
+#[derive(Clone, Copy, Debug)]
+pub struct Scenario {
+    pub change: Change,
+    pub budget: Budget,
+    /// The drives of a set learn each handoff state independently. Otherwise they learn it together, which allows longer histories.
+    pub drives_diverge: bool,
+    pub bug: Bug,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Mover {
-    Waiting,
-    Read(Value),
-    Copied,
-    Done,
+/// The outcome of an exploration.
+#[derive(Debug)]
+pub struct Report {
+    pub states: usize,
+    /// Some history ends in the last layout, with the keys readable in their new home and purged everywhere else.
+    pub finishes: bool,
+    pub violation: Option<&'static str>,
 }
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct State {
-    old: Value,
-    new: Value,
-    sealed: bool,
-    mover: Mover,
-    requests: Vec<Request>,
-}
-
-/// Explores all orders; number of states, and whether all of them can be explained.
-pub fn explore(bug: Bug, clients: &[Client]) -> (usize, bool) {
-    let idle = Request {
-        progress: Progress::Idle,
-        before: 0,
-        result: Value::Absent,
-    };
-    let first = State {
-        old: Value::First,
-        new: Value::Absent,
-        sealed: false,
-        mover: Mover::Waiting,
-        requests: vec![idle; clients.len()],
-    };
-    let mut seen = HashSet::from([first.clone()]);
-    let mut waiting = VecDeque::from([first]);
-    while let Some(state) = waiting.pop_front() {
-        for next in steps(&state, bug, clients) {
-            if seen.insert(next.clone()) {
-                let ended = |request: &Request| matches!(request.progress, Progress::Done | Progress::Refused);
-                let must = next
-                    .requests
-                    .iter()
-                    .enumerate()
-                    .filter(|(_, request)| ended(request))
-                    .fold(0, |set, (at, _)| set | 1 << at);
-                if !explain(&next, clients, (0, must), Value::First) {
-                    return (seen.len(), false);
-                }
-                waiting.push_back(next);
-            }
+/// Visits every reachable state, up to the first violation.
+pub fn explore(scenario: Scenario) -> Report {
+    let first = State::first(scenario.budget);
+    let mut seen = HashSet::from([fingerprint(&first)]);
+    let mut waiting = vec![first];
+    let (mut finishes, mut violation, mut next) = (false, None, Vec::new());
+    while let Some(state) = waiting.pop() {
+        violation = scenario.violation(&state);
+        if violation.is_some() {
+            break;
         }
+        finishes |= scenario.is_finished(&state);
+        scenario.layout_steps(&state, &mut next);
+        scenario.drive_steps(&state, &mut next);
+        scenario.mover_steps(&state, &mut next);
+        scenario.client_steps(&state, &mut next);
+        waiting.extend(next.drain(..).filter(|state| seen.insert(fingerprint(state))));
     }
-    (seen.len(), true)
-}
-
-fn explain(state: &State, clients: &[Client], (done, must): (u8, u8), current: Value) -> bool {
-    if must & !done == 0 {
-        return true;
-    }
-    state.requests.iter().zip(clients).enumerate().any(|(at, (request, client))| {
-        if done >> at & 1 == 1 || request.progress == Progress::Idle || request.before & must & !done != 0 {
-            return false;
-        }
-        let next = match client {
-            Client::Read if request.progress != Progress::Done || request.result != current => return false,
-            Client::Read => current,
-            _ if request.progress == Progress::Refused => current,
-            Client::NewDelete => Value::Absent,
-            writer => Value::Of(*writer),
-        };
-        explain(state, clients, (done | 1 << at, must), next)
-    })
-}
-
-fn steps(state: &State, bug: Bug, clients: &[Client]) -> Vec<State> {
-    let mut next = Vec::new();
-    if !state.sealed {
-        next.push(State {
-            sealed: true,
-            ..state.clone()
-        });
-    }
-    let open = state.sealed || bug == Bug::NoSeal;
-    moves(state, bug, open, &mut next);
-    for (at, client) in clients.iter().enumerate() {
-        for (request, old, new) in requests(state, bug, open, (at, *client)) {
-            let mut after = State { old, new, ..state.clone() };
-            after.requests[at] = request;
-            next.push(after);
-        }
-    }
-    next
-}
-
-fn moves(state: &State, bug: Bug, open: bool, next: &mut Vec<State>) {
-    match state.mover {
-        Mover::Waiting if open => next.push(State {
-            mover: Mover::Read(state.old),
-            ..state.clone()
-        }),
-        Mover::Read(Value::Absent) => next.push(State {
-            mover: Mover::Done,
-            ..state.clone()
-        }),
-        Mover::Read(value) => {
-            let free = state.new == Value::Absent || bug == Bug::TombstoneAbsent && state.new == Value::Tombstone;
-            let new = if free || bug == Bug::MoverForce { value } else { state.new };
-            next.push(State {
-                new,
-                mover: Mover::Copied,
-                ..state.clone()
-            });
-            if bug == Bug::DeleteFirst {
-                next.push(State {
-                    old: Value::Absent,
-                    ..state.clone()
-                });
-            }
-        }
-        Mover::Copied => next.push(State {
-            old: Value::Absent,
-            mover: Mover::Done,
-            ..state.clone()
-        }),
-        Mover::Waiting | Mover::Done => {}
+    Report {
+        states: seen.len(),
+        finishes,
+        violation,
     }
 }
 
-fn requests(state: &State, bug: Bug, open: bool, (at, client): (usize, Client)) -> Vec<(Request, Value, Value)> {
-    let mine = state.requests[at];
-    let (old, new) = (state.old, state.new);
-    let at_step = |progress| Request { progress, ..mine };
-    let returns = |value: Value| Request {
-        progress: Progress::Done,
-        result: if value == Value::Tombstone { Value::Absent } else { value },
-        ..mine
-    };
-    let nothing = |value: Value| value == Value::Absent;
-    match (mine.progress, client) {
-        (Progress::Idle, _) => {
-            let done = state
-                .requests
-                .iter()
-                .enumerate()
-                .filter(|(_, other)| matches!(other.progress, Progress::Done | Progress::Refused));
-            let before = done.fold(0, |set, (other, _)| set | 1 << other);
-            vec![(
-                Request {
-                    progress: Progress::Begun,
-                    before,
-                    ..mine
-                },
-                old,
-                new,
-            )]
-        }
-        (Progress::Fragments, _) if state.mover == Mover::Waiting || bug == Bug::NoFreeze && state.mover != Mover::Done => {
-            vec![(at_step(Progress::Completed), Value::Of(client), new)]
-        }
-        (Progress::Begun, Client::OldWrite) if state.sealed && bug != Bug::NoSeal => vec![(at_step(Progress::Refused), old, new)],
-        (Progress::Begun, Client::OldWrite) => {
-            let mut all = vec![(at_step(Progress::Done), Value::Of(client), new)];
-            if !state.sealed {
-                all.push((at_step(Progress::Fragments), old, new));
-            }
-            all
-        }
-        (Progress::Begun, Client::NewWrite) if open => vec![(at_step(Progress::Done), old, Value::Of(client))],
-        (Progress::Begun, Client::NewDelete) if open => vec![(at_step(Progress::Done), old, Value::Tombstone)],
-        (Progress::Begun, Client::Read) => {
-            let unseen = nothing(new) || bug == Bug::TombstoneAbsent && new == Value::Tombstone;
-            vec![(if unseen { at_step(Progress::InOld) } else { returns(new) }, old, new)]
-        }
-        (Progress::InOld, _) if !nothing(old) => vec![(returns(old), old, new)],
-        (Progress::InOld, _) if bug == Bug::NoReread => vec![(returns(Value::Absent), old, new)],
-        (Progress::InOld, _) => vec![(at_step(Progress::Again), old, new)],
-        (Progress::Again, _) => vec![(returns(new), old, new)],
-        _ => vec![],
-    }
+fn fingerprint(state: &State) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    state.hash(&mut hasher);
+    hasher.finish()
 }
