@@ -56,7 +56,16 @@ const MUTATIONS: [(Bug, Change, &str); 18] = [
 #[test]
 fn a_moving_family_stays_linearizable() {
     let mut scenarios = MUTATIONS.map(|(_, change, events)| (change, events)).to_vec();
-    scenarios.extend([(Move, "wic"), (Move, "wct"), (Move, "dl"), (Move, "ds"), (Return, "wl"), (Interrupted, "l")]);
+    scenarios.extend([
+        (Move, "wic"),
+        (Move, "wct"),
+        (Move, "dl"),
+        (Move, "ds"),
+        (Return, "l"),
+        (Interrupted, "w"),
+    ]);
+    // The longer histories include this one.
+    scenarios.retain(|scenario| *scenario != (Interrupted, "wc"));
     scenarios.sort_by_key(|(change, events)| (*change as u8, *events));
     scenarios.dedup();
     assert_correct(&scenarios);
@@ -69,17 +78,20 @@ fn each_rule_of_the_move_is_needed() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "explores over a million states"]
 fn longer_histories_of_a_moving_family_are_linearizable() {
     assert_correct(&[
         (Move, "wwccg"),
-        (Move, "dwctb"),
         (Move, "dwcs"),
-        (Return, "dwg"),
-        (Interrupted, "dw"),
+        (Move, "dwtb"),
+        (Move, "dwcg"),
         (Return, "wcg"),
+        (Return, "wl"),
         (Return, "s"),
-        (Interrupted, "wcg"),
+        (Return, "dwg"),
         (Interrupted, "s"),
+        (Interrupted, "l"),
+        (Interrupted, "wcg"),
+        (Interrupted, "d"),
     ]);
 }

@@ -79,12 +79,18 @@ impl Scenario {
     /// For each read quorum that returns pages: the cursors that it reports, and the object's row. Drives omit keys that have moved.
     fn scans(&self, state: &State, epoch: u8, set: usize) -> Vec<(u8, Value)> {
         let responding = self.responding(&state.sets[set], epoch);
-        let drives: Vec<_> = responding.filter(|record| self.residence(set, *record) != Residence::Sealed).collect();
+        let drives: Vec<_> = responding
+            .filter(|record| self.residence(set, *record) != Residence::Sealed)
+            .collect();
         let pairs = (0..drives.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
         pairs
             .map(|pair| {
                 let is_omitted = pair.iter().any(|drive| self.residence(set, drives[*drive]) == Residence::Moved);
-                let row = if is_omitted { Value::Absent } else { state.sets[set].values[OBJECT] };
+                let row = if is_omitted {
+                    Value::Absent
+                } else {
+                    state.sets[set].values[OBJECT]
+                };
                 (drives[pair[0]].passed | drives[pair[1]].passed, row)
             })
             .collect()

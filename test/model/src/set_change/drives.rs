@@ -86,7 +86,10 @@ impl Scenario {
         if state.budget.collections == 0 || !self.has_quorum(state, (state.epoch, set), drops) {
             return;
         }
-        for key in KEYS.into_iter().filter(|key| matches!(state.sets[set].values[*key], Value::Tombstone(_))) {
+        for key in KEYS
+            .into_iter()
+            .filter(|key| matches!(state.sets[set].values[*key], Value::Tombstone(_)))
+        {
             next.push(state.with(|state| {
                 state.budget.collections -= 1;
                 self.overwrite(state, set, key, Value::Absent);

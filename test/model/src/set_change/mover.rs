@@ -49,7 +49,12 @@ impl Scenario {
     /// What movers may begin now: the newest incomplete move, once two drives of every set have entered the layout.
     fn tasks(&self, state: &State) -> Vec<Task> {
         let epoch = state.epoch;
-        let has_entered = |set: usize| self.responding(&state.sets[set], epoch).filter(|record| record.epoch == epoch).count() >= 2;
+        let has_entered = |set: usize| {
+            self.responding(&state.sets[set], epoch)
+                .filter(|record| record.epoch == epoch)
+                .count()
+                >= 2
+        };
         let (first, last) = self.placements(epoch).into_inner();
         let running = (first + 1..=last).rev().find(|placement| !self.is_complete(state, *placement));
         let Some(placement) = running.filter(|_| self.bug == Bug::BeginsEarly || self.sets_of(epoch).all(has_entered)) else {

@@ -205,10 +205,12 @@ impl Scenario {
     pub fn home(&self, view: View) -> usize {
         let placements = self.placements(view.epoch);
         let first = self.set_of(*placements.start());
-        placements.skip(1).fold(first, |home, placement| match view.passed[home] >> placement & 1 {
-            1 => self.set_of(placement),
-            _ => home,
-        })
+        placements
+            .skip(1)
+            .fold(first, |home, placement| match view.passed[home] >> placement & 1 {
+                1 => self.set_of(placement),
+                _ => home,
+            })
     }
     /// Every view that a coordinator may have. It ignores records of layouts that it does not know yet.
     pub fn views(&self, state: &State) -> Vec<View> {
