@@ -23,6 +23,11 @@ export async function inspectDrive(path: string): Promise<DriveInspection> {
   return loadAddon().inspectDrive(path);
 }
 
+/** The bytes of a drive's layout record; undefined if it has none. Rejects like inspectDrive. */
+export async function readDriveLayout(path: string): Promise<Uint8Array | undefined> {
+  return (await loadAddon().readDriveLayout(path)) ?? undefined;
+}
+
 /** Cross-checks a drive's records, space allocation, accounting and index. Rejects like inspectDrive. */
 export async function verifyDrive(path: string): Promise<DriveVerification> {
   return loadAddon().verifyDrive(path);

@@ -119,6 +119,16 @@ export class Engine implements AsyncDisposable {
     return end.status;
   }
 
+  /** The bytes of the layout record on an open drive; undefined if it has none. */
+  async readLayout(drive: number): Promise<Uint8Array | undefined> {
+    return (await this.#calls.run((id) => this.#alive().readLayout(id, drive))).layout;
+  }
+
+  /** Replaces the layout record on an open drive. Calls for one drive must not overlap. */
+  async writeLayout(drive: number, record: Buffer): Promise<void> {
+    await this.#calls.run((id) => this.#alive().writeLayout(id, drive, record));
+  }
+
   /** Measures the resident memory of the process. Linux only. */
   memory(): NativeMemory | undefined {
     return this.#native?.memory() ?? undefined;

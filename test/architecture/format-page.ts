@@ -29,6 +29,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Version in a row', '../index/version_codec'],
   ['Shard reference counts', '../space/shares'],
   ['Internal records', '../acceptor/own_records'],
+  ['Layout record', '../acceptor/layout_record'],
   ['Bucket record', '../../../object/src/bucket/record'],
   ['Bucket setting', '../../../object/src/bucket/settings'],
   ['Object metadata', '../../../object/src/metadata'],

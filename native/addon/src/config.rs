@@ -108,6 +108,11 @@ pub struct PeerConfig {
     pub address: String,
 }
 
+/// The settings that are read at startup, from JSON.
+pub fn node_settings(settings: &str) -> Result<NodeSettings, String> {
+    serde_json::from_str(settings).map_err(|error| format!("settings: {error}"))
+}
+
 /// The plan of a node.
 pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodePlan, String> {
     let cluster = hex16("cluster", &config.cluster)?;

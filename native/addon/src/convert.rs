@@ -2,7 +2,7 @@
 
 use crate::access::{AccessTerms, terms_object};
 use crate::hex::{hex16, to_hex};
-use crate::primitives::ListQuery;
+use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Asked, Batch, Completed, Found, Notice, Payload, RawDeletion};
 use crate::status::EngineStatus;
 use crate::usage::{Usage, usage_object};
@@ -53,6 +53,8 @@ pub struct RawCompletion {
     /// In decimal digits.
     pub bucket_id: Option<String>,
     pub page: Option<Buffer>,
+    /// A drive's layout record.
+    pub layout: Option<Buffer>,
     pub head: Option<RawHead>,
     pub deleted: Option<RawDeletion>,
     #[napi(ts_type = "'Enabled' | 'Suspended'")]
@@ -202,6 +204,10 @@ fn completion_object(completed: Completed) -> RawCompletion {
             page: Some(page.into()),
             ..empty
         },
+        Ok(Payload::Layout(content)) => RawCompletion {
+            layout: content.map(Buffer::from),
+            ..empty
+        },
         Ok(Payload::Head(found)) => RawCompletion {
             head: Some(head_object(found)),
             ..empty
@@ -311,6 +317,17 @@ pub fn complete_part(part: &RawPart) -> Result<CompletePart, String> {
         number: u16::try_from(part.number).map_err(|_| format!("part number {}: expected at most 65535", part.number))?,
         etag: hex16("etag", &part.etag)?,
     })
+}
+
+/// Converts the condition and the expected checksum of a completion.
+pub fn complete_terms(object: RawCondition) -> CompleteTerms {
+    CompleteTerms {
+        condition: condition(&object),
+        checksum: object
+            .checksum
+            .and_then(|pair| <[String; 2]>::try_from(pair).ok())
+            .map(|[name, value]| (name, value)),
+    }
 }
 
 /// Converts what to list.

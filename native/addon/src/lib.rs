@@ -29,16 +29,16 @@ use admin_request::{AdminRequest, admin_request};
 use certificates::read_tables;
 use config::folder::{FolderConfig, plan_folder};
 use config::live::{LiveConfig, plan_live};
-use config::{EngineConfig, plan_engine};
+use config::{EngineConfig, node_settings, plan_engine};
 use convert::{RawBatch, RawCondition, RawPart, RawQuery};
 use napi::bindgen_prelude::{Buffer, Function};
 use napi::threadsafe_function::ThreadsafeFunctionCallMode;
 use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_http::Tables;
-use openlake_node::{Node, NodePlan, NodeSettings, Serving};
+use openlake_node::{Node, NodePlan, Serving};
 use places::{object_place, read_version, upload_place};
-use primitives::{CompleteTerms, Outcome};
+use primitives::Outcome;
 use queue::{Completion, Payload, Queue};
 use std::future::Future;
 use std::sync::Arc;
@@ -78,10 +78,6 @@ pub fn start_engine(call: u32, mut config: EngineConfig, settings: String, wake:
 pub fn serve_folder(call: u32, config: FolderConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
     let plan = node_settings(&settings).and_then(|settings| plan_folder(config, settings));
     start(call, plan, read_tables(&settings, None), wake)
-}
-
-fn node_settings(settings: &str) -> Checked<NodeSettings> {
-    serde_json::from_str(settings).map_err(|error| format!("settings: {error}"))
 }
 
 fn start(call: u32, plan: Checked<NodePlan>, tables: Checked<Tables>, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
@@ -191,6 +187,18 @@ impl NativeEngine {
         let completion = self.completion(call)?;
         let report = move |status| completion.finish(Ok(Payload::Status(Box::new(status::status_object(status)))));
         openlake_node::gather_status(self.node()?, Box::new(report));
+        Ok(())
+    }
+    /// The layout record of an open drive.
+    #[napi]
+    pub fn read_layout(&self, call: u32, drive: u32) -> Result<()> {
+        openlake_node::read_layout(self.node()?, drive, self.completion(call)?.into_layout_read());
+        Ok(())
+    }
+    /// Replaces the layout record of an open drive.
+    #[napi]
+    pub fn write_layout(&self, call: u32, drive: u32, record: Buffer) -> Result<()> {
+        openlake_node::write_layout(self.node()?, drive, record.into(), self.completion(call)?.into_done());
         Ok(())
     }
     /// A page of keys.
@@ -353,18 +361,8 @@ impl NativeEngine {
         condition: RawCondition,
     ) -> Result<()> {
         let place = upload_place(bucket, key, &upload)?;
-        let parts = parts
-            .iter()
-            .map(convert::complete_part)
-            .collect::<Checked<_>>()
-            .map_err(Error::from_reason)?;
-        let terms = CompleteTerms {
-            condition: convert::condition(&condition),
-            checksum: condition
-                .checksum
-                .and_then(|pair| <[String; 2]>::try_from(pair).ok())
-                .map(|[name, value]| (name, value)),
-        };
+        let parts: Checked<Vec<_>> = parts.iter().map(convert::complete_part).collect();
+        let (parts, terms) = (parts.map_err(Error::from_reason)?, convert::complete_terms(condition));
         self.run(call, move |serving| primitives::complete_upload(serving, place, parts, terms))
     }
     /// Aborts an upload.

@@ -7,7 +7,7 @@
 use crate::status::EngineStatus;
 use napi_derive::napi;
 use openlake_http::{ControlRequest, unknown_outcome};
-use openlake_node::{ControlPlane, Done, NoticeKind};
+use openlake_node::{ControlPlane, Done, LayoutRead, NoticeKind};
 use openlake_object::{BucketReport, BucketSettings, DeleteMarker, ObjectInfo, PartInfo, PartList, StoreError};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -30,6 +30,8 @@ pub enum Payload {
     Buckets(Vec<(String, u64)>),
     /// A packed page of a list, see `list_page.rs`.
     Page(Vec<u8>),
+    /// A drive's layout record, if it has one.
+    Layout(Option<Vec<u8>>),
     Head(Found),
     Deleted(RawDeletion),
     /// `Enabled` or `Suspended`; `None`: versioning was never enabled.
@@ -186,6 +188,11 @@ impl Completion {
     pub fn into_done(self) -> Done {
         let failure = |message| Failure::new("ServiceUnavailable", message);
         Box::new(move |result| self.finish(result.map(|()| Payload::Nothing).map_err(failure)))
+    }
+    /// Ends the call with a drive's layout record.
+    pub fn into_layout_read(self) -> LayoutRead {
+        let failure = |message| Failure::new("ServiceUnavailable", message);
+        Box::new(move |result| self.finish(result.map(Payload::Layout).map_err(failure)))
     }
     fn complete(&mut self, outcome: Result<Payload, Failure>) {
         self.is_finished = true;

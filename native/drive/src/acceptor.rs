@@ -4,6 +4,7 @@ pub mod accept;
 pub mod collect;
 pub mod contention_queue;
 pub mod fill;
+pub mod layout_record;
 pub mod min_ballots;
 pub mod own_records;
 pub mod payload;

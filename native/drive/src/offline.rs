@@ -20,6 +20,7 @@ use crate::recovery::manifests::read_manifest;
 use crate::recovery::open::{evaluate, recovered};
 use crate::recovery::recover::RecoveredDrive;
 use crate::space::SegmentClass;
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_io::Runtime;
 use std::path::Path;
@@ -144,6 +145,16 @@ pub fn inspect<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFuture<'a, R
             last_sequence: found.log.head.sequence,
             notes: notes(&found),
         })
+    })
+}
+
+/// The drive's layout record; `None` if it has none. Errors as of [`Drive::open`].
+pub fn read_layout<'a>(runtime: &'a Runtime, path: &'a Path) -> LocalBoxFuture<'a, Result<Option<Bytes>, OpenError>> {
+    Box::pin(async move {
+        let options = stored_options(runtime, path).await?;
+        let (parts, _, _) = recovered(runtime, &options, Tuning::default()).await?;
+        let content = parts.acceptor.read_layout().await;
+        content.map_err(|text| OpenError::Damaged(format!("{}: {text}", path.display())))
     })
 }
 

@@ -16,6 +16,7 @@ pub mod harness;
 mod healing;
 mod identity;
 mod index;
+mod layout_record;
 mod lists;
 mod memory;
 mod model;

@@ -2,5 +2,6 @@
 
 pub(crate) mod detach;
 pub(crate) mod failed;
+pub(crate) mod layout_record;
 pub(crate) mod missing;
 pub(crate) mod opening;

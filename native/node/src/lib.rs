@@ -24,6 +24,7 @@ mod storage;
 
 pub use control::{ControlPlane, NoticeKind};
 pub use data_core::Serving;
+pub use drives::layout_record::{LayoutRead, read_layout, write_layout};
 pub use lifecycle::{start, stop};
 pub use node::broadcast::drain;
 pub use node::drive_record::DriveRecord;

@@ -2,9 +2,9 @@
 
 use crate::hex::to_hex;
 use crate::tools::runtime::{Blocking, on_drive};
-use napi::bindgen_prelude::AsyncTask;
+use napi::bindgen_prelude::{AsyncTask, Buffer};
 use napi_derive::napi;
-use openlake_drive::offline::{Inspection, inspect, rebuild_at_start, rebuild_index, verify};
+use openlake_drive::offline::{Inspection, inspect, read_layout, rebuild_at_start, rebuild_index, verify};
 use openlake_drive::{Ballot, DriveState};
 use std::path::Path;
 
@@ -103,6 +103,15 @@ pub fn order_drive_rebuild(path: String) -> AsyncTask<Blocking<()>> {
 #[napi(ts_return_type = "Promise<DriveInspection>")]
 pub fn inspect_drive(path: String) -> AsyncTask<Blocking<DriveInspection>> {
     on_drive(async move |runtime| inspect(runtime, Path::new(&path)).await.map(inspection_object))
+}
+
+/// The layout record of the drive at a path, if it has one. Rejects like `inspectDrive`.
+#[napi(ts_return_type = "Promise<Buffer | null>")]
+pub fn read_drive_layout(path: String) -> AsyncTask<Blocking<Option<Buffer>>> {
+    on_drive(async move |runtime| {
+        let content = read_layout(runtime, Path::new(&path)).await?;
+        Ok(content.map(|bytes| Buffer::from(bytes.to_vec())))
+    })
 }
 
 /// Cross-checks a drive's records, space allocation, accounting and index. Rejects like `inspectDrive`.

@@ -1,7 +1,8 @@
-//! The drive's membership in its set: whether it may answer, and what it knows of the other slots' owners.
+//! The drive's membership in its set: whether it may answer, and what it knows of the layout and of the other slots' owners.
 
 use crate::drive::Drive;
 use crate::protocol::{Answer, Ballot, SetView, SlotOwner};
+use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 
 impl Drive {
@@ -25,6 +26,28 @@ impl Drive {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
             self.parts().ownership.learn_slot_owners(round, owners).await
+        })
+    }
+    /// The layout record; `None` if it has none.
+    pub fn read_layout(&self) -> LocalBoxFuture<'_, Result<Option<Bytes>, String>> {
+        Box::pin(async move {
+            self.refuse_unless_serving()?;
+            self.parts().acceptor.read_layout().await
+        })
+    }
+    /// Replaces the layout record, atomically and durably. Calls must not overlap.
+    pub fn write_layout<'a>(&'a self, content: &'a [u8]) -> LocalBoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            self.refuse_unless_serving()?;
+            let parts = self.parts();
+            if parts.health.is_closed() || parts.health.is_closing() {
+                return Err("the drive is closed".to_owned());
+            }
+            // Recovery takes a record as evidence that its drive belongs to the member that wrote it.
+            if parts.ownership.is_blank() || self.is_held() {
+                return Err("the drive is not admitted to its set".to_owned());
+            }
+            parts.acceptor.write_layout(content).await
         })
     }
 }
