@@ -1,5 +1,6 @@
 /** The state and actions that a node provides to the admin API. */
 import type { LaterKeys } from '../config/later-keys.ts';
+import type { Survey } from '../config/layout-recovery.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus, NativeMemory, Usage } from '../engine/addon.ts';
@@ -40,6 +41,8 @@ export type NodeState = {
   usage(): Promise<Usage>;
   /** Only where the node's file has the short form. */
   host?(): HostView | undefined;
+  /** What the drives store; only while the layout is provisional. */
+  surveys?(): Survey[] | undefined;
   /** What the control plane counts itself. */
   samples(): readonly Sample[];
   /** Starts a graceful shutdown. */

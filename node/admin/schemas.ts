@@ -4,6 +4,7 @@
  * A renamed field is sent under both names. The new one is optional, because the operator also reads older nodes.
  */
 import { Type } from 'typebox';
+import { SurveySchema } from '../config/layout-recovery.ts';
 
 const closed = { additionalProperties: false } as const;
 const aliasOf = (field: string) => ({ deprecated: true, description: `Use ${field}.` });
@@ -271,6 +272,9 @@ export const HostView = Type.Object({
   settings: Texts,
 });
 
+/** GET /v1/survey: what the drives store, while the node's layout is provisional. The first survey is of most of its drives. */
+export const SurveyView = Type.Object({ surveys: Type.Array(SurveySchema) });
+
 /** POST /v1/drain */
 export const DrainView = Type.Object({ draining: Type.Boolean() }, closed);
 
@@ -294,4 +298,5 @@ export type BucketView = Type.Static<typeof BucketView>;
 export type BucketsView = Type.Static<typeof BucketsView>;
 export type ConfigView = Type.Static<typeof ConfigView>;
 export type HostView = Type.Static<typeof HostView>;
+export type SurveyView = Type.Static<typeof SurveyView>;
 export type DrainView = Type.Static<typeof DrainView>;

@@ -13,6 +13,7 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
   ['fabric', () => import('./fabric.ts')],
   ['key', () => import('./key.ts')],
   ['policy', () => import('./policy.ts')],
+  ['recover', () => import('./recover.ts')],
   ['user', () => import('./user.ts')],
 ]);
 // Removes the command name, so that the program sees only its own arguments.

@@ -18,7 +18,7 @@ const Count = Type.Integer({ minimum: 0, maximum: 4294967295 });
 const Text = Type.String({ maxLength: 4096 });
 
 export const LayoutRecordSchema = Type.Object({
-  format: Type.Integer({ minimum: FORMAT, maximum: FORMAT, expected: `${FORMAT}; a newer release wrote this record` }),
+  format: Type.Integer({ minimum: FORMAT, maximum: FORMAT }),
   cluster: Type.Object({ id: Type.String({ pattern: '^[0-9a-f]{32}$' }), name: Text, region: Text }),
   epoch: Count,
   hash: Text,
@@ -35,13 +35,14 @@ export const LayoutRecordSchema = Type.Object({
   ),
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
   /** The member that had the drive. A node knows the name and the drive paths of no other member. */
-  writer: Type.Object({ id: Count, name: Text, drives: Type.Array(Text) }),
+  writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text) }),
 });
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
 
 /** The record that a node with this configuration stores on its drives. */
 export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: NodeConfig): LayoutRecord {
+  const paths = drives.map((drive) => drive.path ?? drive.device ?? '');
   return {
     format: FORMAT,
     cluster: { id: cluster.id, name: cluster.name, region: cluster.region },
@@ -49,7 +50,7 @@ export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: N
     hash: layout.hash,
     sets,
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
-    writer: { id: node.id, name: node.name, drives: drives.map((drive) => drive.path ?? drive.device ?? '') },
+    writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths },
   };
 }
 

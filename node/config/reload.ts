@@ -4,6 +4,7 @@
  * A pure comparison. The node applies the live keys and reports the others on its admin API; the operator restarts nodes
  * for those only.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 
 export type ReloadDecision = {
@@ -29,11 +30,24 @@ export function changeOf(path: string): Change {
 /** Compares the applied configuration with a newly read one. */
 export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDecision {
   const decision = { live: [] as string[], restart: [] as string[], refused: [] as string[] };
+  // Epoch, hash and sets apply together.
+  const layoutWaits = !areSetsLive(current, next);
   for (const key of changedKeys(current, next)) {
-    const change = changeOf(key);
+    const change = layoutWaits && /^(sets|layout)\b/.test(key) ? 'restart' : changeOf(key);
     decision[change === 'never' ? 'refused' : change].push(key);
   }
   return decision;
+}
+
+/** Drives are opened at startup, and the data plane refers to a set by its position while it works on it. */
+function areSetsLive(current: NodeConfig, next: NodeConfig): boolean {
+  const keepsPositions = next.sets.every(({ id }, position) => id === (current.sets[position]?.id ?? id));
+  return keepsPositions && isDeepStrictEqual(ownSlots(current), ownSlots(next));
+}
+
+/** Set, slot and drive of each slot of this node. */
+function ownSlots({ sets, node }: NodeConfig): number[][] {
+  return sets.flatMap((set) => set.slots.flatMap((place, slot) => (place.node === node.id ? [[set.id, slot, place.drive]] : [])));
 }
 
 /** `current` with the values that `next` has for the keys in `live`. */

@@ -54,12 +54,17 @@ const Cluster = Type.Object(
 
 const Layout = Type.Object(
   {
-    /** Increases with each change of `[[sets]]`. */
+    /** Increases with each change of `[[sets]]`. Only sets of weight 0 can be added or removed. */
     epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }),
     /** SHA-256 of the epoch and the sets, which ensures that an epoch identifies one layout. */
     hash: Hex64,
+    /**
+     * If `true`, the node opens no drive. It reports the layout that its drives store, and waits for another configuration. The operator
+     * sets this while it adopts drives whose layout it does not know.
+     */
+    provisional: Type.Optional(Type.Boolean({ change: 'restart' })),
   },
-  closed,
+  live,
 );
 
 const Node = Type.Object(
@@ -262,12 +267,12 @@ const ErasureSet = Type.Object(
     data: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
     /** m, the number of parity shards. k + m is at most 16. */
     parity: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
-    /** The set's share in object placement. A set with weight 0 receives no new objects. */
+    /** The set's share in object placement. A set with weight 0 holds no objects. Immutable. */
     weight: Type.Integer({ minimum: 0, maximum: 1_000_000, default: DEFAULT_WEIGHT }),
     /** The `{ node, drive }` of each slot, data slots first. */
     slots: Type.Array(Slot, { minItems: 2, maxItems: MAXIMUM_SET_SIZE }),
   },
-  closed,
+  live,
 );
 
 export const NodeConfigSchema = Type.Object(

@@ -1,8 +1,8 @@
 /**
  * The hash of a layout, which ties an epoch to exactly one layout.
  *
- * A drive stores (epoch, hash) and rejects the same epoch with a different hash. So two operators, or one that was restored from a backup,
- * cannot silently assign one slot to two drives.
+ * Peers and the layout record on each drive reject the same epoch with a different hash. So two operators, or one that was restored from a
+ * backup, cannot silently assign one slot to two drives.
  */
 import { createHash } from 'node:crypto';
 import type { ErasureSet } from './layout.ts';

@@ -12,7 +12,7 @@
  *     unequal weights:  the set with the highest  -weight / ln(((mix >> 11) + 0.5) / 2^53)
  *     a tie:            the lower set id
  *
- * A set of weight 0 scores 0, less than any other, so it wins only where all have weight 0 and thus count as equal.
+ * A set of weight 0 takes no part, so it can join without moving any key. If no set has a weight, all count as equal.
  * FNV-1a: Fowler, Noll, Vo; the finalizer is that of SplitMix64 (Steele, Lea, Flood 2014); the weighted score is that of Schindelhauer and Schomaker 2005.
  */
 
@@ -29,11 +29,18 @@ export type PlacementSet = { readonly id: number; readonly weight: number };
  * Throws RangeError when there is no set, or the bucket id is out of range.
  */
 export function placeKey(object: { readonly bucketId: bigint; readonly key: Uint8Array }, sets: readonly PlacementSet[]): number {
-  const [first] = sets;
+  const used = setsWithKeys(sets);
+  const [first] = used;
   if (first === undefined) throw new RangeError('Cannot place a key: there is no set');
   const hash = hashKey(object.bucketId, object.key);
-  const equal = sets.every((set) => set.weight === first.weight);
-  return equal ? highestMix(hash, sets) : highestScore(hash, sets);
+  const equal = used.every((set) => set.weight === first.weight);
+  return equal ? highestMix(hash, used) : highestScore(hash, used);
+}
+
+/** The sets that placement uses. */
+export function setsWithKeys<Set extends PlacementSet>(sets: readonly Set[]): readonly Set[] {
+  const weighted = sets.filter((set) => set.weight > 0);
+  return weighted.length > 0 ? weighted : sets;
 }
 
 /** FNV-1a 64 over the bucket id (8 bytes, little endian) and the key. */

@@ -22,6 +22,7 @@ import { type Engine, startEngine } from '../engine/engine.ts';
 import { engineConfig, liveConfig } from '../engine/engine-config.ts';
 import { addIamRoutes, type IamAdmin } from '../iam/admin-routes.ts';
 import type { IamService } from '../iam/calls.ts';
+import { whyNotSuccessor } from '../layout/succession.ts';
 import { ControlCounters } from '../metrics/control-counters.ts';
 import { withDevices } from '../rdma/device-names.ts';
 import { lockShortage, readLockLimit } from '../rdma/locked-memory.ts';
@@ -41,6 +42,7 @@ import { nodeTables } from './node-tables.ts';
 import { checkPortIsFree } from './ports.ts';
 import { pinningOf, rdmaLinks } from './rdma-links.ts';
 import { rdmaWatch } from './rdma-watch.ts';
+import { StoredLayout } from './stored-layout.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
 
 /** Time for the drives to flush after the last request. */
@@ -78,6 +80,7 @@ export class StorageNode {
   readonly #options: NodeOptions;
   readonly #startMs = monotonicMs();
   readonly #counters = new ControlCounters();
+  readonly #layout: StoredLayout;
   /** The applied configuration: what the process started with, and what was changed live since. */
   #config: NodeConfig;
   /** Its source files; undefined while the last valid ones of an earlier run are in use. */
@@ -100,6 +103,7 @@ export class StorageNode {
     this.#options = options;
     const { config, files, refusal, later: laterKeys } = options.first;
     this.#config = config;
+    this.#layout = new StoredLayout({ config: () => this.#config, isWanted: () => !this.#isEnding(), log: options.log });
     this.#certificates = options.first;
     this.#files = refusal === '' ? files : undefined;
     this.#configState = { hash: laterKeys?.ownHash ?? configHash(config), restartKeys: [], refusal, later: laterKeys };
@@ -119,6 +123,7 @@ export class StorageNode {
     await checkPortIsFree('peers', listen.peer);
     const loopback = this.#options.loopback ? await openLoopback(listen, { admin: this.#admin.server, log }) : undefined;
     this.#adminLoopback = loopback?.admin;
+    await this.#layout.awaitDefiniteConfig();
     const opening = await this.#settleHosts();
     if (this.#isEnding()) return;
     const config = this.#config;
@@ -175,11 +180,14 @@ export class StorageNode {
       this.refuse(messageOf(error));
     }
     await this.#reportDrives();
+    await this.#layout.awaitAgreement(this.#engine);
+    if (this.#isEnding()) return;
     this.#phase = 'joining';
     log.info('joining the cluster', { cluster: config.cluster.name, bootstrap: opening.cluster.bootstrap });
     const watching = hosts?.watchOthers(() => this.#config);
     await this.#engine.join().finally(() => watching?.[Symbol.dispose]());
     if (this.#isEnding()) return;
+    this.#layout.keepCurrent(this.#engine);
     this.#engine.open();
     this.#phase = 'serving';
     log.info('ready', { s3: config.listen.s3, admin: config.listen.admin });
@@ -231,10 +239,14 @@ export class StorageNode {
   #apply(good: GoodFiles): void {
     const { files, config: next, later: laterKeys } = good;
     const { log } = this.#options;
-    const decision = compareConfigs(this.#config, next);
+    // A provisional configuration has started nothing, so every key may change.
+    const current = this.#config.layout.provisional === true ? next : this.#config;
+    const decision = compareConfigs(current, next);
     if (decision.refused.length > 0) throw new Error(`these keys are immutable: ${decision.refused.join(', ')}`);
+    const misfit = whyNotSuccessor({ ...current.layout, sets: current.sets }, { ...next.layout, sets: next.sets });
+    if (misfit !== undefined && this.#phase !== 'starting') throw new Error(misfit);
     const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
-    const config = takeLiveKeys(this.#config, next, decision.live);
+    const config = takeLiveKeys(current, next, decision.live);
     if (live.length > 0) this.#reloadEngine(config, good);
     this.#config = config;
     this.#certificates = good;
@@ -310,6 +322,7 @@ export class StorageNode {
   }
 
   #reason(): string {
+    if (this.#phase === 'starting' && this.#layout.waiting !== '') return `starting: ${this.#layout.waiting}`;
     const others = this.#options.hosts?.waiting ?? '';
     if (this.#phase === 'starting' && others !== '') return `starting: waiting for hosts: ${others}`;
     if (this.#phase === 'joining') return ['joining: ', this.#engine?.joinStatus() ?? '', others && `; ${others}`].join('');
@@ -372,6 +385,7 @@ export class StorageNode {
         { metric: 'configRefused', labels: {}, value: this.#configState.refusal === '' ? 0 : 1 },
       ],
       drain: () => this.#options.onDrain(),
+      surveys: () => this.#layout.surveys,
       host: () => this.#options.hosts?.view(this.#config),
     };
   }

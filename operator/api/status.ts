@@ -75,6 +75,7 @@ export const LayoutSchema = Type.Object({
   hash: Type.String({ maxLength: 64 }),
   sets: Type.Array(SetAssignment, { maxItems: 4096 }),
   pools: Type.Array(PoolTolerance, { maxItems: 16 }),
+  provisional: Type.Optional(Type.Boolean({ description: 'Set while `spec.adopt` waits for the layout that the drives store.' })),
 });
 
 export const SET_STATES = ['Healthy', 'Degraded', 'ReadOnly', 'Offline', 'Unknown'] as const;

@@ -8,7 +8,7 @@ import { down } from './down.ts';
 import { kube } from './kube.ts';
 import { local } from './local.ts';
 import { operator } from './operator.ts';
-import { bench, bucket, drive, fabric, key, node, policy, serve, user } from './pass-on.ts';
+import { bench, bucket, drive, fabric, key, node, policy, recover, serve, user } from './pass-on.ts';
 import { plan } from './plan.ts';
 import { status } from './status.ts';
 import { up } from './up.ts';
@@ -29,6 +29,7 @@ const commands: readonly Command[] = [
   key,
   policy,
   drive,
+  recover,
   fabric,
 ];
 

@@ -1,6 +1,6 @@
 /**
  * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive`,
- * `fabric`.
+ * `recover`, `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -33,6 +33,11 @@ export const policy: Command = passOn('policy', {
 export const drive: Command = passOn('drive', {
   program: 'node/cli/drive.ts',
   summary: 'identify, inspect, verify, repair or wipe a drive',
+});
+
+export const recover: Command = passOn('recover', {
+  program: 'node/cli/recover.ts',
+  summary: "read a cluster's layout from its drives",
 });
 
 export const serve: Command = passOn('serve', {

@@ -124,7 +124,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
-    layout: { epoch: input.layout.epoch, hash: input.layout.hash },
+    layout: { epoch: input.layout.epoch, hash: input.layout.hash, ...(input.layout.provisional === true && { provisional: true }) },
     node: { id: member.id, name: member.nodeName, address: member.address },
     listen: {
       s3: joinEndpoint(member.address, s3Port),

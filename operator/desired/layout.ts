@@ -39,6 +39,7 @@ export function desiredLayout(
     hash: layoutHash({ epoch, sets }),
     sets: sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) })),
     pools: input.pools.map((pool) => describePool(pool.name, sets)),
+    ...(recorded?.provisional === true ? { provisional: true } : {}),
   };
   return { kind: 'ok', layout, warnings: [...layout.pools.flatMap(warnPool), ...warnRestarts(layout), ...warnZones(input.members)] };
 }

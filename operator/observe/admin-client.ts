@@ -1,6 +1,6 @@
 /** Queries the nodes' admin API, and derives the health of the erasure sets from the responses. */
 
-import type { ConfigView, HealView, InfoView, SetsView } from '../../node/admin/schemas.ts';
+import type { ConfigView, HealView, InfoView, SetsView, SurveyView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
 import { messageOf } from '../../node/text/message-of.ts';
@@ -28,6 +28,8 @@ export type MemberAnswer = {
   readonly view: NodeView | undefined;
   /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
+  /** What its drives store, while its layout is provisional. */
+  readonly surveys?: SurveyView['surveys'] | undefined;
   /** Why there is no info. */
   readonly error: string | undefined;
 };
@@ -42,7 +44,10 @@ export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Pr
   const heal = isFullyRedundant(view)
     ? undefined
     : ((await getJson(member, '/v1/heal', access).catch(() => undefined)) as HealView | undefined);
+  const isStarting = error !== undefined && config !== undefined;
+  const survey = isStarting ? ((await getJson(member, '/v1/survey', access).catch(() => undefined)) as SurveyView | undefined) : undefined;
   return {
+    ...(survey === undefined ? {} : { surveys: survey.surveys }),
     info: 'error' in info ? undefined : info,
     config: config as ConfigView | undefined,
     view,

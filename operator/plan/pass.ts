@@ -13,6 +13,7 @@ import { BUSY_MS, beginDraft, type Draft, STEADY_MS } from './draft.ts';
 import { compareStatus } from './events.ts';
 import { checkNodes } from './members/check-nodes.ts';
 import { placeMembers } from './members/place-members.ts';
+import { recoverMembers } from './members/recover-members.ts';
 import { changePeerTls } from './peer-tls/change-peer-tls.ts';
 import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
 import { planRestart, restartPod } from './restart/plan-restart.ts';
@@ -60,6 +61,7 @@ function runCluster(draft: Draft): void {
   const cluster = placeMembers(draft, { resource, ...secrets, peerTls: peerTls.settings, s3Tls: s3Tls.settings, masterKeys });
   if (cluster === undefined) return;
   checkNodes(draft, cluster);
+  if (recoverMembers(draft, cluster)) return;
 
   const restart = planRestart(draft, cluster);
   writeChildren(draft, cluster);

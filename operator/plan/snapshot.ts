@@ -3,7 +3,7 @@
  *
  * operator/observe builds it from the objects on the API server and the responses of the nodes.
  */
-import type { ConfigView, HealView, InfoView } from '../../node/admin/schemas.ts';
+import type { ConfigView, HealView, InfoView, SurveyView } from '../../node/admin/schemas.ts';
 import type { ClusterStatus } from '../api/status.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { Platform } from '../desired/platform.ts';
@@ -128,6 +128,8 @@ export type ObservedAnswer = {
   readonly view: NodeView | undefined;
   /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
+  /** What its drives store, while its layout is provisional. */
+  readonly surveys?: SurveyView['surveys'] | undefined;
   readonly error: string | undefined;
 };
 

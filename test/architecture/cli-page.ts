@@ -12,7 +12,7 @@ const INTRODUCTION = `# Command reference
 The \`--help\` text of every command. \`npm run generate\` writes this page.
 
 \`kubectl openlake\` is the same as [\`openlake kube\`](#openlake-kube). The storage node's image has only the commands \`bench\`, \`bucket\`,
-\`drive\`, \`fabric\`, \`key\`, \`policy\` and \`user\`; run them with \`kubectl exec POD -- openlake COMMAND\`.
+\`drive\`, \`fabric\`, \`key\`, \`policy\`, \`recover\` and \`user\`; run them with \`kubectl exec POD -- openlake COMMAND\`.
 `;
 
 async function helpOf(...command: readonly string[]): Promise<string> {

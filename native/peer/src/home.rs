@@ -127,8 +127,8 @@ impl Home {
         if envelope.clock >> 16 > now_ms + MAX_SKEW_MS {
             return Err(Box::new(Answer::Clock { now_ms }));
         }
-        let epoch = self.layout.borrow().epoch;
-        if envelope.epoch != epoch {
+        if !self.layout.borrow().serves_epoch(envelope.epoch) {
+            let epoch = self.layout.borrow().epoch;
             let reason = format!("node {} serves epoch {epoch}, not {}", self.node, envelope.epoch);
             return Err(Box::new(Answer::Wrong(reason)));
         }

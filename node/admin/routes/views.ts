@@ -19,6 +19,7 @@ import {
   LifecycleView,
   type RdmaView,
   SetsView,
+  SurveyView,
 } from '../schemas.ts';
 import { viewSets } from '../sets.ts';
 import type { TypedServer } from './health.ts';
@@ -26,7 +27,7 @@ import type { TypedServer } from './health.ts';
 const security = [{ token: [] }];
 const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorView } => ({ 200: view, 401: ErrorView });
 
-/** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /drain */
+/** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /survey, /drain */
 export function addViewRoutes(server: TypedServer, state: NodeState): void {
   server.get(
     '/info',
@@ -95,6 +96,16 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const view = state.host?.();
       if (view !== undefined) return view;
       return await reply.code(404).send({ error: 'This node is managed by an operator and has no host configuration' });
+    },
+  );
+
+  server.get(
+    '/survey',
+    { schema: { summary: 'The layout that the drives store', security, response: { ...responses(SurveyView), 404: ErrorView } } },
+    async (_request, reply) => {
+      const surveys = state.surveys?.();
+      if (surveys !== undefined) return { surveys };
+      return await reply.code(404).send({ error: 'The layout of this node is not provisional, or its drives were not read yet' });
     },
   );
 

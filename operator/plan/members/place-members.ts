@@ -55,7 +55,8 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
   }
   const { members, layout, children } = result;
   draft.status.members = gatherMembers(members, draft.snapshot);
-  draft.status.layout = layout;
+  const isGuess = resource.spec.adopt !== undefined && known.members.length === 0;
+  draft.status.layout = isGuess ? { ...layout, provisional: true } : layout;
   if (isRecorded) return { resource, identity, members, layout, children, devices };
   reportChosen(draft, { resource, identity, plan: result });
   return undefined;

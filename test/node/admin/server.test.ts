@@ -350,6 +350,7 @@ test('the OpenAPI document names every route', async () => {
     '/v1/info',
     '/v1/lifecycle',
     '/v1/sets',
+    '/v1/survey',
     '/wholez',
   ]);
 });

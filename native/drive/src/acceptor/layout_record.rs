@@ -18,7 +18,7 @@
 //! hash      of the epoch and the sets
 //! sets      for each: id, pool, data, parity, weight, and its slots as node and drive
 //! members   for each: id, address, incarnation
-//! writer    the member that had this drive: id, name, and the paths of its drives
+//! writer    the member that had this drive: id, name, incarnation, and the paths of its drives
 //! ```
 
 use crate::acceptor::Acceptor;

@@ -23,7 +23,7 @@ pub(crate) async fn check_change(coordinator: &Rc<Coordinator>, records: &[&str]
 pub(crate) async fn check_records(coordinator: &Rc<Coordinator>, records: &[&str]) -> Result<(), StoreError> {
     let layout = coordinator.slots.layout();
     // In a cluster of one set, the first write of the change is the check.
-    if layout.sets.len() < 2 {
+    if layout.sets_with_keys().count() < 2 {
         return Ok(());
     }
     let checks = records.iter().map(|name| {

@@ -52,7 +52,7 @@ pub(crate) async fn renew(buckets: &Rc<Buckets>, name: &str, id: u64, changes_ac
 
 /// A copy of the record may lack a revision under which nodes have already cached the previous setting. Zero in a cluster without copies.
 async fn revision_in_home_set(buckets: &Rc<Buckets>, name: &str) -> Result<Ballot, StoreError> {
-    if buckets.coordinator.slots.layout().sets.len() < 2 {
+    if buckets.coordinator.slots.layout().sets_with_keys().count() < 2 {
         return Ok(Ballot::ZERO);
     }
     let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;

@@ -85,7 +85,8 @@ pub(crate) async fn recent(coordinator: &Rc<Coordinator>, last: &Arc<LastUsage>)
 pub(crate) async fn sum(coordinator: &Rc<Coordinator>, only: Option<u64>) -> ClusterUsage {
     let layout = coordinator.slots.layout();
     let mut usage = ClusterUsage::default();
-    for sets in layout.sets.chunks(SETS_AT_ONCE) {
+    let with_keys: Vec<&SetLayout> = layout.sets_with_keys().map(|position| &layout.sets[position]).collect();
+    for sets in with_keys.chunks(SETS_AT_ONCE) {
         for of_set in join_all(sets.iter().map(|set| usage_in(coordinator, set, only))).await {
             match of_set {
                 Some(buckets) => buckets.into_iter().for_each(|(bucket, more)| {

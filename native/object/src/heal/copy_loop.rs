@@ -28,7 +28,8 @@ pub(crate) async fn copy_loop(healing: &Healing, state: &NodeState) {
         let drives = healing.drives.borrow().clone();
         for drive in drives.iter().filter(|drive| leads(coordinator, drive)) {
             let set = drive.identity().set;
-            let position = coordinator.slots.layout().sets.iter().position(|known| known.id == set);
+            let layout = coordinator.slots.layout();
+            let position = layout.sets_with_keys().find(|position| layout.sets[*position].id == set);
             let Some(home) = position.filter(|_| due.get(&set).is_none_or(|due| *due <= coordinator.runtime.now())) else {
                 continue;
             };

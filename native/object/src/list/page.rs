@@ -130,7 +130,7 @@ pub(crate) async fn walk(
         Bytes::new()
     };
     let mut cursors = Vec::with_capacity(layout.sets.len());
-    for position in 0..layout.sets.len() {
+    for position in layout.sets_with_keys() {
         let key = Key::new(bucket.id, of.space, listing.prefix.clone());
         let operation = Operation::in_set(coordinator, key, Some(bucket.terms()), layout.clone(), position)?;
         let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone());

@@ -1,7 +1,8 @@
 //! Placement of keys in erasure sets, by weighted rendezvous hashing.
 //!
 //! Every set draws a number for the key; the highest wins. A new set therefore takes over just the keys it wins, and no key moves between
-//! old sets. The same function exists in TypeScript; `test/fixtures/placement.json` keeps both equal.
+//! old sets. The same function exists in TypeScript; `test/fixtures/placement.json` keeps both equal. A set of weight 0 takes no part, so
+//! it can join without moving any key; if no set has a weight, all count as equal.
 //!
 //! h = FNV-1a-64 over the bucket id (8 bytes, little-endian) and the key; a set's draw is mix = finalize(h XOR splitmix64(id + 1)) with
 //! splitmix64's finalizer. Equal weights: the highest mix wins, ties go to the lower id. Otherwise the highest of -weight / ln(((mix >> 11)
@@ -11,17 +12,21 @@ use openlake_peer::SetLayout;
 
 /// Position in `sets` of the set that holds `key` of `bucket`; `None` without sets.
 pub fn place(bucket: u64, key: &[u8], sets: &[SetLayout]) -> Option<usize> {
-    let first = sets.first()?;
     if sets.len() == 1 {
         return Some(0);
     }
+    let mut best = sets.iter().position(|set| set.weight > 0).unwrap_or(0);
+    let first = sets.get(best)?;
+    let takes_part = |set: &SetLayout| set.weight > 0 || first.weight == 0;
     let hash = fnv1a(bucket, key);
     let draw = |set: &SetLayout| finalize(hash ^ splitmix64(u64::from(set.id) + 1));
-    let equal = sets.iter().all(|set| set.weight == first.weight);
-    let mut best = 0;
+    let equal = sets.iter().all(|set| set.weight == first.weight || !takes_part(set));
     let mut best_mix = draw(first);
     let mut best_score = if equal { 0.0 } else { score(first.weight, best_mix) };
-    for (position, set) in sets.iter().enumerate().skip(1) {
+    for (position, set) in sets.iter().enumerate().skip(best + 1) {
+        if !takes_part(set) {
+            continue;
+        }
         let mix = draw(set);
         let score = if equal { 0.0 } else { score(set.weight, mix) };
         let lower_id = sets.get(best).is_some_and(|best| set.id < best.id);
@@ -123,6 +128,16 @@ mod tests {
             moved += u32::from(after == Some(4));
         }
         assert!((1_700..2_300).contains(&moved), "{moved} of 10,000 moved to the fifth set");
+    }
+
+    #[test]
+    fn sets_of_weight_0_move_no_key() {
+        let old = [set(1, 100), set(2, 100)];
+        let new = [set(0, 0), set(1, 100), set(2, 100), set(3, 0)];
+        for key in (0..10_000u32).map(|n| n.to_string()) {
+            let placed = |sets: &[SetLayout]| place(7, key.as_bytes(), sets).map(|position| sets[position].id);
+            assert_eq!(placed(&old), placed(&new), "{key}");
+        }
     }
 
     #[test]

@@ -49,6 +49,16 @@ impl std::fmt::Display for SlotId {
 }
 
 impl ClusterLayout {
+    /// Positions of the sets that placement uses. A set of weight 0 is empty, unless no set has a weight.
+    pub fn sets_with_keys(&self) -> impl Iterator<Item = usize> + '_ {
+        let is_weighted = self.sets.iter().any(|set| set.weight > 0);
+        (0..self.sets.len()).filter(move |position| self.sets[*position].weight > 0 || !is_weighted)
+    }
+    /// Whether a request of this epoch is served. Consecutive epochs place every key alike, so nodes may change one after the other
+    /// (protocol.md, "Layout epochs").
+    pub fn serves_epoch(&self, epoch: u32) -> bool {
+        self.epoch.abs_diff(epoch) <= 1
+    }
     /// The location of a slot.
     pub fn place(&self, slot: SlotId) -> Option<SlotPlace> {
         // Sets are mostly numbered in order; a gap costs a search.

@@ -200,16 +200,21 @@ fn requests_under_an_old_revision_are_behind_everywhere() {
 }
 
 #[test]
-fn another_epoch_is_refused_with_the_right_one() {
+fn a_neighboring_epoch_is_served_and_any_other_is_refused_with_the_right_one() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
         let mut newer = (*nodes[1].mesh.layout()).clone();
         newer.epoch = 2;
         newer.hash = [2; 16];
+        nodes[1].mesh.reload(nodes[1].secrets.clone(), newer.clone().into());
+        for answer in [nodes[0].ask(1, read()).await, nodes[1].ask(0, read()).await] {
+            assert!(matches!(&answer, Ok(answer) if !matches!(answer, Answer::Wrong(_))), "{answer:?}");
+        }
+        newer.epoch = 3;
         nodes[1].mesh.reload(nodes[1].secrets.clone(), newer.into());
         let answer = nodes[0].ask(1, read()).await;
         assert!(
-            matches!(&answer, Ok(Answer::Wrong(text)) if text.contains("epoch 2, not 1")),
+            matches!(&answer, Ok(Answer::Wrong(text)) if text.contains("epoch 3, not 1")),
             "{answer:?}"
         );
         nodes[1].mesh.remove_drive(slot(1));

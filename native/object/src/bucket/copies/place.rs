@@ -28,8 +28,8 @@ pub(crate) fn copy_sets(layout: &ClusterLayout, home: usize) -> Vec<usize> {
         let is_shared = |node: u32| sets[home].slots.iter().any(|slot| slot.node == node);
         set.slots.iter().filter(|slot| is_shared(slot.node)).count()
     };
-    let mut others: Vec<usize> = (1..sets.len()).map(|step| (home + step) % sets.len()).collect();
-    others.sort_by_cached_key(|position| shared_slots(&sets[*position]));
+    let mut others: Vec<usize> = layout.sets_with_keys().filter(|position| *position != home).collect();
+    others.sort_by_cached_key(|position| (shared_slots(&sets[*position]), *position < home, *position));
     others.truncate(COPIES);
     others
 }
@@ -84,5 +84,14 @@ mod tests {
         assert_eq!(copy_sets(&layout(&[0, 0]), 1), [0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 0, 0]), 2), [3, 0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 2, 4, 0, 4]), 0), [3, 5]);
+    }
+
+    #[test]
+    fn a_set_of_weight_0_moves_no_copy() {
+        let mut joined = layout(&[0, 0, 0, 4]);
+        joined.sets[3].weight = 0;
+        for home in 0..3 {
+            assert_eq!(copy_sets(&joined, home), copy_sets(&layout(&[0, 0, 0]), home));
+        }
     }
 }

@@ -50,9 +50,9 @@ pub(super) async fn are_complete(coordinator: &Rc<Coordinator>, home: usize) -> 
 
 /// A page of the records whose names begin with `prefix` and follow `after`. It may have more or fewer rows than `limit`.
 pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
-    let sets = coordinator.slots.layout().sets.len();
+    let sets: Vec<usize> = coordinator.slots.layout().sets_with_keys().collect();
     match list_page(coordinator, prefix, after, limit).await {
-        Err(error) if error.is_outage() && sets > 1 => {}
+        Err(error) if error.is_outage() && sets.len() > 1 => {}
         listed => return listed,
     }
     let page_of = async |home| match list_page_in_set(coordinator, home, prefix, after, limit).await {
@@ -67,7 +67,7 @@ pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after
         },
         listed => listed,
     };
-    let mut page = joined(try_join_all((0..sets).map(page_of)).await?);
+    let mut page = joined(try_join_all(sets.into_iter().map(page_of)).await?);
     page.rows.sort_by(|one, other| one.0.cmp(&other.0));
     Ok(page)
 }

@@ -1,0 +1,55 @@
+/** The output of `openlake recover`: a description of the recovered cluster, or a resource that adopts it. Pure. */
+import path from 'node:path';
+import { describeLostSets, type RecoveredMember, type Recovery } from '../config/layout-recovery.ts';
+import { textTable } from './text-table.ts';
+
+export function formatRecovery(recovery: Recovery): string {
+  const { cluster, epoch, members, sets, foundSlots, replaced } = recovery;
+  const memberRows = members.map(({ id, pool, incarnation, address, machine }) =>
+    [id, pool, incarnation, address, machine === undefined ? '(not found)' : machine.name || '(unknown)'].map(String),
+  );
+  const setRows = sets.map(({ id, pool, data, parity, weight, slots }) =>
+    [id, pool, `${data}+${parity}`, weight, `${foundSlots.get(id) ?? 0}/${slots.length}`].map(String),
+  );
+  const notes = [
+    ...replaced.map(({ drives }) => `outdated, because another machine has their member: ${drives.map((drive) => drive.path).join(' ')}`),
+    ...describeLostSets(recovery),
+  ];
+  return [
+    `cluster ${cluster.id} (${cluster.name}), region ${cluster.region}, layout epoch ${epoch}`,
+    textTable([['MEMBER', 'POOL', 'INCARNATION', 'ADDRESS', 'MACHINE'], ...memberRows]),
+    textTable([['SET', 'POOL', 'CODING', 'WEIGHT', 'DRIVES FOUND'], ...setRows]),
+    ...(notes.length === 0 ? [] : [notes.join('\n')]),
+  ].join('\n\n');
+}
+
+/** An OpenLakeCluster with everything that the drives know. Throws if the drives of a pool are unknown. */
+export function adoptingResource({ cluster, members, sets }: Recovery, version: string): object {
+  const pools = [...Map.groupBy(sets, ({ pool }) => pool)].map(([name, [set]]) => {
+    const own = members.filter(({ pool }) => pool === name);
+    // A member whose machine is unknown gets a name that no node has, which the resource's status then points out.
+    const names = own.map(({ id, machine }) => machine?.name || `machine-of-member-${id}`);
+    return {
+      name,
+      nodes: { count: own.length, names },
+      drives: drivesOf(name, own),
+      erasure: { setSize: set?.slots.length, parity: set?.parity },
+      weight: set?.weight,
+    };
+  });
+  return {
+    apiVersion: 'openlake.dev/v1alpha1',
+    kind: 'OpenLakeCluster',
+    metadata: { name: cluster.name },
+    spec: { version, adopt: cluster.id, region: cluster.region, pools },
+  };
+}
+
+function drivesOf(pool: string, members: readonly RecoveredMember[]): object {
+  const paths = members.map(({ machine }) => machine?.record?.writer.drives).find((known) => known !== undefined);
+  if (paths === undefined) throw new Error(`the drive paths of pool ${pool} are unknown: add the survey of one of its machines with --from`);
+  if (paths.every((place) => place.startsWith('/dev/'))) return { devices: { paths } };
+  const parents = [...new Set(paths.map((place) => path.dirname(place)))];
+  if (parents.length > 1) throw new Error(`the drives of pool ${pool} are in ${parents.join(' and ')}: a resource needs one directory`);
+  return { directories: { parent: parents[0], names: paths.map((place) => path.basename(place)) } };
+}

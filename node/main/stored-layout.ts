@@ -1,0 +1,126 @@
+/**
+ * The node's side of the layout record (protocol.md, "Layout epochs"): reports it while the configuration is provisional, holds back a node
+ * whose configuration contradicts it, and keeps it up to date on every drive.
+ */
+import { decodeLayoutRecord, encodeLayoutRecord, layoutRecordOf } from '../config/layout-record.ts';
+import type { Survey } from '../config/layout-recovery.ts';
+import type { NodeConfig } from '../config/schema.ts';
+import { later, monotonicMs, pause, within } from '../engine/clock.ts';
+import { surveyDrives } from '../engine/drive-survey.ts';
+import type { Engine } from '../engine/engine.ts';
+import { whyNotSuccessor } from '../layout/succession.ts';
+import { messageOf } from '../text/message-of.ts';
+import type { Log } from './log.ts';
+
+const POLL_MS = 500;
+/** A drive that was busy or missing may be readable later. */
+const SURVEY_EVERY_MS = 10_000;
+/** Within this time a new layout, or a new drive, gets its record. */
+const REFRESH_EVERY_MS = 5_000;
+/** A drive that hangs must not hold up the start. */
+const READ_TIMEOUT_MS = 5_000;
+
+type Drives = Pick<Engine, 'readLayout' | 'writeLayout'>;
+type Options = { readonly config: () => NodeConfig; readonly isWanted: () => boolean; readonly log: Log };
+
+export class StoredLayout {
+  readonly #options: Options;
+  #surveys: Survey[] | undefined;
+  #waiting = '';
+  readonly #busy = new Set<number>();
+  /** By drive index, so that each problem is logged once. */
+  readonly #problems = new Map<number, string>();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** What the drives store; only while the configuration is provisional, and once they were read. */
+  get surveys(): Survey[] | undefined {
+    return this.#surveys;
+  }
+
+  /** What the start waits for, if anything. */
+  get waiting(): string {
+    return this.#waiting;
+  }
+
+  /** Surveys the drives, and returns when the configuration is no longer provisional. */
+  async awaitDefiniteConfig(): Promise<void> {
+    const { config, isWanted } = this.#options;
+    let surveyed = { paths: '', dueMs: 0 };
+    while (isWanted() && config().layout.provisional === true) {
+      this.#wait('the layout is provisional: reporting what the drives store');
+      const paths = layoutRecordOf(config()).writer.drives;
+      if (paths.join('\n') !== surveyed.paths || monotonicMs() >= surveyed.dueMs) {
+        this.#surveys = await surveyDrives(paths);
+        surveyed = { paths: paths.join('\n'), dueMs: monotonicMs() + SURVEY_EVERY_MS };
+      }
+      await pause(POLL_MS);
+    }
+    this.#surveys = undefined;
+    this.#wait('');
+  }
+
+  /** Returns when no drive contradicts the configuration. With another layout the node would look for objects in the wrong sets. */
+  async awaitAgreement(drives: Drives): Promise<void> {
+    const { config, isWanted } = this.#options;
+    const read = (index: number) => within(READ_TIMEOUT_MS, drives.readLayout(index)).catch(() => undefined);
+    const stored = await Promise.all(config().drives.map((_, index) => read(index)));
+    while (isWanted()) {
+      const conflicts = stored.map((bytes, index) => (bytes === 'timeout' ? undefined : conflictOf(config(), index, bytes)));
+      this.#wait(conflicts.find((conflict) => conflict !== undefined) ?? '');
+      if (this.#waiting === '') return;
+      await pause(POLL_MS);
+    }
+  }
+
+  /** Refreshes the records until the node ends. Only for a node that has joined: its cluster has then accepted its layout. */
+  keepCurrent(drives: Drives): void {
+    if (!this.#options.isWanted()) return;
+    void this.refresh(drives);
+    later(REFRESH_EVERY_MS, () => this.keepCurrent(drives));
+  }
+
+  /** Brings the record of each drive up to date. A drive that fails, or is not open, is tried again with the next call. */
+  async refresh(drives: Drives): Promise<void> {
+    const config = this.#options.config();
+    const record = encodeLayoutRecord(layoutRecordOf(config));
+    const store = async (index: number): Promise<void> => {
+      const stored = await drives.readLayout(index).catch(() => undefined);
+      if (stored !== undefined && record.equals(stored)) return;
+      const conflict = conflictOf(config, index, stored);
+      if (conflict !== undefined) return this.#warn(index, conflict);
+      await drives.writeLayout(index, record);
+      this.#options.log.info('stored the layout', { drive: index, epoch: config.layout.epoch });
+    };
+    const stores = config.drives.map(async (_, index) => {
+      if (this.#busy.has(index)) return;
+      this.#busy.add(index);
+      // The state of the drive is logged elsewhere.
+      await store(index).catch((error: unknown) => this.#options.log.debug(messageOf(error), { drive: index }));
+      this.#busy.delete(index);
+    });
+    await Promise.all(stores);
+  }
+
+  #warn(index: number, problem: string): void {
+    if (this.#problems.get(index) !== problem) this.#options.log.warn('the layout was not stored', { reason: problem });
+    this.#problems.set(index, problem);
+  }
+
+  #wait(reason: string): void {
+    if (reason !== '' && reason !== this.#waiting) this.#options.log.warn('waiting for another configuration', { reason });
+    this.#waiting = reason;
+  }
+}
+
+function conflictOf(config: NodeConfig, index: number, bytes: Uint8Array | undefined): string | undefined {
+  if (bytes === undefined) return undefined;
+  try {
+    const reason = whyNotSuccessor(decodeLayoutRecord(bytes), { ...config.layout, sets: config.sets });
+    return reason === undefined ? undefined : `the configuration contradicts the layout on drive ${index}: ${reason}`;
+  } catch (error) {
+    return `drive ${index}: ${messageOf(error)}`;
+  }
+}
