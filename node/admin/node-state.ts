@@ -4,6 +4,7 @@ import type { Survey } from '../config/layout-recovery.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus, NativeMemory, Usage } from '../engine/addon.ts';
+import type { Primitives } from '../engine/primitives.ts';
 import type { Sample } from '../metrics/definitions.ts';
 import type { HostView } from './schemas.ts';
 
@@ -39,6 +40,7 @@ export type NodeState = {
   memory(): NativeMemory | undefined;
   /** Usage by bucket, at most 30 s old. */
   usage(): Promise<Usage>;
+  readonly listObjects?: Primitives['listObjects'];
   /** Only where the node's file has the short form. */
   host?(): HostView | undefined;
   /** What the drives store; only while the layout is provisional. */

@@ -275,6 +275,15 @@ export const HostView = Type.Object({
 /** GET /v1/survey: what the drives store, while the node's layout is provisional. The first survey is of most of its drives. */
 export const SurveyView = Type.Object({ surveys: Type.Array(SurveySchema) });
 
+/** GET /v1/remains: objects that the remaining drives of a set know of. `next`: the `after` of the next page. */
+export const RemainsView = Type.Object(
+  {
+    objects: Type.Array(Type.Object({ key: Type.String(), size: Type.Number() }, closed)),
+    next: Type.Union([Type.String(), Type.Null()]),
+  },
+  closed,
+);
+
 /** POST /v1/drain */
 export const DrainView = Type.Object({ draining: Type.Boolean() }, closed);
 
@@ -298,5 +307,6 @@ export type BucketView = Type.Static<typeof BucketView>;
 export type BucketsView = Type.Static<typeof BucketsView>;
 export type ConfigView = Type.Static<typeof ConfigView>;
 export type HostView = Type.Static<typeof HostView>;
+export type RemainsView = Type.Static<typeof RemainsView>;
 export type SurveyView = Type.Static<typeof SurveyView>;
 export type DrainView = Type.Static<typeof DrainView>;

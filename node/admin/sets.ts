@@ -7,12 +7,15 @@
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus } from '../engine/addon.ts';
 import { type Quorums, quorums } from '../layout/quorum.ts';
+import { writtenOffSets } from '../layout/write-off.ts';
 import { healStates } from './heal.ts';
 import type { SetState, SetView, SlotView } from './schemas.ts';
 
-/** One view for each set of the layout. */
+/** One view for each set of the layout that is not written off. */
 export function viewSets(config: NodeConfig, status: Pick<EngineStatus, 'drives' | 'peers'>): SetView[] {
-  return config.sets.map((set) => {
+  const writtenOff = writtenOffSets(config.layout.write_offs);
+  const sets = config.sets.filter(({ id }) => !writtenOff.includes(id));
+  return sets.map((set) => {
     const slots = set.slots.map(({ node, drive }, slot): SlotView => {
       const seen = node === config.node.id ? viewOwn(drive, status) : viewPeer(node, status);
       return { slot, nodeId: node, drive, ...seen };

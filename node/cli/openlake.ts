@@ -15,6 +15,7 @@ const programs: ReadonlyMap<string | undefined, () => Promise<unknown>> = new Ma
   ['policy', () => import('./policy.ts')],
   ['recover', () => import('./recover.ts')],
   ['user', () => import('./user.ts')],
+  ['write-off', () => import('./write-off.ts')],
 ]);
 // Removes the command name, so that the program sees only its own arguments.
 const [name] = process.argv.splice(2, 1);

@@ -25,7 +25,9 @@ export function formatRecovery(recovery: Recovery): string {
 
 /** An OpenLakeCluster with everything that the drives know. Throws if the drives of a pool are unknown. */
 export function adoptingResource({ cluster, members, sets }: Recovery, version: string): object {
-  const pools = [...Map.groupBy(sets, ({ pool }) => pool)].map(([name, [set]]) => {
+  const pools = [...Map.groupBy(sets, ({ pool }) => pool)].map(([name, ownSets]) => {
+    // One that was written off has weight 0.
+    const [set] = ownSets.toSorted((left, right) => right.weight - left.weight);
     const own = members.filter(({ pool }) => pool === name);
     // A member whose machine is unknown gets a name that no node has, which the resource's status then points out.
     const names = own.map(({ id, machine }) => machine?.name || `machine-of-member-${id}`);

@@ -7,6 +7,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Type } from 'typebox';
 import { layoutHash } from '../layout/hash.ts';
+import type { Layout } from '../layout/succession.ts';
 import { check, describeProblem } from './check.ts';
 import type { NodeConfig } from './schema.ts';
 
@@ -33,12 +34,17 @@ export const LayoutRecordSchema = Type.Object({
     }),
     { minItems: 1 },
   ),
+  writeOffs: Type.Optional(Type.Array(Type.Object({ epoch: Count, sets: Type.Array(Count) }))),
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
   /** The member that had the drive. A node knows the name and the drive paths of no other member. */
   writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text) }),
 });
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
+
+export function layoutOf({ layout, sets }: NodeConfig): Layout {
+  return { epoch: layout.epoch, hash: layout.hash, sets, writeOffs: layout.write_offs };
+}
 
 /** The record that a node with this configuration stores on its drives. */
 export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: NodeConfig): LayoutRecord {
@@ -49,6 +55,7 @@ export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: N
     epoch: layout.epoch,
     hash: layout.hash,
     sets,
+    ...(layout.write_offs === undefined ? {} : { writeOffs: layout.write_offs }),
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
     writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths },
   };

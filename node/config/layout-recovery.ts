@@ -4,6 +4,8 @@
  * `openlake recover` and `spec.adopt` both use it. It guesses nothing: a member whose drives were not found has no machine.
  */
 import { Type } from 'typebox';
+import type { Layout } from '../layout/succession.ts';
+import { writtenOffSets } from '../layout/write-off.ts';
 import { type LayoutRecord, LayoutRecordSchema } from './layout-record.ts';
 
 const SurveyedDrive = Type.Object({
@@ -29,7 +31,8 @@ export type RecoveredMember = LayoutRecord['members'][number] & {
   readonly machine: Machine | undefined;
 };
 
-export type Recovery = Pick<LayoutRecord, 'cluster' | 'epoch' | 'hash' | 'sets'> & {
+export type Recovery = Layout & {
+  readonly cluster: LayoutRecord['cluster'];
   readonly members: readonly RecoveredMember[];
   /** Machines with drives of a member that another machine has now. */
   readonly replaced: readonly Machine[];
@@ -63,10 +66,10 @@ export function recoverLayout(clusterId: string, machines: readonly Machine[]): 
   });
   const isCurrent = ({ machine }: Claim): boolean => members.some((member) => member.machine === machine);
   const found = claims.filter(isCurrent).flatMap(({ slots }) => slots);
-  const { cluster, epoch, hash, sets } = newest;
+  const { cluster, epoch, hash, sets, writeOffs } = newest;
   const foundSlots = new Map(sets.map(({ id }) => [id, new Set(found.filter(({ set }) => set === id).map(({ slot }) => slot)).size]));
   const replaced = claims.filter((claim) => !isCurrent(claim)).map(({ machine }) => machine);
-  return { kind: 'recovered', recovery: { cluster, epoch, hash, sets, members, replaced, foundSlots } };
+  return { kind: 'recovered', recovery: { cluster, epoch, hash, sets, writeOffs, members, replaced, foundSlots } };
 }
 
 /** The member to whose slots most drives of the machine belong. */
@@ -89,8 +92,9 @@ function machineOf(member: LayoutRecord['members'][number], claims: readonly Cla
 }
 
 /** One sentence for each set of which fewer drives were found than it has data shards. */
-export function describeLostSets({ sets, foundSlots }: Recovery): string[] {
+export function describeLostSets({ sets, writeOffs, foundSlots }: Recovery): string[] {
   return sets.flatMap(({ id, data, slots }) => {
+    if (writtenOffSets(writeOffs).includes(id)) return [];
     const found = foundSlots.get(id) ?? 0;
     return found >= data ? [] : [`set ${id} is unreadable: ${found} of its ${slots.length} drives were found, and it needs ${data}`];
   });

@@ -39,10 +39,15 @@ export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDec
   return decision;
 }
 
+/** Whether `next` writes off sets. A node restores their records before it serves, so it has to start again. */
+export function writesOff(current: NodeConfig, next: NodeConfig): boolean {
+  return (current.layout.write_offs ?? []).length !== (next.layout.write_offs ?? []).length;
+}
+
 /** Drives are opened at startup, and the data plane refers to a set by its position while it works on it. */
 function areSetsLive(current: NodeConfig, next: NodeConfig): boolean {
   const keepsPositions = next.sets.every(({ id }, position) => id === (current.sets[position]?.id ?? id));
-  return keepsPositions && isDeepStrictEqual(ownSlots(current), ownSlots(next));
+  return keepsPositions && !writesOff(current, next) && isDeepStrictEqual(ownSlots(current), ownSlots(next));
 }
 
 /** Set, slot and drive of each slot of this node. */

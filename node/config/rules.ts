@@ -201,7 +201,7 @@ function vaultIsEnteredOneWay({ encryption }: NodeConfig): Problem[] {
 }
 
 function layoutHashMatches(config: NodeConfig): Problem[] {
-  const expected = layoutHash({ epoch: config.layout.epoch, sets: config.sets });
+  const expected = layoutHash({ epoch: config.layout.epoch, sets: config.sets, writeOffs: config.layout.write_offs });
   if (config.layout.hash === expected) return [];
   return [
     {

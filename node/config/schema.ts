@@ -52,6 +52,11 @@ const Cluster = Type.Object(
   closed,
 );
 
+const WriteOff = Type.Object(
+  { epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }), sets: Type.Array(Type.Integer({ minimum: 0, maximum: 65535 })) },
+  closed,
+);
+
 const Layout = Type.Object(
   {
     /** Increases with each change of `[[sets]]`. Only sets of weight 0 can be added or removed. */
@@ -63,6 +68,8 @@ const Layout = Type.Object(
      * sets this while it adopts drives whose layout it does not know.
      */
     provisional: Type.Optional(Type.Boolean({ change: 'restart' })),
+    /** The `{ epoch, sets }` of each [write-off](docs/operating/recovery.md#write-off-a-lost-set). A node restarts itself for a new one. */
+    write_offs: Type.Optional(Type.Array(WriteOff, { maxItems: 4096, change: 'restart' })),
   },
   live,
 );

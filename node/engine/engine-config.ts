@@ -57,6 +57,7 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
   return {
     epoch: config.layout.epoch,
     hash: config.layout.hash,
+    writeOffs: config.layout.write_offs ?? [],
     sets: config.sets.map(({ id, data, parity, weight, slots }) => ({ id, data, parity, weight, slots })),
     nodes: config.nodes.map((node) => ({ id: node.id, address: joinEndpoint(node.address, node.peer_port) })),
   };

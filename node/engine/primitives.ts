@@ -50,6 +50,8 @@ export type ListQuery = {
   readonly after: Buffer;
   /** Rows and prefixes together, 1 to 1000. */
   readonly limit: number;
+  /** Only for objects: lists what the remaining drives of this set know of, without a quorum, prefix or delimiter. */
+  readonly lostSet?: number;
 };
 
 /** `afterVersion`: the version of the key `after` that the last page ended with; undefined: it had all of them. */
@@ -208,7 +210,7 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
   const page = (start: (id: number) => void): ReturnType<Calls['run']> => pages.run(() => calls.run(start));
   return {
     async listObjects(query) {
-      const end = await page((id) => native.listObjects(id, rawQuery(query)));
+      const end = await page((id) => native.listObjects(id, { ...rawQuery(query), lostSet: query.lostSet }));
       return readListPage(present(end.page, 'page'));
     },
     async headObject(bucket, key, version) {

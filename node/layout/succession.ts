@@ -1,13 +1,23 @@
 /**
  * Which layout may follow which (protocol.md, "Layout epochs").
  *
- * Nodes of consecutive epochs serve each other, and no object moves between sets, so a successor must place every key where it is.
+ * Nodes of consecutive epochs serve each other, and no object moves between sets, so a successor must place every key where it is. Only
+ * the keys of a set that is written off get another place.
  */
 import { isDeepStrictEqual } from 'node:util';
+import type { WriteOff } from './hash.ts';
 import type { ErasureSet } from './layout.ts';
 import { setsWithKeys } from './placement.ts';
 
-export type Layout = { readonly epoch: number; readonly hash: string; readonly sets: readonly ErasureSet[] };
+/** Nodes whose epochs differ by this much do not serve each other. */
+export const WRITE_OFF_EPOCHS = 2;
+
+export type Layout = {
+  readonly epoch: number;
+  readonly hash: string;
+  readonly sets: readonly ErasureSet[];
+  readonly writeOffs?: readonly WriteOff[] | undefined;
+};
 
 /** Why `next` cannot replace `current`; undefined if it can, or if it is the same layout. */
 export function whyNotSuccessor(current: Layout, next: Layout): string | undefined {
@@ -16,7 +26,12 @@ export function whyNotSuccessor(current: Layout, next: Layout): string | undefin
     if (next.hash === current.hash) return undefined;
     return `layout.hash = "${next.hash}": expected ${current.hash}, the hash of epoch ${current.epoch}`;
   }
-  const used = setsWithKeys(current.sets);
+  const [before, after] = [current.writeOffs ?? [], next.writeOffs ?? []];
+  const further = after.slice(before.length);
+  if (!isDeepStrictEqual(after.slice(0, before.length), before) || further.some(({ epoch }) => epoch < current.epoch + WRITE_OFF_EPOCHS)) {
+    return `layout.write_offs: expected those of epoch ${current.epoch}, then only such of epoch ${current.epoch + WRITE_OFF_EPOCHS} or later`;
+  }
+  const used = setsWithKeys(current.sets).filter(({ id }) => !further.some(({ sets }) => sets.includes(id)));
   const willUse = setsWithKeys(next.sets);
   const added = willUse.find(({ id }) => !used.some((set) => set.id === id));
   if (added !== undefined) return `set ${added.id} has weight ${added.weight}: expected an empty set of weight 0, as objects cannot move`;

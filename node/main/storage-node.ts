@@ -13,8 +13,9 @@ import { type ConfigState, type NodeState, NotStartedError } from '../admin/node
 import { createAdminServer } from '../admin/server.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
+import { layoutOf } from '../config/layout-record.ts';
 import type { NodeFiles } from '../config/node-files.ts';
-import { compareConfigs, takeLiveKeys } from '../config/reload.ts';
+import { compareConfigs, takeLiveKeys, writesOff } from '../config/reload.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { Notice } from '../engine/addon.ts';
 import { every, later, monotonicMs, wallMs, within } from '../engine/clock.ts';
@@ -68,7 +69,7 @@ export type NodeOptions = {
   readonly keep: (files: NodeFiles) => Promise<void>;
   /** Called when the node cannot continue, with the reason. */
   readonly onFatal: (reason: string) => void;
-  /** Called when the node still serves, but needs a restart to recover a data core. */
+  /** Called when the node still serves, but needs a restart: to recover a data core, or to write off a set. */
   readonly onRestartNeeded: () => void;
   /** Called when the admin API requests a shutdown. */
   readonly onDrain: () => void;
@@ -243,7 +244,7 @@ export class StorageNode {
     const current = this.#config.layout.provisional === true ? next : this.#config;
     const decision = compareConfigs(current, next);
     if (decision.refused.length > 0) throw new Error(`these keys are immutable: ${decision.refused.join(', ')}`);
-    const misfit = whyNotSuccessor({ ...current.layout, sets: current.sets }, { ...next.layout, sets: next.sets });
+    const misfit = whyNotSuccessor(layoutOf(current), layoutOf(next));
     if (misfit !== undefined && this.#phase !== 'starting') throw new Error(misfit);
     const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
     const config = takeLiveKeys(current, next, decision.live);
@@ -257,6 +258,7 @@ export class StorageNode {
     log.info('configuration changed', { live: live.join(' '), restart: decision.restart.join(' ') });
     this.#files = files;
     if (this.#engine !== undefined) this.#keep(files);
+    if (writesOff(current, next)) this.#options.onRestartNeeded();
   }
 
   /** Saves files sequentially, in the background. A failure does not stop the node. */
@@ -362,6 +364,10 @@ export class StorageNode {
   }
 
   #state(): NodeState {
+    const started = (): Engine => {
+      if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
+      return this.#engine;
+    };
     return {
       version: this.#options.version,
       config: () => this.#config,
@@ -370,15 +376,10 @@ export class StorageNode {
       readiness: () => ({ ready: this.#phase === 'serving', reason: this.#reason() }),
       isBootstrapped: () => this.#phase === 'serving' || this.#phase === 'draining',
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
-      status: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
-        return await this.#engine.status();
-      },
+      status: async () => await started().status(),
       memory: () => this.#engine?.memory(),
-      usage: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(waitingFor[this.#phase]);
-        return await this.#engine.primitives.usage();
-      },
+      usage: async () => await started().primitives.usage(),
+      listObjects: async (query) => await started().primitives.listObjects(query),
       samples: () => [
         ...this.#counters.samples(),
         ...certificateSamples(this.#certificates),

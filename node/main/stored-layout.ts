@@ -2,7 +2,7 @@
  * The node's side of the layout record (protocol.md, "Layout epochs"): reports it while the configuration is provisional, holds back a node
  * whose configuration contradicts it, and keeps it up to date on every drive.
  */
-import { decodeLayoutRecord, encodeLayoutRecord, layoutRecordOf } from '../config/layout-record.ts';
+import { decodeLayoutRecord, encodeLayoutRecord, type LayoutRecord, layoutOf, layoutRecordOf } from '../config/layout-record.ts';
 import type { Survey } from '../config/layout-recovery.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { later, monotonicMs, pause, within } from '../engine/clock.ts';
@@ -118,9 +118,17 @@ export class StoredLayout {
 function conflictOf(config: NodeConfig, index: number, bytes: Uint8Array | undefined): string | undefined {
   if (bytes === undefined) return undefined;
   try {
-    const reason = whyNotSuccessor(decodeLayoutRecord(bytes), { ...config.layout, sets: config.sets });
+    const stored = decodeLayoutRecord(bytes);
+    const reason = whyNotSuccessor(stored, layoutOf(config)) ?? whyOutdated(stored, config);
     return reason === undefined ? undefined : `the configuration contradicts the layout on drive ${index}: ${reason}`;
   } catch (error) {
     return `drive ${index}: ${messageOf(error)}`;
   }
+}
+
+/** A configuration from before a replacement would let the replaced machine serve again. */
+function whyOutdated({ members }: LayoutRecord, { nodes }: NodeConfig): string | undefined {
+  const known = new Map(nodes.map(({ id, incarnation = 0 }) => [id, incarnation]));
+  const later = members.find(({ id, incarnation }) => incarnation > (known.get(id) ?? incarnation));
+  return later && `node ${later.id} has incarnation ${known.get(later.id)}: expected at least ${later.incarnation}`;
 }

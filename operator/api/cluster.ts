@@ -164,6 +164,20 @@ export const SpecSchema = Type.Object(
       'x-kubernetes-list-map-keys': ['name'],
       description: '1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used.',
     }),
+    writeOff: Type.Optional(
+      Type.Object(
+        {
+          sets: Type.Array(Type.Integer({ minimum: 0, maximum: 65535 }), { minItems: 1, maxItems: 4096, description: 'IDs of the sets.' }),
+          confirmation: Type.String({
+            pattern: '^[0-9a-f]{16}$',
+            maxLength: 16,
+            expected: 'the 16 hex digits that `openlake write-off` prints',
+            description: 'Printed by `openlake write-off`. Valid only for these sets and the current layout.',
+          }),
+        },
+        { ...closed, description: 'Gives up erasure sets that are lost for good, with all their objects. Cannot be undone.' },
+      ),
+    ),
     transport: Transport,
     io: Io,
     network: Network,

@@ -56,6 +56,7 @@ const table = {
   DrivesHoldData: { place: 'SpecValid', impact: 'no pod starts until spec.adopt is set or the old identity Secret is deleted' },
   AdoptInUse: { place: 'SpecValid', impact: 'no pod starts' },
   LayoutNotRecovered: { place: 'SpecValid', impact: 'the nodes open no drive' },
+  WriteOffNotConfirmed: { place: 'SpecValid', impact: 'no set is written off' },
   LayoutImpossible: { place: 'SpecValid', impact: 'no pod starts' },
   Eligible: { place: 'NodesEligible', impact: 'none' },
   NodesNotEligible: { place: 'NodesEligible', impact: 'no pod starts until enough nodes are eligible' },

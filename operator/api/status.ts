@@ -75,6 +75,12 @@ export const LayoutSchema = Type.Object({
   hash: Type.String({ maxLength: 64 }),
   sets: Type.Array(SetAssignment, { maxItems: 4096 }),
   pools: Type.Array(PoolTolerance, { maxItems: 16 }),
+  writeOffs: Type.Optional(
+    Type.Array(Type.Object({ epoch: Type.Integer(), sets: Type.Array(Type.Integer(), { maxItems: 4096 }) }), {
+      maxItems: 4096,
+      description: 'The sets that were written off, with the epoch of each change.',
+    }),
+  ),
   provisional: Type.Optional(Type.Boolean({ description: 'Set while `spec.adopt` waits for the layout that the drives store.' })),
 });
 

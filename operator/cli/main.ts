@@ -8,7 +8,7 @@ import { down } from './down.ts';
 import { kube } from './kube.ts';
 import { local } from './local.ts';
 import { operator } from './operator.ts';
-import { bench, bucket, drive, fabric, key, node, policy, recover, serve, user } from './pass-on.ts';
+import { bench, bucket, drive, fabric, key, node, policy, recover, serve, user, writeOff } from './pass-on.ts';
 import { plan } from './plan.ts';
 import { status } from './status.ts';
 import { up } from './up.ts';
@@ -30,6 +30,7 @@ const commands: readonly Command[] = [
   policy,
   drive,
   recover,
+  writeOff,
   fabric,
 ];
 
@@ -37,7 +38,7 @@ const help = `Usage: openlake COMMAND [OPTIONS]
 
 An S3-compatible, erasure-coded object store.
 
-${commands.map((command) => `  ${command.name.padEnd(10)}${command.summary}`).join('\n')}
+${commands.map((command) => `  ${command.name.padEnd(11)}${command.summary}`).join('\n')}
 
 \`openlake COMMAND --help\` describes a command; \`openlake --version\` prints the version. Exit codes: 0 success, 1 failure, 2 usage error.
 `;

@@ -1,6 +1,6 @@
 /**
  * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive`,
- * `recover`, `fabric`.
+ * `recover`, `write-off`, `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -38,6 +38,12 @@ export const drive: Command = passOn('drive', {
 export const recover: Command = passOn('recover', {
   program: 'node/cli/recover.ts',
   summary: "read a cluster's layout from its drives",
+});
+
+export const writeOff: Command = passOn('write-off', {
+  program: 'node/cli/write-off.ts',
+  summary: 'name what is lost with an erasure set, to give it up',
+  needsDataPlane: false,
 });
 
 export const serve: Command = passOn('serve', {

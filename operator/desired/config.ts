@@ -124,7 +124,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
-    layout: { epoch: input.layout.epoch, hash: input.layout.hash, ...(input.layout.provisional === true && { provisional: true }) },
+    layout: layoutTable(input.layout),
     node: { id: member.id, name: member.nodeName, address: member.address },
     listen: {
       s3: joinEndpoint(member.address, s3Port),
@@ -164,6 +164,10 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
     log: { level: 'info', ...log, ...(spec.service.accessLogBucket === undefined ? {} : { access_log_namespace: metadata.namespace }) },
     ...otherTables,
   };
+}
+
+function layoutTable({ epoch, hash, provisional, writeOffs }: LayoutStatus): NodeConfig['layout'] {
+  return { epoch, hash, ...(provisional === true && { provisional }), ...(writeOffs !== undefined && { write_offs: writeOffs }) };
 }
 
 function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeConfig, 'encryption'> {

@@ -6,6 +6,7 @@
 import { layoutHash } from '../../node/layout/hash.ts';
 import { describeSet, describeWorst, type ErasureSet, layoutPool } from '../../node/layout/layout.ts';
 import { type Coding, defaultCoding } from '../../node/layout/quorum.ts';
+import type { Layout } from '../../node/layout/succession.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
@@ -34,14 +35,24 @@ export function desiredLayout(
     changed = true;
   }
   const epoch = (recorded?.epoch ?? 0) + (changed ? 1 : 0);
+  const writeOffs = recorded?.writeOffs;
   const layout: LayoutStatus = {
-    epoch,
-    hash: layoutHash({ epoch, sets }),
-    sets: sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) })),
+    ...encodeLayout({ epoch, hash: layoutHash({ epoch, sets, writeOffs }), sets, writeOffs }),
     pools: input.pools.map((pool) => describePool(pool.name, sets)),
     ...(recorded?.provisional === true ? { provisional: true } : {}),
   };
   return { kind: 'ok', layout, warnings: [...layout.pools.flatMap(warnPool), ...warnRestarts(layout), ...warnZones(input.members)] };
+}
+
+/** A layout as the status has it, without the description of its pools. */
+export function encodeLayout({ epoch, hash, sets, writeOffs }: Layout): LayoutStatus {
+  return {
+    epoch,
+    hash,
+    sets: sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) })),
+    pools: [],
+    ...(writeOffs === undefined ? {} : { writeOffs: writeOffs.map((entry) => ({ ...entry, sets: [...entry.sets] })) }),
+  };
 }
 
 /** The sets of a layout, with slots as numbers instead of the compact text in the status. */

@@ -12,7 +12,8 @@ const INTRODUCTION = `# Command reference
 The \`--help\` text of every command. \`npm run generate\` writes this page.
 
 \`kubectl openlake\` is the same as [\`openlake kube\`](#openlake-kube). The storage node's image has only the commands \`bench\`, \`bucket\`,
-\`drive\`, \`fabric\`, \`key\`, \`policy\`, \`recover\` and \`user\`; run them with \`kubectl exec POD -- openlake COMMAND\`.
+\`drive\`, \`fabric\`, \`key\`, \`policy\`, \`recover\`, \`user\` and \`write-off\`; run them with
+\`kubectl exec POD -- openlake COMMAND\`.
 `;
 
 async function helpOf(...command: readonly string[]): Promise<string> {
@@ -25,7 +26,7 @@ const section = (title: string, help: string): string => `## ${title}\n\n\`\`\`t
 export async function cliPage(): Promise<string> {
   const overview = await helpOf();
   const sections = [section('openlake', overview)];
-  const listed = Array.from(overview.matchAll(/^ {2}([a-z]+) {2}/gm), ([, name = '']) => name);
+  const listed = Array.from(overview.matchAll(/^ {2}([a-z-]+) {2}/gm), ([, name = '']) => name);
   // The only subcommand with a help of its own.
   for (const name of listed.flatMap((one) => (one === 'bench' ? [one, 'bench drive'] : [one])))
     sections.push(section(`openlake ${name}`, await helpOf(...name.split(' '))));

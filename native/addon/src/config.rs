@@ -9,7 +9,7 @@ use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_drive::{Adoption, DriveOptions, MountCheck};
 use openlake_node::{DrivePlan, IoEngine, MemoryShares, NodePlan, NodeSettings, Rdma, RdmaLinks, RdmaOptions, choose_cores};
-use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
+use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace, WriteOff};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -80,8 +80,16 @@ pub struct LayoutConfig {
     pub epoch: u32,
     /// Only the first 32 hex digits are used.
     pub hash: String,
+    pub write_offs: Vec<WriteOffConfig>,
     pub sets: Vec<SetConfig>,
     pub nodes: Vec<PeerConfig>,
+}
+
+/// Sets that were given up as lost, with the epoch of that change.
+#[napi(object)]
+pub struct WriteOffConfig {
+    pub epoch: u32,
+    pub sets: Vec<u32>,
 }
 
 /// An erasure set.
@@ -224,9 +232,14 @@ pub fn plan_layout(config: &LayoutConfig) -> Result<ClusterLayout, String> {
             address: address("layout.nodes.address", &node.address)?,
         })
     });
+    let write_offs = config.write_offs.iter().map(|write_off| WriteOff {
+        epoch: write_off.epoch,
+        sets: write_off.sets.clone(),
+    });
     Ok(ClusterLayout {
         epoch: config.epoch,
         hash,
+        write_offs: write_offs.collect(),
         sets: sets.collect::<Result<_, String>>()?,
         nodes: nodes.collect::<Result<_, String>>()?,
     })

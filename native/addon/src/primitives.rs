@@ -19,6 +19,7 @@ pub struct ListQuery {
     pub delimiter: Vec<u8>,
     pub after: Bytes,
     pub limit: usize,
+    pub lost_set: Option<u32>,
 }
 
 /// An upload and its key.
@@ -41,10 +42,11 @@ pub async fn join(serving: Serving, cluster: [u8; 16], bootstrap: bool) -> Outco
 /// One packed page of keys.
 pub async fn list_objects(serving: Serving, query: ListQuery) -> Outcome {
     let bucket = serving.storage.bucket(&query.bucket).await?;
-    let page = serving
-        .storage
-        .list(bucket, &query.prefix, &query.delimiter, &query.after, query.limit)
-        .await?;
+    let (storage, after, limit) = (&serving.storage, &query.after, query.limit);
+    let page = match query.lost_set {
+        None => storage.list(bucket, &query.prefix, &query.delimiter, after, limit).await?,
+        Some(set) => storage.list_remains(set, bucket, after, limit as u32).await?,
+    };
     Ok(Payload::Page(pack_page(&page)))
 }
 

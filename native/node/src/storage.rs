@@ -59,6 +59,12 @@ impl Storage {
     ) -> Result<ListPage, StoreError> {
         either!(self, list(bucket, prefix, delimiter, after, limit))
     }
+    pub async fn list_remains(&self, set: u32, bucket: BucketView, after: &[u8], limit: u32) -> Result<ListPage, StoreError> {
+        match self {
+            Storage::Drives(store) => store.list_remains(set, bucket, after, limit).await,
+            Storage::Folder(_) => Err(StoreError::Invalid("a folder has no erasure sets".to_owned())),
+        }
+    }
     pub async fn list_versions(
         &self,
         bucket: BucketView,

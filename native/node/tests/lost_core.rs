@@ -77,6 +77,7 @@ fn plan(engine: &str, folder: &Path, listen_s3: SocketAddr) -> NodePlan {
     let layout = ClusterLayout {
         epoch: 1,
         hash: [0; 16],
+        write_offs: Vec::new(),
         sets: vec![SetLayout {
             id: 0,
             data: 2,

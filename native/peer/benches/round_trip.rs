@@ -57,6 +57,7 @@ fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
     Arc::new(ClusterLayout {
         epoch: 1,
         hash: [0; 16],
+        write_offs: Vec::new(),
         sets,
         nodes,
     })

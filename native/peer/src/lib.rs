@@ -25,7 +25,7 @@ mod transport;
 pub use call::{CallError, NodeAnswer, NodeRequest, PeerStatus, RdmaCounts};
 pub use cluster::clock::{Clock, MAX_SKEW_MS};
 pub use cluster::fence::{Fence, Fences, Signer};
-pub use cluster::layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace};
+pub use cluster::layout::{ClusterLayout, NodeAddress, SetLayout, SlotId, SlotPlace, WriteOff};
 pub use cluster::read_mostly::{CoreCache, ReadMostly};
 pub use event::PeerEvent;
 pub use flow::credit::DEFAULT_BUDGET_BYTES;

@@ -114,6 +114,10 @@ impl Cluster {
     pub fn end_bootstrap(&mut self) {
         self.bootstrap = false;
     }
+    /// Nodes that start from now on have this layout.
+    pub fn set_layout(&mut self, layout: ClusterLayout) {
+        self.layout = Arc::new(layout);
+    }
     /// Drives that are formatted from now on have this capacity.
     pub fn set_capacity_bytes(&mut self, capacity_bytes: u64) {
         self.capacity_bytes = capacity_bytes;

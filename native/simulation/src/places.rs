@@ -41,6 +41,7 @@ pub fn layout(shape: Shape) -> ClusterLayout {
     ClusterLayout {
         epoch: 1,
         hash: [7; 16],
+        write_offs: Vec::new(),
         sets: sets.collect(),
         nodes: nodes.collect(),
     }

@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use openlake_io::SimOptions;
 use openlake_object::{BucketQuery, BucketView, Condition, Signer, Store, StoreError};
+use openlake_peer::WriteOff;
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
 use openlake_simulation::shape::Shape;
@@ -210,4 +211,59 @@ fn a_change_that_an_outage_interrupts_is_readable_and_is_finished_afterwards() {
         }
     }
     assert!(interrupted > 0);
+}
+
+/// Kills the nodes of a set for good, and starts the others with a layout that writes it off. Returns a node that serves.
+fn write_off(cluster: &mut Cluster, set: usize) -> usize {
+    let running: Vec<usize> = (0..cluster.nodes()).filter(|node| cluster.serving(*node).is_some()).collect();
+    let mut layout = (*cluster.serving(running[0]).expect("a node").mesh.layout()).clone();
+    layout.epoch += 2;
+    layout.sets[set].weight = 0;
+    let (epoch, sets) = (layout.epoch, vec![set as u32]);
+    layout.write_offs.push(WriteOff { epoch, sets });
+    cluster.set_layout(layout);
+    let (lost, others): (Vec<usize>, Vec<usize>) = running.into_iter().partition(|node| node / 4 == set);
+    lost.into_iter().for_each(|node| cluster.kill(node));
+    restart(cluster, &others);
+    others[0]
+}
+
+#[test]
+fn a_set_that_is_written_off_loses_no_record_and_blocks_nothing() {
+    for (sets, lost_set) in [(2, 0), (2, 1), (3, 1)] {
+        let mut cluster = start(separate_sets(sets));
+        let revoked = on(&mut cluster, 0, fill);
+        let node = write_off(&mut cluster, lost_set);
+        on(&mut cluster, node, async move |store| {
+            check_records(store.clone()).await;
+            assert_eq!(answered(&store, None).await, 20, "every key has a set");
+            for signer in revoked {
+                assert_eq!(answered(&store, Some(signer)).await, 0, "{signer:?}");
+            }
+            for number in 0..BUCKETS {
+                write(&store, &name(number), Some("changed")).await.expect("a change");
+                assert_eq!(store.delete_bucket(&name(number)).await, Ok(true));
+            }
+        });
+    }
+}
+
+/// The copies from before the first write-off still hold the buckets.
+#[test]
+fn what_was_removed_after_a_write_off_stays_removed_after_restarts_and_another_write_off() {
+    let mut cluster = start(separate_sets(4));
+    on(&mut cluster, 0, fill);
+    let node = write_off(&mut cluster, 1);
+    on(&mut cluster, node, async |store| {
+        for number in 1..BUCKETS {
+            assert_eq!(store.delete_bucket(&name(number)).await, Ok(true));
+        }
+    });
+    restart(&mut cluster, &[node]);
+    cluster.run_for(Duration::from_secs(60));
+    let node = write_off(&mut cluster, 2);
+    on(&mut cluster, node, async |store| {
+        let listed = store.list_buckets(&BucketQuery::ALL).await.expect("list");
+        assert_eq!(listed.into_iter().map(|(name, ..)| name).collect::<Vec<_>>(), [name(0)]);
+    });
 }

@@ -1,5 +1,6 @@
 /** The `/v1` routes for status, configuration and draining, which need the admin token. */
 
+import { Type } from 'typebox';
 import { masterKeysOf } from '../../config/master-keys.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
@@ -18,16 +19,23 @@ import {
   InfoView,
   LifecycleView,
   type RdmaView,
+  RemainsView,
   SetsView,
   SurveyView,
 } from '../schemas.ts';
 import { viewSets } from '../sets.ts';
 import type { TypedServer } from './health.ts';
 
+const RemainsQuery = Type.Object({
+  set: Type.Integer({ minimum: 0, maximum: 65535 }),
+  bucket: Type.String({ maxLength: 63 }),
+  after: Type.String({ maxLength: 1024, default: '' }),
+});
+
 const security = [{ token: [] }];
 const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorView } => ({ 200: view, 401: ErrorView });
 
-/** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /survey, /drain */
+/** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /survey, /remains, /drain */
 export function addViewRoutes(server: TypedServer, state: NodeState): void {
   server.get(
     '/info',
@@ -106,6 +114,15 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
       const surveys = state.surveys?.();
       if (surveys !== undefined) return { surveys };
       return await reply.code(404).send({ error: 'The layout of this node is not provisional, or its drives were not read yet' });
+    },
+  );
+
+  server.get(
+    '/remains',
+    { schema: { summary: 'The objects of a lost set', security, querystring: RemainsQuery, response: responses(RemainsView) } },
+    async ({ query: { set, bucket, after } }) => {
+      const page = await state.listObjects?.({ bucket, prefix: '', delimiter: '', after: Buffer.from(after), limit: 1000, lostSet: set });
+      return { objects: (page?.rows ?? []).map(({ key, size }) => ({ key, size })), next: page?.next?.toString() ?? null };
     },
   );
 

@@ -6,11 +6,13 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { joinEndpoint } from '../../../node/config/check.ts';
+import { layoutOf } from '../../../node/config/layout-record.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import type { NodeConfig } from '../../../node/config/schema.ts';
 import { GROUP, KIND, VERSION } from '../../api/cluster.ts';
-import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
+import type { MemberStatus } from '../../api/status.ts';
 import { validateCluster } from '../../api/validate.ts';
+import { encodeLayout } from '../../desired/layout.ts';
 import { specFieldsOf } from '../../desired/node-keys.ts';
 import type { GeneratedSecrets } from '../../observe/generate-secrets.ts';
 import { controlPort } from '../addresses.ts';
@@ -54,11 +56,7 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   const secrets = foldersOf(path.dirname(paths.secret('any')));
   const cluster = validateCluster(describeCluster(newest, { members, configs, secrets }));
   if (cluster.kind === 'invalid') return undefined;
-  const layout: LayoutStatus = {
-    ...newest.layout,
-    sets: newest.sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) })),
-    pools: [],
-  };
+  const layout = encodeLayout(layoutOf(newest));
   const pods = runningNodes(paths).map(({ name, process }) => {
     return { name, phase: 'Running' as const, ready: false, restarts: 0, stoppedOnPurpose: false, process, lastExit: undefined };
   });
@@ -85,7 +83,8 @@ function describeCluster(
   const pools = [...new Set(config.sets.map((set) => set.pool))].map((name) => {
     const members = from.members.filter((member) => member.pool === name);
     const one = from.configs.find(({ node }) => members.some((member) => member.id === node.id));
-    const set = config.sets.find((candidate) => candidate.pool === name);
+    // One that was written off has weight 0.
+    const [set] = config.sets.filter((candidate) => candidate.pool === name).toSorted((left, right) => right.weight - left.weight);
     const size = set?.slots.length ?? 0;
     return {
       name,

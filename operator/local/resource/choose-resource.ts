@@ -95,7 +95,7 @@ function noteKept(cluster: OpenLakeCluster, previous: LocalState): string[] {
   return cluster.spec.pools.flatMap(({ name, nodes, weight }) => {
     const members = previous.members.filter((member) => member.pool === name).map((member) => member.nodeName);
     const renamed = nodes.names !== undefined && nodes.names.some((node) => !members.includes(node));
-    const set = previous.layout?.sets.find((candidate) => candidate.pool === name);
+    const set = previous.layout?.sets.find((candidate) => candidate.pool === name && candidate.weight > 0);
     return [
       ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), under which their data is stored`] : []),
       ...(set !== undefined && set.weight !== weight

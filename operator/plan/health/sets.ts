@@ -5,6 +5,7 @@
  * enough. If no two agree, or their views are older than 10 s, the state is Unknown.
  */
 import { type Coding, quorums } from '../../../node/layout/quorum.ts';
+import { writtenOffSets } from '../../../node/layout/write-off.ts';
 import type { LayoutStatus } from '../../api/status.ts';
 import type { NodeView, SetView } from '../snapshot.ts';
 
@@ -39,7 +40,7 @@ const MAXIMUM_AGE_MS = 10_000;
 /** What one node sees of one set. */
 type NodeSetView = { readonly nodeId: number; readonly set: SetView };
 
-/** The health of every set of the layout. `nowMs` is of the clock that stamped the views. */
+/** The health of every set of the layout that is not written off. `nowMs` is of the clock that stamped the views. */
 export function mergeSetViews(
   layout: LayoutStatus,
   seen: { readonly views: readonly NodeView[]; readonly nowMs: number; readonly nodes: number },
@@ -55,7 +56,9 @@ export function mergeSetViews(
   const incomplete = new Set(
     [...viewsBySet].flatMap(([id, views]) => (views.some(({ set }) => set.voting < set.slots.length) ? [id] : [])),
   );
-  return layout.sets.map((set) =>
+  const writtenOff = writtenOffSets(layout.writeOffs);
+  const sets = layout.sets.filter(({ id }) => !writtenOff.includes(id));
+  return sets.map((set) =>
     healthOf(set, {
       views: viewsBySet.get(set.id) ?? [],
       needed: Math.min(2, seen.nodes),

@@ -1,7 +1,7 @@
 /**
  * Computes the members, layout and children of a resource, or the reason why that is impossible.
  *
- * Used by both the operator and `openlake up`. Recorded members and layout are an input and never change.
+ * Used by both the operator and `openlake up`. Recorded members and slots are an input and never change.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
@@ -10,6 +10,7 @@ import { type Children, desiredChildren } from '../../desired/desired.ts';
 import { desiredLayout } from '../../desired/layout.ts';
 import type { Platform } from '../../desired/platform.ts';
 import type { LastTemplate } from '../../desired/revision.ts';
+import { applyWriteOff } from '../../desired/write-off.ts';
 import type { Candidate } from '../snapshot.ts';
 import { chooseMembers, type Rejection } from './choose-members.ts';
 
@@ -68,7 +69,7 @@ export function planCluster(input: PlanInput): ClusterPlan {
       rejected: membership.rejected,
     };
   }
-  const layout = desiredLayout({ pools: cluster.spec.pools, members: membership.members }, recorded.layout);
+  const layout = desiredLayout({ pools: cluster.spec.pools, members: membership.members }, applyWriteOff(cluster.spec, recorded.layout));
   if (layout.kind === 'impossible')
     return { kind: 'blocked', reason: 'LayoutImpossible', message: `pool ${layout.pool}: ${layout.message}`, rejected: [] };
   const children = desiredChildren({

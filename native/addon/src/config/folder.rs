@@ -40,6 +40,7 @@ pub fn plan_folder(config: FolderConfig, settings: NodeSettings) -> Result<NodeP
         layout: Arc::new(ClusterLayout {
             epoch: 0,
             hash: [0; 16],
+            write_offs: Vec::new(),
             sets: Vec::new(),
             nodes: Vec::new(),
         }),

@@ -17,6 +17,7 @@
 //! epoch     of the layout
 //! hash      of the epoch and the sets
 //! sets      for each: id, pool, data, parity, weight, and its slots as node and drive
+//! writeOffs if sets were written off: for each time, the epoch and their ids
 //! members   for each: id, address, incarnation
 //! writer    the member that had this drive: id, name, incarnation, and the paths of its drives
 //! ```

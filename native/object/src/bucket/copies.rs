@@ -8,4 +8,5 @@ pub(crate) mod copy;
 pub(crate) mod place;
 pub(crate) mod read;
 pub(crate) mod repair;
+pub(crate) mod restore;
 pub(crate) mod write;

@@ -2,6 +2,7 @@
 
 use crate::bucket::buckets::{Buckets, PREFIX};
 use crate::bucket::copies::read::read_page;
+use crate::bucket::copies::restore::restore_records;
 use crate::bucket::record::{BucketRecord, BucketState, HIDDEN, parse};
 use crate::bucket::reserved::{PAGE_ROWS, list_all};
 use crate::error::StoreError;
@@ -80,6 +81,7 @@ pub(crate) async fn load_all(buckets: &Rc<Buckets>) -> Result<HashSet<u64>, Stor
 
 /// The ids of all buckets, for removing what belongs to none. Copies do not count: a bucket may exist before they do.
 pub(crate) async fn list_ids(buckets: &Rc<Buckets>) -> Result<HashSet<u64>, StoreError> {
+    restore_records(&buckets.coordinator).await?;
     let records = list_all(&buckets.coordinator, PREFIX).await?;
     records.iter().map(|(key, head)| Ok(parse(key, head)?.view.id)).collect()
 }

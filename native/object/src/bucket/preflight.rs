@@ -67,7 +67,7 @@ async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
 
 /// Describes the first set that could still serve requests without one of the `reached` nodes. `None`: they hold W slots of every set.
 pub(crate) fn fence_shortfall(layout: &ClusterLayout, reached: &[u32]) -> Option<String> {
-    layout.sets.iter().find_map(|set| {
+    layout.sets.iter().filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
         let needed = Quorum::new(set.data, set.parity).write();
         let silent: Vec<u32> = set
             .slots

@@ -5,6 +5,7 @@
 
 use crate::bucket::buckets::Buckets;
 use crate::bucket::copies::read::read_head;
+use crate::bucket::copies::restore::restore_records;
 use crate::bucket::deleted;
 use crate::bucket::listing::load_all;
 use crate::cluster::node_state::NodeState;
@@ -72,6 +73,7 @@ async fn attempt(
 ) -> Result<(), StoreError> {
     let coordinator = &buckets.coordinator;
     state.set_join_status("reading the cluster record".to_owned());
+    restore_records(coordinator).await?;
     let found = agree(coordinator, "cluster".to_owned(), &[("cluster", hex(&cluster))], bootstrap).await?;
     if let Some(found) = found {
         let text = format!(

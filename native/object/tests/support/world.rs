@@ -92,6 +92,7 @@ impl World {
         let layout = ClusterLayout {
             epoch: 1,
             hash: [0; 16],
+            write_offs: Vec::new(),
             sets: (0..sets).map(set).collect(),
             nodes,
         };

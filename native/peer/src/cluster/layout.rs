@@ -33,11 +33,20 @@ pub struct NodeAddress {
     pub address: SocketAddr,
 }
 
+/// Sets that were given up as lost. They have weight 0 from this epoch on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WriteOff {
+    pub epoch: u32,
+    pub sets: Vec<u32>,
+}
+
 /// All sets and nodes of a cluster at one epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterLayout {
     pub epoch: u32,
     pub hash: [u8; 16],
+    /// Oldest first.
+    pub write_offs: Vec<WriteOff>,
     pub sets: Vec<SetLayout>,
     pub nodes: Vec<NodeAddress>,
 }
@@ -53,6 +62,10 @@ impl ClusterLayout {
     pub fn sets_with_keys(&self) -> impl Iterator<Item = usize> + '_ {
         let is_weighted = self.sets.iter().any(|set| set.weight > 0);
         (0..self.sets.len()).filter(move |position| self.sets[*position].weight > 0 || !is_weighted)
+    }
+    /// Whether a set was given up as lost.
+    pub fn is_written_off(&self, set: u32) -> bool {
+        self.write_offs.iter().any(|write_off| write_off.sets.contains(&set))
     }
     /// Whether a request of this epoch is served. Consecutive epochs place every key alike, so nodes may change one after the other
     /// (protocol.md, "Layout epochs").

@@ -183,6 +183,7 @@ pub fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
     Arc::new(ClusterLayout {
         epoch: 1,
         hash: [1; 16],
+        write_offs: Vec::new(),
         sets,
         nodes,
     })

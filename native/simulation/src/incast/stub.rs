@@ -78,6 +78,7 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
     Arc::new(ClusterLayout {
         epoch: 1,
         hash: [1; 16],
+        write_offs: Vec::new(),
         sets: nodes.clone().map(set).collect(),
         nodes: nodes.map(at).collect(),
     })

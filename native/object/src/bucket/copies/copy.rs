@@ -1,7 +1,7 @@
 //! What a copy holds: the ETag, payload and metadata of its record, and one more pair. `copy-of` is the origin of the record's version, in
 //! hex digits. `removed-at` takes its place if the record was removed: a tombstone could not keep a late writer from restoring the copy.
 
-use crate::metadata::{hex, unhex, value_of, with_pairs};
+use crate::metadata::{Metadata, hex, unhex, value_of, with_pairs};
 use crate::write::put::Label;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head};
@@ -45,4 +45,15 @@ impl Source {
 pub(super) fn original_head(copy: Head) -> Option<Head> {
     let Source { origin, is_removed } = Source::of(&copy);
     (!is_removed).then_some(Head { origin, ..copy })
+}
+
+/// The label of the record that a copy represents.
+pub(super) fn original_label(copy: &Head) -> Label {
+    let mut metadata = Metadata::decode(&copy.metadata);
+    metadata.pairs.retain(|(name, _)| name != COPY_OF);
+    Label {
+        etag: copy.etag,
+        metadata: metadata.encode(),
+        ..Label::default()
+    }
 }

@@ -1,14 +1,15 @@
 //! Which erasure sets hold the copies of a record, and under which keys.
 //!
 //! Key of a copy: `copy/HOME/NAME SALT`. HOME is the id of the record's home set. SALT is the smallest number with which the ordinary
-//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key.
+//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off changes
+//! where records and copies belong, so the copies start anew under `copy/HOME@EPOCH/`, with the epoch of the latest write-off.
 
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, reserved_key};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::placement::place;
-use openlake_peer::{ClusterLayout, SetLayout};
+use openlake_peer::{ClusterLayout, SetLayout, WriteOff};
 use std::rc::Rc;
 
 /// With two copies, a change does not depend on either of their sets.
@@ -36,7 +37,15 @@ pub(crate) fn copy_sets(layout: &ClusterLayout, home: usize) -> Vec<usize> {
 
 /// How the keys of all copies of the records of `home` begin.
 pub(super) fn copy_prefix(layout: &ClusterLayout, home: usize) -> String {
-    format!("copy/{}/", layout.sets.get(home).map_or(0, |set| set.id))
+    prefix_since(layout.sets.get(home).map_or(0, |set| set.id), layout.write_offs.last())
+}
+
+/// The same for the set with this id, from a write-off until the next.
+pub(super) fn prefix_since(set: u32, write_off: Option<&WriteOff>) -> String {
+    match write_off {
+        None => format!("copy/{set}/"),
+        Some(write_off) => format!("copy/{set}@{}/", write_off.epoch),
+    }
 }
 
 /// The record's name in what follows that prefix.
@@ -73,6 +82,7 @@ mod tests {
         ClusterLayout {
             epoch: 1,
             hash: [0; 16],
+            write_offs: Vec::new(),
             sets: (0..).zip(first_nodes).map(set).collect(),
             nodes: Vec::new(),
         }

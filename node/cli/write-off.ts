@@ -1,0 +1,128 @@
+/**
+ * `openlake write-off`: names what is lost with erasure sets, and prints the field of the resource that writes them off. It changes nothing.
+ *
+ * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
+ */
+import { parseArgs } from 'node:util';
+import { askNode } from '../admin/ask-node.ts';
+import type { BucketsView, ConfigView, RemainsView, SetsView } from '../admin/schemas.ts';
+import { layoutOf } from '../config/layout-record.ts';
+import { loadNodeConfig } from '../config/load.ts';
+import type { NodeConfig } from '../config/schema.ts';
+import { setsWithKeys } from '../layout/placement.ts';
+import { quorums } from '../layout/quorum.ts';
+import { whyNotWrittenOff, writeOffConfirmation } from '../layout/write-off.ts';
+import { messageOf } from '../text/message-of.ts';
+import { textTable } from './text-table.ts';
+
+const HELP = `Usage: openlake write-off SET [SET ...] [--config FILE]
+
+Names what is lost with erasure sets that will never regain their read quorum, and prints the spec.writeOff that gives them
+up. It changes nothing. Run it on a node that is ready.
+
+Standard output has one line of JSON for each lost object, with its bucket, key and size. The summary is on standard error.
+
+  --config FILE  the configuration of the node (default: that of this pod)
+  --help         show this help`;
+
+const TIMEOUT_MS = 60_000;
+
+type Member = NodeConfig['nodes'][number];
+
+async function ask<View>(config: NodeConfig, { id, address, admin_port: port }: Member, route: string): Promise<View> {
+  const call = { address, port, route, token: config.secrets.admin_token, timeoutMs: TIMEOUT_MS };
+  const { status, text } = await askNode(call, { prefersTls: config.s3_tls !== undefined });
+  if (status !== 200) throw new Error(`node ${id} did not answer ${route.split('?')[0]}: ${text}`);
+  return route.startsWith('/v1/') ? (JSON.parse(text) as View) : (text as View);
+}
+
+/** Throws unless exactly these sets are lost. Only a drive's own node knows its state. */
+async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promise<void> {
+  const ownSlots = config.nodes.map(async (member) => {
+    const view = await ask<SetsView>(config, member, '/v1/sets').catch(() => undefined);
+    return (view?.sets ?? []).flatMap(({ id, slots }) => slots.flatMap((slot) => (slot.nodeId === member.id ? [{ ...slot, id }] : [])));
+  });
+  const serving = (await Promise.all(ownSlots)).flat().filter(({ state, heal }) => state === 'Serving' && heal !== 'Blank');
+  for (const set of setsWithKeys(config.sets)) {
+    const { read, write } = quorums(set);
+    const count = serving.filter(({ id }) => id === set.id).length;
+    const found = `${count} of its ${set.slots.length} drives serve`;
+    if (lost.includes(set.id) && count >= read) throw new Error(`set ${set.id} is not lost: ${found}, and reads need ${read}`);
+    if (!lost.includes(set.id) && count < write) throw new Error(`set ${set.id} must accept writes first: ${found}, and writes need ${write}`);
+  }
+}
+
+/** Prints the objects that the remaining drives of a set know of; returns a row of the summary. */
+async function nameObjects(get: <View>(route: string) => Promise<View>, of: { set: number; bucket: string }): Promise<string[]> {
+  const { set, bucket } = of;
+  let [objects, bytes] = [0, 0];
+  for (let after: string | null = ''; after !== null; ) {
+    const page: RemainsView = await get(`/v1/remains?${new URLSearchParams({ set: String(set), bucket, after })}`);
+    for (const { key, size } of page.objects) console.log(JSON.stringify({ bucket, key, size }));
+    objects += page.objects.length;
+    bytes += page.objects.reduce((sum, { size }) => sum + size, 0);
+    after = page.next;
+  }
+  return [set, bucket, objects, bytes].map(String);
+}
+
+async function report(config: NodeConfig, lost: readonly number[]): Promise<void> {
+  const layout = layoutOf(config);
+  const misfit = whyNotWrittenOff(layout, lost);
+  if (misfit !== undefined) throw new Error(misfit);
+  const self = config.nodes.find(({ id }) => id === config.node.id);
+  if (self === undefined) throw new Error(`node ${config.node.id} is not in [[nodes]]`);
+  const get = <View>(route: string): Promise<View> => ask<View>(config, self, route);
+  await get('/readyz');
+  const { epoch } = await get<ConfigView>('/v1/config');
+  if (epoch !== layout.epoch) throw new Error(`this node serves epoch ${epoch}, and its configuration has ${layout.epoch}: try again later`);
+  await checkQuorums(config, lost);
+  // This list succeeds only if the records of the lost sets have complete copies, and all sets with those copies answer.
+  const { buckets } = await get<BucketsView>('/v1/buckets').catch((error: unknown) => {
+    throw new Error(`the buckets and users in these sets cannot be restored from their copies (${messageOf(error)})`);
+  });
+  const rows = [['SET', 'BUCKET', 'OBJECTS', 'BYTES']];
+  for (const set of lost) {
+    try {
+      for (const { name } of buckets) rows.push(await nameObjects(get, { set, bucket: name }));
+    } catch (error) {
+      console.error(`warning: the list of set ${set} is incomplete: ${messageOf(error)}`);
+    }
+  }
+  const weightOf = (ids: readonly number[]): number => layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
+  const percent = (100 * weightOf(lost)) / weightOf(layout.sets.map(({ id }) => id));
+  const patch = { spec: { writeOff: { sets: lost, confirmation: writeOffConfirmation(layout.hash, lost) } } };
+  console.error(`${textTable(rows)}
+
+About ${percent.toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
+Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to the resource:
+
+${JSON.stringify(patch)}`);
+}
+
+function parse(): { readonly file: string; readonly sets: number[] } | string {
+  try {
+    const { values, positionals } = parseArgs({ options: { config: { type: 'string' } }, allowPositionals: true });
+    const wrong = positionals.find((word) => !/^[0-9]{1,5}$/.test(word));
+    if (wrong !== undefined || positionals.length === 0) return `SET is '${wrong ?? ''}': expected the ID of an erasure set`;
+    const file = values.config ?? `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`;
+    return { file, sets: [...new Set(positionals.map(Number))] };
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+const request = parse();
+if (process.argv.includes('--help') || process.argv.includes('-h')) {
+  console.log(HELP);
+} else if (typeof request === 'string') {
+  console.error(`openlake write-off: ${request}\nTry 'openlake write-off --help'.`);
+  process.exitCode = 2;
+} else {
+  try {
+    await report(loadNodeConfig(request.file), request.sets);
+  } catch (error) {
+    console.error(`openlake write-off: ${messageOf(error)}`);
+    process.exitCode = 1;
+  }
+}
