@@ -1,5 +1,5 @@
 /**
- * `openlake write-off`: names what is lost with erasure sets, and prints the field of the resource that writes them off. It changes nothing.
+ * `openlake write-off`: names what is lost with erasure sets, and prints the field that writes them off. It changes nothing.
  *
  * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
  */
@@ -48,7 +48,8 @@ async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promis
     const count = serving.filter(({ id }) => id === set.id).length;
     const found = `${count} of its ${set.slots.length} drives serve`;
     if (lost.includes(set.id) && count >= read) throw new Error(`set ${set.id} is not lost: ${found}, and reads need ${read}`);
-    if (!lost.includes(set.id) && count < write) throw new Error(`set ${set.id} must accept writes first: ${found}, and writes need ${write}`);
+    if (!lost.includes(set.id) && count < write)
+      throw new Error(`set ${set.id} must accept writes first: ${found}, and writes need ${write}`);
   }
 }
 
@@ -75,7 +76,8 @@ async function report(config: NodeConfig, lost: readonly number[]): Promise<void
   const get = <View>(route: string): Promise<View> => ask<View>(config, self, route);
   await get('/readyz');
   const { epoch } = await get<ConfigView>('/v1/config');
-  if (epoch !== layout.epoch) throw new Error(`this node serves epoch ${epoch}, and its configuration has ${layout.epoch}: try again later`);
+  if (epoch !== layout.epoch)
+    throw new Error(`this node serves epoch ${epoch}, and its configuration has ${layout.epoch}: try again later`);
   await checkQuorums(config, lost);
   // This list succeeds only if the records of the lost sets have complete copies, and all sets with those copies answer.
   const { buckets } = await get<BucketsView>('/v1/buckets').catch((error: unknown) => {
@@ -89,7 +91,8 @@ async function report(config: NodeConfig, lost: readonly number[]): Promise<void
       console.error(`warning: the list of set ${set} is incomplete: ${messageOf(error)}`);
     }
   }
-  const weightOf = (ids: readonly number[]): number => layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
+  const weightOf = (ids: readonly number[]): number =>
+    layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
   const percent = (100 * weightOf(lost)) / weightOf(layout.sets.map(({ id }) => id));
   const patch = { spec: { writeOff: { sets: lost, confirmation: writeOffConfirmation(layout.hash, lost) } } };
   console.error(`${textTable(rows)}

@@ -66,11 +66,14 @@ function checkWithLaterKeys(
   later: { readonly document: Readonly<Record<string, unknown>>; readonly text: string },
 ): ParseResult {
   const own = checkDocument(document);
-  if (own.kind === 'invalid') return own;
-  const hashes = { hash: hashOfLaterKeys(later.text), ownHash: configHash(own.config) };
+  // The hash also covers layout.write_offs, which is a later key.
+  if (own.kind === 'invalid' && own.problems.some(({ path }) => path !== 'layout.hash')) return own;
+  const base = own.kind === 'ok' ? own.config : (check(NodeConfigSchema, withListenDefaults(document)).value as NodeConfig);
+  const hashes = { hash: hashOfLaterKeys(later.text), ownHash: configHash(base) };
   const added = addLaterKeys(document, later.document);
   const result = checkDocument(added.document);
   if (result.kind === 'ok') return { ...result, later: { ...hashes, ignored: added.ignored } };
+  if (own.kind === 'invalid') return result;
   return { ...own, later: { ...hashes, ignored: Object.keys(later.document) } };
 }
 

@@ -13,7 +13,8 @@
  *     a tie:            the lower set id
  *
  * A set of weight 0 takes no part, so it can join without moving any key. If no set has a weight, all count as equal.
- * FNV-1a: Fowler, Noll, Vo; the finalizer is that of SplitMix64 (Steele, Lea, Flood 2014); the weighted score is that of Schindelhauer and Schomaker 2005.
+ * FNV-1a: Fowler, Noll, Vo; the finalizer is that of SplitMix64 (Steele, Lea, Flood 2014);
+ * the weighted score is that of Schindelhauer and Schomaker 2005.
  */
 
 const MASK = (1n << 64n) - 1n;

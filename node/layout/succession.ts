@@ -29,7 +29,7 @@ export function whyNotSuccessor(current: Layout, next: Layout): string | undefin
   const [before, after] = [current.writeOffs ?? [], next.writeOffs ?? []];
   const further = after.slice(before.length);
   if (!isDeepStrictEqual(after.slice(0, before.length), before) || further.some(({ epoch }) => epoch < current.epoch + WRITE_OFF_EPOCHS)) {
-    return `layout.write_offs: expected those of epoch ${current.epoch}, then only such of epoch ${current.epoch + WRITE_OFF_EPOCHS} or later`;
+    return `layout.write_offs: expected the current ones, then only those of epoch ${current.epoch + WRITE_OFF_EPOCHS} or later`;
   }
   const used = setsWithKeys(current.sets).filter(({ id }) => !further.some(({ sets }) => sets.includes(id)));
   const willUse = setsWithKeys(next.sets);
@@ -39,7 +39,9 @@ export function whyNotSuccessor(current: Layout, next: Layout): string | undefin
   if (removed !== undefined) return `set ${removed.id} holds objects: expected it in [[sets]] with weight ${removed.weight}`;
   // Their order determines which sets hold the copies of records.
   const changed = used.find((set, position) => !isSame(set, willUse[position] ?? set));
-  return changed === undefined ? undefined : `set ${changed.id} holds objects: expected it unchanged and in the order of epoch ${current.epoch}`;
+  return changed === undefined
+    ? undefined
+    : `set ${changed.id} holds objects: expected it unchanged and in the order of epoch ${current.epoch}`;
 }
 
 function isSame(one: ErasureSet, other: ErasureSet): boolean {

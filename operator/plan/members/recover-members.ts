@@ -83,7 +83,7 @@ function whyPoolsDiffer({ spec }: OpenLakeCluster, { members, sets }: Recovery):
     const pool = spec.pools.find((candidate) => candidate.name === name);
     if (pool?.nodes.count === own.length && drivesPerNode(pool) === drives) continue;
     const given = pool === undefined ? 'no such pool' : `${pool.nodes.count} nodes x ${drivesPerNode(pool)} drives`;
-    return `the drives store pool ${name} with ${own.length} nodes x ${drives} drives, but spec.pools has ${given}: create the resource again`;
+    return `the drives store pool ${name} with ${own.length} nodes x ${drives} drives, but spec.pools has ${given}`;
   }
   return undefined;
 }

@@ -44,7 +44,7 @@ test('a write-off moves only the keys of its sets, skips an epoch, and is final'
   const before = places(first);
   assert.ok(places(next).every((id, key) => id !== 1 && (before[key] === 1 || before[key] === id)));
   assert.notEqual(next.hash, layoutHash({ epoch: next.epoch, sets: next.sets }));
-  assert.match(whyNotSuccessor(layout(2, first.sets), next) ?? '', /only such of epoch 4 or later/);
+  assert.match(whyNotSuccessor(layout(2, first.sets), next) ?? '', /only those of epoch 4 or later/);
   assert.match(whyNotSuccessor(next, layout(4, first.sets)) ?? '', /layout.write_offs/);
   assert.match(whyNotWrittenOff(next, [1]) ?? '', /holds no objects/);
   assert.match(whyNotWrittenOff(next, [0, 2]) ?? '', /no set would be left/);

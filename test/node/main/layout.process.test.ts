@@ -18,7 +18,9 @@ const KEYS = Array.from({ length: 30 }, (_, number) => `key-${String(number).pad
 const CAPACITY_BYTES = 256 * 1024 ** 2;
 
 const runbook = readFileSync(path.join(ROOT, 'docs/operating/recovery.md'), 'utf8');
-const [surveyCommand = '', recoverCommands = '', writeOffCommand = ''] = [...runbook.matchAll(/```sh\n([^`]*)```/g)].map(([, text]) => text);
+const [surveyCommand = '', recoverCommands = '', writeOffCommand = ''] = [...runbook.matchAll(/```sh\n([^`]*)```/g)].map(
+  ([, text]) => text,
+);
 
 /** Runs commands in `cwd` as on a machine of this name. */
 function shell(commands: string, { cwd, host = '', more = '' }: { cwd: string; host?: string; more?: string }): Promise<Finished> {

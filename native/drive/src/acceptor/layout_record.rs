@@ -81,7 +81,9 @@ impl Acceptor {
     pub async fn write_layout(self: &Rc<Acceptor>, content: &[u8]) -> Result<(), String> {
         let length = content.len();
         if length > LAYOUT_LIMIT_BYTES {
-            return Err(format!("the layout record has {length} bytes: expected at most {LAYOUT_LIMIT_BYTES}"));
+            return Err(format!(
+                "the layout record has {length} bytes: expected at most {LAYOUT_LIMIT_BYTES}"
+            ));
         }
         let before = self.read_local(HEAD.to_owned()).await?;
         let bank = before.and_then(|bytes| LayoutHead::decode(&bytes)).map_or(0, |head| 1 - head.bank);

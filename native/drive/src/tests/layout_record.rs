@@ -15,7 +15,10 @@ fn the_last_layout_is_read_from_an_open_and_from_a_closed_drive() {
             assert_eq!(drive.read_layout().await.expect("the record").as_deref(), stored.as_deref());
             let content = pattern(seed, length);
             drive.write_layout(&content).await.expect("room for it");
-            assert!(matches!(drive.handle(Request::NextSpace { after: None }).await, Answer::Space(None)));
+            assert!(matches!(
+                drive.handle(Request::NextSpace { after: None }).await,
+                Answer::Space(None)
+            ));
             drive.close().await;
             drop(drive);
             stored = Some(content);

@@ -19,7 +19,11 @@ pub(crate) async fn list_remains(
     limit: u32,
 ) -> Result<ListPage, StoreError> {
     let layout = coordinator.slots.layout();
-    let slots = layout.sets.iter().find(|known| known.id == set).map_or(0, |known| known.slots.len());
+    let slots = layout
+        .sets
+        .iter()
+        .find(|known| known.id == set)
+        .map_or(0, |known| known.slots.len());
     let calls = (0..slots as u8).map(|slot| {
         let request = Request::Scan {
             bucket,

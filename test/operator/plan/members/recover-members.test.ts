@@ -1,12 +1,16 @@
 /** Adoption without the identity Secret: members and sets come from what the nodes find on their drives. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LATER_FILE } from '../../../../node/config/later-keys.ts';
 import type { LayoutRecord } from '../../../../node/config/layout-record.ts';
 import type { Survey } from '../../../../node/config/layout-recovery.ts';
+import { parseNodeConfig } from '../../../../node/config/load.ts';
+import { appendLaterKeys } from '../../../../node/config/toml.ts';
 import { layoutHash } from '../../../../node/layout/hash.ts';
 import { writeOffConfirmation } from '../../../../node/layout/write-off.ts';
 import { planPass } from '../../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../../operator/plan/snapshot.ts';
+import { wholeConfigs } from '../../sample-cluster.ts';
 import { carryOut, freshSnapshot, runningSnapshot } from '../../sample-snapshot.ts';
 import { condition, message, withSpec } from '../pass-views.ts';
 
@@ -40,6 +44,14 @@ function reporting(surveys: readonly Survey[], count = 4): Snapshot {
 
 const machines = (snapshot: Snapshot): unknown => planPass(snapshot).status.members?.map(({ id, nodeName }) => `${id} ${nodeName}`);
 const configText = (snapshot: Snapshot): string => JSON.stringify(planPass(snapshot).actions);
+
+/** The configuration of node-0 with the keys that were added after 0.1.0, and without them. */
+function wholeTexts(snapshot: Snapshot): string[] {
+  const objects = planPass(snapshot).actions.flatMap((action) => (action.kind === 'apply' ? [action.object] : []));
+  const secret = objects.find(({ metadata }) => metadata?.name === 'sample-config') as { stringData: Record<string, string> };
+  const base = new Map(wholeConfigs(secret.stringData)).get('node-0') ?? '';
+  return [appendLaterKeys(base, secret.stringData[LATER_FILE] ?? ''), base];
+}
 
 test('nodes open no drive until all have reported; then each is the member that its drives say', () => {
   const waiting = reporting([driveOf(2), driveOf(0), driveOf(3)]);
@@ -105,7 +117,11 @@ test('a set is written off once, and only with the confirmation for it and for t
   assert.deepEqual(mistyped.layout, layout);
 
   const confirmed = asking([1]);
-  assert.match(configText(confirmed), /layout.write_offs/);
+  const [text = ''] = wholeTexts(confirmed);
+  const parsed = parseNodeConfig(text);
+  assert.deepEqual(parsed.kind === 'ok' ? parsed.config.layout.write_offs : parsed, [{ epoch: 3, sets: [1] }]);
+  // Releases that know no write-offs must reject the layout, because they would not restore the records of the set.
+  assert.match(JSON.stringify(parseNodeConfig(wholeTexts(confirmed)[1] ?? '')), /"kind":"invalid".*layout.hash/);
   const { status } = planPass(carryOut(confirmed, planPass(confirmed)));
   assert.deepEqual([status.layout?.epoch, status.layout?.sets.map(({ weight }) => weight)], [3, [100, 0, 100]]);
   assert.deepEqual([condition(status, 'SpecValid'), status.setsHealthy], ['True Valid', '2/2']);
