@@ -1,8 +1,10 @@
 /** The state and actions that a node provides to the admin API. */
 import type { LaterKeys } from '../config/later-keys.ts';
+import type { Survey } from '../config/layout-recovery.ts';
 import type { S3Tls } from '../config/s3-tls.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { EngineStatus, NativeMemory, Usage } from '../engine/addon.ts';
+import type { Primitives } from '../engine/primitives.ts';
 import type { Sample } from '../metrics/definitions.ts';
 import type { HostView } from './schemas.ts';
 
@@ -38,8 +40,11 @@ export type NodeState = {
   memory(): NativeMemory | undefined;
   /** Usage by bucket, at most 30 s old. */
   usage(): Promise<Usage>;
+  readonly listObjects?: Primitives['listObjects'];
   /** Only where the node's file has the short form. */
   host?(): HostView | undefined;
+  /** What the drives store; only while the layout is provisional. */
+  surveys?(): Survey[] | undefined;
   /** What the control plane counts itself. */
   samples(): readonly Sample[];
   /** Starts a graceful shutdown. */

@@ -4,6 +4,7 @@
  * A pure comparison. The node applies the live keys and reports the others on its admin API; the operator restarts nodes
  * for those only.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Problem } from './check.ts';
 import { type NodeConfig, NodeConfigSchema } from './schema.ts';
 
@@ -30,8 +31,10 @@ export function changeOf(path: string): Change {
 /** Compares the applied configuration with a newly read one. */
 export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDecision {
   const decision = { live: [] as string[], restart: [] as string[], refused: [] as string[] };
+  // Epoch, hash and sets apply together.
+  const layoutWaits = !areSetsLive(current, next);
   for (const key of changedKeys(current, next)) {
-    const change = changeOf(key);
+    const change = layoutWaits && /^(sets|layout)\b/.test(key) ? 'restart' : changeOf(key);
     decision[change === 'never' ? 'refused' : change].push(key);
   }
   return decision;
@@ -44,6 +47,22 @@ export function loweredIncarnations(current: NodeConfig, next: NodeConfig): Prob
     const least = before.get(id) ?? 0;
     return incarnation < least ? [{ path: `incarnation of node ${id}`, value: incarnation, expected: `at least ${least}` }] : [];
   });
+}
+
+/** Whether `next` writes off sets. A node restores their records before it serves, so it has to start again. */
+export function writesOff(current: NodeConfig, next: NodeConfig): boolean {
+  return (current.layout.write_offs ?? []).length !== (next.layout.write_offs ?? []).length;
+}
+
+/** Drives are opened at startup, and the data plane refers to a set by its position while it works on it. */
+function areSetsLive(current: NodeConfig, next: NodeConfig): boolean {
+  const keepsPositions = next.sets.every(({ id }, position) => id === (current.sets[position]?.id ?? id));
+  return keepsPositions && !writesOff(current, next) && isDeepStrictEqual(ownSlots(current), ownSlots(next));
+}
+
+/** Set, slot and drive of each slot of this node. */
+function ownSlots({ sets, node }: NodeConfig): number[][] {
+  return sets.flatMap((set) => set.slots.flatMap((place, slot) => (place.node === node.id ? [[set.id, slot, place.drive]] : [])));
 }
 
 /** `current` with the values that `next` has for the keys in `live`. */

@@ -61,6 +61,7 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
   return {
     epoch: config.layout.epoch,
     hash: config.layout.hash,
+    writeOffs: config.layout.write_offs ?? [],
     sets: config.sets.map(({ id, data, parity, weight, slots }) => ({ id, data, parity, weight, slots })),
     nodes: config.nodes.map(({ id, address, peer_port, incarnation = 0 }) => ({
       id,

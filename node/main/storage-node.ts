@@ -12,8 +12,9 @@ import { type ConfigState, type NodeState, NotStartedError } from '../admin/node
 import { createAdminServer } from '../admin/server.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
+import { layoutOf } from '../config/layout-record.ts';
 import type { NodeFiles } from '../config/node-files.ts';
-import { compareConfigs, loweredIncarnations, takeLiveKeys } from '../config/reload.ts';
+import { compareConfigs, loweredIncarnations, takeLiveKeys, writesOff } from '../config/reload.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import type { Notice } from '../engine/addon.ts';
 import { later, monotonicMs, wallMs, within } from '../engine/clock.ts';
@@ -21,6 +22,7 @@ import { type Engine, startEngine } from '../engine/engine.ts';
 import { engineConfig, liveConfig } from '../engine/engine-config.ts';
 import { addIamRoutes, type IamAdmin } from '../iam/admin-routes.ts';
 import type { IamService } from '../iam/calls.ts';
+import { whyNotSuccessor } from '../layout/succession.ts';
 import { ControlCounters } from '../metrics/control-counters.ts';
 import { withDevices } from '../rdma/device-names.ts';
 import { lockShortage, readLockLimit } from '../rdma/locked-memory.ts';
@@ -38,6 +40,7 @@ import { nodeTables } from './node-tables.ts';
 import { checkPortIsFree } from './ports.ts';
 import { pinningOf, rdmaLinks } from './rdma-links.ts';
 import { watchStatus } from './status-watch.ts';
+import { StoredLayout } from './stored-layout.ts';
 import { type GoodFiles, validateFiles } from './validate-files.ts';
 
 /** Time for the drives to flush after the last request. */
@@ -61,7 +64,7 @@ export type NodeOptions = {
   readonly keep: (files: NodeFiles) => Promise<void>;
   /** Called when the node cannot continue, with the reason. */
   readonly onFatal: (reason: string) => void;
-  /** Called when the node still serves, but needs a restart to recover a data core or to take a new incarnation. */
+  /** Called when the node still serves, but needs a restart: to recover a data core, take a new incarnation or write off a set. */
   readonly onRestartNeeded: () => void;
   /** Called when the admin API requests a shutdown. */
   readonly onDrain: () => void;
@@ -73,6 +76,7 @@ export class StorageNode {
   readonly #options: NodeOptions;
   readonly #startMs = monotonicMs();
   readonly #counters = new ControlCounters();
+  readonly #layout: StoredLayout;
   /** The applied configuration: what the process started with, and what was changed live since. */
   #config: NodeConfig;
   /** Its source files; undefined while the last valid ones of an earlier run are in use. */
@@ -97,6 +101,7 @@ export class StorageNode {
     this.#options = options;
     const { config, files, refusal, later: laterKeys } = options.first;
     this.#config = config;
+    this.#layout = new StoredLayout({ config: () => this.#config, isWanted: () => !this.#isEnding(), log: options.log });
     this.#certificates = options.first;
     this.#files = refusal === '' ? files : undefined;
     this.#configState = { hash: laterKeys?.ownHash ?? configHash(config), restartKeys: [], refusal, later: laterKeys };
@@ -123,6 +128,7 @@ export class StorageNode {
     await checkPortIsFree('peers', listen.peer);
     const loopback = this.#options.loopback ? await openLoopback(listen, { admin: this.#admin.server, log }) : undefined;
     this.#adminLoopback = loopback?.admin;
+    await this.#layout.awaitDefiniteConfig();
     const opening = await this.#settleHosts();
     if (this.#isEnding()) return;
     const config = this.#config;
@@ -179,11 +185,14 @@ export class StorageNode {
       this.refuse(messageOf(error));
     }
     this.#watch = await watchStatus(this.#engine, this.#config, log);
+    await this.#layout.awaitAgreement(this.#engine);
+    if (this.#isEnding()) return;
     this.#phase = 'joining';
     log.info('joining the cluster', { cluster: config.cluster.name, bootstrap: opening.cluster.bootstrap });
     const watching = hosts?.watchOthers(() => this.#config);
     await this.#engine.join().finally(() => watching?.[Symbol.dispose]());
     if (this.#isEnding()) return;
+    this.#layout.keepCurrent(this.#engine);
     this.#engine.open();
     this.#phase = 'serving';
     log.info('ready', { s3: config.listen.s3, admin: config.listen.admin });
@@ -246,13 +255,16 @@ export class StorageNode {
   #apply(good: GoodFiles): void {
     const { files, config: next, later: laterKeys } = good;
     const { log } = this.#options;
-    const decision = compareConfigs(this.#config, next);
+    // A provisional configuration has started nothing, so every key may change.
+    const current = this.#config.layout.provisional === true ? next : this.#config;
+    const decision = compareConfigs(current, next);
     if (decision.refused.length > 0) throw new Error(`these keys are immutable: ${decision.refused.join(', ')}`);
-    const lowered = loweredIncarnations(this.#config, next);
+    const lowered = loweredIncarnations(current, next);
     if (lowered.length > 0) throw new Error(lowered.map(describeProblem).join('; '));
-    const isReincarnated = (next.node.incarnation ?? 0) !== (this.#config.node.incarnation ?? 0);
+    const misfit = whyNotSuccessor(layoutOf(current), layoutOf(next));
+    if (misfit !== undefined && this.#phase !== 'starting') throw new Error(misfit);
     const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
-    const config = takeLiveKeys(this.#config, next, decision.live);
+    const config = takeLiveKeys(current, next, decision.live);
     if (live.length > 0) this.#reloadEngine(config, good);
     this.#config = config;
     this.#certificates = good;
@@ -264,7 +276,8 @@ export class StorageNode {
     this.#files = files;
     if (this.#engine !== undefined) this.#keep(files);
     // Its drives may have been replaced in between, which they check only when they are opened.
-    if (isReincarnated) this.#options.onRestartNeeded();
+    const isReincarnated = (next.node.incarnation ?? 0) !== (current.node.incarnation ?? 0);
+    if (isReincarnated || writesOff(current, next)) this.#options.onRestartNeeded();
   }
 
   /** Saves files sequentially, in the background. A failure does not stop the node. */
@@ -331,6 +344,7 @@ export class StorageNode {
 
   #reason(): string {
     if (this.#replaced !== '') return `replaced: ${this.#replaced}`;
+    if (this.#phase === 'starting' && this.#layout.waiting !== '') return `starting: ${this.#layout.waiting}`;
     const others = this.#options.hosts?.waiting ?? '';
     if (this.#phase === 'starting' && others !== '') return `starting: waiting for hosts: ${others}`;
     if (this.#phase === 'joining') return ['joining: ', this.#engine?.joinStatus() ?? '', others && `; ${others}`].join('');
@@ -352,6 +366,10 @@ export class StorageNode {
   }
 
   #state(): NodeState {
+    const started = (): Engine => {
+      if (this.#engine === undefined) throw new NotStartedError(this.#unavailable());
+      return this.#engine;
+    };
     return {
       version: this.#options.version,
       config: () => this.#config,
@@ -360,15 +378,10 @@ export class StorageNode {
       readiness: () => ({ ready: this.#phase === 'serving', reason: this.#reason() }),
       isBootstrapped: () => this.#phase === 'serving' || this.#phase === 'draining',
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
-      status: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(this.#unavailable());
-        return await this.#engine.status();
-      },
+      status: async () => await started().status(),
       memory: () => this.#engine?.memory(),
-      usage: async () => {
-        if (this.#engine === undefined) throw new NotStartedError(this.#unavailable());
-        return await this.#engine.primitives.usage();
-      },
+      usage: async () => await started().primitives.usage(),
+      listObjects: async (query) => await started().primitives.listObjects(query),
       samples: () => [
         ...this.#counters.samples(),
         ...certificateSamples(this.#certificates),
@@ -376,6 +389,7 @@ export class StorageNode {
         { metric: 'configRefused', labels: {}, value: this.#configState.refusal === '' ? 0 : 1 },
       ],
       drain: () => this.#options.onDrain(),
+      surveys: () => this.#layout.surveys,
       host: () => this.#options.hosts?.view(this.#config),
     };
   }

@@ -119,7 +119,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
-    layout: { epoch: input.layout.epoch, hash: input.layout.hash },
+    layout: layoutTable(input.layout),
     ...ownTables(input, member),
     // Nodes of 0.1.0 reject an `[s3]` table without `domains`.
     ...(s3 && { s3: { domains: [], ...s3 } }),
@@ -174,6 +174,10 @@ function ownTables({ cluster: { spec }, portOffsets }: DesiredInput, member: Mem
 /** Omitted while it is 0, because nodes of 0.1.0 reject the key. */
 function incarnationOf({ incarnation = 0 }: MemberStatus): { readonly incarnation?: number } {
   return incarnation === 0 ? {} : { incarnation };
+}
+
+function layoutTable({ epoch, hash, provisional, writeOffs }: LayoutStatus): NodeConfig['layout'] {
+  return { epoch, hash, ...(provisional === true && { provisional }), ...(writeOffs !== undefined && { write_offs: writeOffs }) };
 }
 
 function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeConfig, 'encryption'> {

@@ -2,7 +2,7 @@
 
 use crate::access::{AccessTerms, terms_object};
 use crate::hex::{hex16, to_hex};
-use crate::primitives::ListQuery;
+use crate::primitives::{CompleteTerms, ListQuery};
 use crate::queue::{Asked, Batch, Completed, Found, Notice, Payload, RawDeletion};
 use crate::status::EngineStatus;
 use crate::usage::{Usage, usage_object};
@@ -53,6 +53,8 @@ pub struct RawCompletion {
     /// In decimal digits.
     pub bucket_id: Option<String>,
     pub page: Option<Buffer>,
+    /// A drive's layout record.
+    pub layout: Option<Buffer>,
     pub head: Option<RawHead>,
     pub deleted: Option<RawDeletion>,
     #[napi(ts_type = "'Enabled' | 'Suspended'")]
@@ -130,6 +132,8 @@ pub struct RawQuery {
     pub delimiter: Buffer,
     pub after: Buffer,
     pub limit: u32,
+    /// Only for objects: lists what the remaining drives of this set know of, without a quorum, prefix or delimiter.
+    pub lost_set: Option<u32>,
 }
 
 /// The condition of CompleteMultipartUpload or a deletion: at most one of the first four fields.
@@ -200,6 +204,10 @@ fn completion_object(completed: Completed) -> RawCompletion {
         },
         Ok(Payload::Page(page)) => RawCompletion {
             page: Some(page.into()),
+            ..empty
+        },
+        Ok(Payload::Layout(content)) => RawCompletion {
+            layout: content.map(Buffer::from),
             ..empty
         },
         Ok(Payload::Head(found)) => RawCompletion {
@@ -313,6 +321,17 @@ pub fn complete_part(part: &RawPart) -> Result<CompletePart, String> {
     })
 }
 
+/// Converts the condition and the expected checksum of a completion.
+pub fn complete_terms(object: RawCondition) -> CompleteTerms {
+    CompleteTerms {
+        condition: condition(&object),
+        checksum: object
+            .checksum
+            .and_then(|pair| <[String; 2]>::try_from(pair).ok())
+            .map(|[name, value]| (name, value)),
+    }
+}
+
 /// Converts what to list.
 pub fn list_query(query: RawQuery) -> ListQuery {
     ListQuery {
@@ -321,6 +340,7 @@ pub fn list_query(query: RawQuery) -> ListQuery {
         delimiter: query.delimiter.into(),
         after: Vec::from(query.after).into(),
         limit: query.limit as usize,
+        lost_set: query.lost_set,
     }
 }
 

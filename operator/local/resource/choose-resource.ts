@@ -95,7 +95,7 @@ function noteKept(cluster: OpenLakeCluster, previous: LocalState): string[] {
     const members = previous.members.filter((member) => member.pool === name).map((member) => member.nodeName);
     const replaced = previous.members.filter((member) => member.pool === name && (member.incarnation ?? 0) > 0);
     const renamed = (nodes.names ?? []).filter((node) => !members.includes(node)).length > replaced.length;
-    const set = previous.layout?.sets.find((candidate) => candidate.pool === name);
+    const set = previous.layout?.sets.find((candidate) => candidate.pool === name && candidate.weight > 0);
     return [
       ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), under which their data is stored`] : []),
       ...(set !== undefined && set.weight !== weight

@@ -23,7 +23,7 @@ pub(crate) async fn check_change(coordinator: &Rc<Coordinator>, records: &[&str]
 pub(crate) async fn check_records(coordinator: &Rc<Coordinator>, records: &[&str]) -> Result<(), StoreError> {
     let layout = coordinator.slots.layout();
     // In a cluster of one set, the first write of the change is the check.
-    if layout.sets.len() < 2 {
+    if layout.sets_with_keys().count() < 2 {
         return Ok(());
     }
     let checks = records.iter().map(|name| {
@@ -67,7 +67,7 @@ async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
 
 /// Describes the first set that could still serve requests without one of the `reached` nodes. `None`: they hold W slots of every set.
 pub(crate) fn fence_shortfall(layout: &ClusterLayout, reached: &[u32]) -> Option<String> {
-    layout.sets.iter().find_map(|set| {
+    layout.sets.iter().filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
         let needed = Quorum::new(set.data, set.parity).write();
         let silent: Vec<u32> = set
             .slots

@@ -33,11 +33,20 @@ pub struct NodeAddress {
     pub address: SocketAddr,
 }
 
+/// Sets that were given up as lost. They have weight 0 from this epoch on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WriteOff {
+    pub epoch: u32,
+    pub sets: Vec<u32>,
+}
+
 /// All sets and nodes of a cluster at one epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterLayout {
     pub epoch: u32,
     pub hash: [u8; 16],
+    /// Oldest first.
+    pub write_offs: Vec<WriteOff>,
     pub sets: Vec<SetLayout>,
     pub nodes: Vec<NodeAddress>,
 }
@@ -49,6 +58,20 @@ impl std::fmt::Display for SlotId {
 }
 
 impl ClusterLayout {
+    /// Positions of the sets that placement uses. A set of weight 0 is empty, unless no set has a weight.
+    pub fn sets_with_keys(&self) -> impl Iterator<Item = usize> + '_ {
+        let is_weighted = self.sets.iter().any(|set| set.weight > 0);
+        (0..self.sets.len()).filter(move |position| self.sets[*position].weight > 0 || !is_weighted)
+    }
+    /// Whether a set was given up as lost.
+    pub fn is_written_off(&self, set: u32) -> bool {
+        self.write_offs.iter().any(|write_off| write_off.sets.contains(&set))
+    }
+    /// Whether a request of this epoch is served. Consecutive epochs place every key alike, so nodes may change one after the other
+    /// (protocol.md, "Layout epochs").
+    pub fn serves_epoch(&self, epoch: u32) -> bool {
+        self.epoch.abs_diff(epoch) <= 1
+    }
     /// The location of a slot.
     pub fn place(&self, slot: SlotId) -> Option<SlotPlace> {
         // Sets are mostly numbered in order; a gap costs a search.

@@ -1,14 +1,15 @@
 //! Which erasure sets hold the copies of a record, and under which keys.
 //!
 //! Key of a copy: `copy/HOME/NAME SALT`. HOME is the id of the record's home set. SALT is the smallest number with which the ordinary
-//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key.
+//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off changes
+//! where records and copies belong, so the copies start anew under `copy/HOME@EPOCH/`, with the epoch of the latest write-off.
 
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, reserved_key};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::placement::place;
-use openlake_peer::{ClusterLayout, SetLayout};
+use openlake_peer::{ClusterLayout, SetLayout, WriteOff};
 use std::rc::Rc;
 
 /// With two copies, a change does not depend on either of their sets.
@@ -28,15 +29,23 @@ pub(crate) fn copy_sets(layout: &ClusterLayout, home: usize) -> Vec<usize> {
         let is_shared = |node: u32| sets[home].slots.iter().any(|slot| slot.node == node);
         set.slots.iter().filter(|slot| is_shared(slot.node)).count()
     };
-    let mut others: Vec<usize> = (1..sets.len()).map(|step| (home + step) % sets.len()).collect();
-    others.sort_by_cached_key(|position| shared_slots(&sets[*position]));
+    let mut others: Vec<usize> = layout.sets_with_keys().filter(|position| *position != home).collect();
+    others.sort_by_cached_key(|position| (shared_slots(&sets[*position]), *position < home, *position));
     others.truncate(COPIES);
     others
 }
 
 /// How the keys of all copies of the records of `home` begin.
 pub(super) fn copy_prefix(layout: &ClusterLayout, home: usize) -> String {
-    format!("copy/{}/", layout.sets.get(home).map_or(0, |set| set.id))
+    prefix_since(layout.sets.get(home).map_or(0, |set| set.id), layout.write_offs.last())
+}
+
+/// The same for the set with this id, from a write-off until the next.
+pub(super) fn prefix_since(set: u32, write_off: Option<&WriteOff>) -> String {
+    match write_off {
+        None => format!("copy/{set}/"),
+        Some(write_off) => format!("copy/{set}@{}/", write_off.epoch),
+    }
 }
 
 /// The record's name in what follows that prefix.
@@ -73,6 +82,7 @@ mod tests {
         ClusterLayout {
             epoch: 1,
             hash: [0; 16],
+            write_offs: Vec::new(),
             sets: (0..).zip(first_nodes).map(set).collect(),
             nodes: Vec::new(),
         }
@@ -84,5 +94,14 @@ mod tests {
         assert_eq!(copy_sets(&layout(&[0, 0]), 1), [0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 0, 0]), 2), [3, 0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 2, 4, 0, 4]), 0), [3, 5]);
+    }
+
+    #[test]
+    fn a_set_of_weight_0_moves_no_copy() {
+        let mut joined = layout(&[0, 0, 0, 4]);
+        joined.sets[3].weight = 0;
+        for home in 0..3 {
+            assert_eq!(copy_sets(&joined, home), copy_sets(&layout(&[0, 0, 0]), home));
+        }
     }
 }
