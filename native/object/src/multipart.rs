@@ -3,6 +3,7 @@
 pub(crate) mod complete;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;
+pub(crate) mod manifest_pages;
 mod noncurrent;
 pub(crate) mod open_parts;
 pub(crate) mod part;

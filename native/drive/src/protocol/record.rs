@@ -24,6 +24,14 @@ pub struct Coding {
     pub manifest: bool,
 }
 
+impl Coding {
+    /// Whether a payload of this size is a manifest of 1,024 parts or more. Most readers need only one of its blocks, so a drive sends none
+    /// with the head.
+    pub fn is_large_manifest(&self, payload_size: u64) -> bool {
+        self.manifest && payload_size > 64 << 10
+    }
+}
+
 /// The bytes of a shard, in the forms that an accept can carry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Shard {

@@ -5,6 +5,12 @@ use crate::queries::Queries;
 use crate::versions::Entry;
 use std::rc::Rc;
 
+/// Whether a read that wants blocks gets those of this version.
+fn comes_with_head(entry: &Entry) -> bool {
+    let head = &entry.head;
+    head.kind == Kind::Data && !head.coding.is_large_manifest(head.payload_size)
+}
+
 impl Queries {
     /// What the drive knows of a key, with blocks of the newest version if wanted. `None`: memory does not hold all of it, or something
     /// in it is damaged.
@@ -15,7 +21,7 @@ impl Queries {
             None => return None,
         };
         let shard = match (want, newest) {
-            (Want::Blocks { .. }, Some(entry)) if entry.head.kind == Kind::Data => {
+            (Want::Blocks { .. }, Some(entry)) if comes_with_head(&entry) => {
                 if entry.extents.is_some() {
                     return None;
                 }
@@ -42,7 +48,7 @@ impl Queries {
             }
         };
         let shard = match (want, newest) {
-            (Want::Blocks { first, count }, Some(entry)) if entry.head.kind == Kind::Data => {
+            (Want::Blocks { first, count }, Some(entry)) if comes_with_head(&entry) => {
                 Some(self.reader.read_blocks(&entry, first, count).await)
             }
             _ => None,

@@ -16,6 +16,36 @@ async fn put_manifest(drive: &Drive, name: &str, ballot: Ballot, id: u64) {
     assert_eq!(accepted, Answer::Ack);
 }
 
+#[test]
+fn a_large_manifest_is_sent_only_to_a_request_for_its_blocks() {
+    let (folder, runtime) = (Folder::new("large-manifest"), runtime());
+    runtime.run(async {
+        let drive = open(&runtime, folder.path()).await;
+        let shard = pattern(1, 40_000);
+        let mut manifest = record(ballot(runtime.wall_ms(), 1), 1, &shard);
+        (manifest.coding.manifest, manifest.payload_size) = (true, 80_000);
+        let accept = Request::Accept {
+            key: key("large"),
+            record: manifest,
+        };
+        assert_eq!(drive.handle(accept).await, Answer::Ack);
+        // The second round finds the record in the cache.
+        for _ in 0..2 {
+            assert_eq!(read_all(&drive, "large").await, None);
+            let blocks = Request::Blocks {
+                key: key("large"),
+                write_id: write_id(1),
+                first: 0,
+                count: 1,
+            };
+            let Answer::Blocks(sent) = drive.handle(blocks).await else {
+                panic!("no blocks")
+            };
+            assert!(sent.blocks[0].as_ref().is_some_and(|block| block.bytes == shard));
+        }
+    });
+}
+
 /// Those that the drive reports of: name, write id, and whether it was known to be committed.
 fn reported(drive: &Drive) -> Vec<(String, u64, bool)> {
     let (found, lost) = drive.take_replaced_manifests();

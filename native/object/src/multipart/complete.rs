@@ -7,7 +7,7 @@ use crate::error::{BodyError, StoreError};
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::first_proposed;
 use crate::metadata::{Metadata, hex};
-use crate::multipart::manifest::{Manifest, ManifestPart};
+use crate::multipart::manifest::{Manifest, ManifestPart, PAGED_SINCE};
 use crate::multipart::noncurrent::PARTS_OF;
 use crate::multipart::part::{CompletePart, PartInfo};
 use crate::multipart::part_checksum;
@@ -108,7 +108,8 @@ impl UploadId<'_> {
                 Ok(manifest) => (manifest, write_id, since, false),
             },
             _ => {
-                let manifest = match choose(self.upload, named, &stored) {
+                let is_paged = self.coordinator.cluster_version() >= PAGED_SINCE;
+                let manifest = match choose(self.upload, named, &stored, is_paged) {
                     // Requests that remove parts change the record first. A scan beside them can miss both copies of a part.
                     Err(StoreError::InvalidPart(_)) if Upload::read(record).await?.unchanged() != upload.unchanged() => return Ok(None),
                     chosen => chosen?,
@@ -266,7 +267,7 @@ fn has_all(stored: &[(PartInfo, Head)], manifest: &Manifest) -> bool {
 }
 
 /// The manifest for the client's list of parts, if that is valid. `stored` is ordered by number.
-fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)]) -> Result<Manifest, StoreError> {
+fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)], is_paged: bool) -> Result<Manifest, StoreError> {
     if named.is_empty() {
         return Err(StoreError::Invalid("the list of parts is empty".to_owned()));
     }
@@ -293,7 +294,7 @@ fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)])
         }
         parts.push(ManifestPart::of(info, head.write_id));
     }
-    let manifest = Manifest { upload, parts };
+    let manifest = Manifest { upload, parts, is_paged };
     match manifest.size() {
         Some(_) => Ok(manifest),
         None => Err(StoreError::Invalid("the parts' sizes add up to more than 2^64 bytes".to_owned())),

@@ -3,7 +3,7 @@
 use crate::body::encryption::Opening;
 use crate::body::stripe::BLOCK_SHIFT;
 use crate::error::StoreError;
-use crate::multipart::manifest::{Manifest, ManifestPart};
+use crate::multipart::manifest::{Excerpt, ManifestPart};
 use crate::multipart::part::part_key;
 use crate::read::locate::{Need, locate};
 use crate::read::payload_reader::PayloadReader;
@@ -44,14 +44,14 @@ impl PartReader {
     /// For bytes `first..first + length` of the object. Opens the first part at once.
     pub async fn open(
         operation: &Rc<Operation>,
-        (manifest, opening): (Manifest, Option<Rc<Opening>>),
+        (excerpt, opening): (Excerpt, Option<Rc<Opening>>),
         (first, length): (u64, u64),
         to_region: bool,
     ) -> Result<PartReader, ReadError> {
         let end = first.saturating_add(length);
-        let mut start = 0u64;
+        let mut start = excerpt.start;
         let mut ranges = Vec::new();
-        for part in &manifest.parts {
+        for part in &excerpt.parts {
             let next = start.saturating_add(part.size);
             let (from, to) = (first.max(start), end.min(next));
             if from < to {
@@ -63,13 +63,13 @@ impl PartReader {
             }
             start = next;
         }
-        if start < end {
-            let text = format!("the manifest's parts have {start} bytes, the object's record requires at least {end}");
+        if start < end || first < excerpt.start {
+            let text = format!("the manifest lists bytes {:?}, the object's record requires {first}..{end}", excerpt.bytes());
             return Err(ReadError::Failed(StoreError::Unavailable(text)));
         }
         let mut reader = PartReader {
             operation: operation.clone(),
-            upload: manifest.upload,
+            upload: excerpt.upload,
             opening,
             ranges,
             index: 0,
@@ -84,6 +84,10 @@ impl PartReader {
         Ok(reader)
     }
 
+    /// Memory of its list of parts.
+    pub fn list_bytes(&self) -> usize {
+        self.ranges.len() * size_of::<PartRange>()
+    }
     /// Bytes that are there already. `None`: ask [`PartReader::next`].
     pub fn next_ready(&mut self) -> Option<Bytes> {
         let bytes = self.current.as_mut().filter(|_| !self.failed)?.next_ready()?;

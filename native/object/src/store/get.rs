@@ -4,7 +4,7 @@ use crate::body::encryption::Opening;
 use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
 use crate::error::StoreError;
 use crate::metadata::version_id::VersionId;
-use crate::multipart::manifest::read_manifest;
+use crate::multipart::manifest_pages::{parts_around, parts_of_range};
 use crate::multipart::part::part_key;
 use crate::multipart::part_checksum::with_checksum_of;
 use crate::multipart::part_reader::PartReader;
@@ -94,7 +94,7 @@ pub(crate) async fn get(
                 Purpose::Reply | Purpose::Region => 0,
                 Purpose::Copy => needed_to_store(&operation, sealed_length(length)),
             };
-        let place = match coordinator.body_budget.try_admit(needed as usize) {
+        let mut place = match coordinator.body_budget.try_admit(needed as usize) {
             Some(place) => place,
             None => {
                 // A request that waits for memory must hold none that others wait for.
@@ -108,7 +108,12 @@ pub(crate) async fn get(
         let body = if head.coding.manifest {
             drop(brought);
             let parts = Box::pin(open_parts(&operation, located, opening.clone(), (first, length), to_region)).await;
-            parts.map(|reader| ObjectBody::of_parts(reader, opening, place))
+            parts.map(|reader| {
+                // Of the manifest, only the parts of the range stay in memory.
+                let unused = (head.payload_size as usize).saturating_sub(reader.list_bytes());
+                place.shrink_to(place.bytes.saturating_sub(unused));
+                ObjectBody::of_parts(reader, opening, place)
+            })
         } else {
             let with_key = opening.clone().map(|opening| (opening, None));
             let reader = PayloadReader::open(Version::new(&operation, located), with_key, (first, length), brought, to_region).await;
@@ -138,14 +143,14 @@ pub(crate) async fn part_span(
         if !head.coding.manifest {
             return Ok((head.clone(), (number == 1).then_some((0, head.size))));
         }
-        let manifest = match read_manifest(&operation, located).await {
-            Ok(manifest) => manifest,
+        let excerpt = match parts_around(&operation, located, number).await {
+            Ok(excerpt) => excerpt,
             Err(ReadError::Vanished) => continue,
             Err(ReadError::Failed(error)) => return Err(error),
         };
-        if let Some(part) = manifest.parts.iter().find(|part| with_checksum && part.number == number) {
+        if let Some(part) = excerpt.parts.iter().find(|part| with_checksum && part.number == number) {
             let object = &operation.key;
-            let key = part_key(object.bucket, object.placement_name(), manifest.upload, part.number, part.write_id);
+            let key = part_key(object.bucket, object.placement_name(), excerpt.upload, part.number, part.write_id);
             head.metadata = match locate::head(&operation.sibling(key)?).await {
                 Ok(part) => with_checksum_of(&head.metadata, &part.metadata),
                 // The object was overwritten, and its parts were removed.
@@ -153,7 +158,7 @@ pub(crate) async fn part_span(
                 Err(error) => return Err(error),
             };
         }
-        return Ok((head, manifest.span(number)));
+        return Ok((head, excerpt.span(number)));
     }
     Err(StoreError::Unavailable(format!(
         "read: the object was overwritten {RESTARTS} times while its parts were being read"
@@ -180,14 +185,14 @@ fn first_blocks(operation: &Operation, range: Option<Range>) -> Need {
 /// Memory that a reader needs to make progress.
 fn needed_bytes(head: &Head, length: u64) -> u64 {
     if head.coding.manifest {
-        // The manifest stays in memory.
+        // A manifest without page headers is read entirely.
         return head.payload_size + length.min(LEAST_BYTES);
     }
     let is_inline = Geometry::new(head.coding, head.payload_size).shard_length(0) <= INLINE_BYTES as u64;
     if is_inline { length } else { length.min(LEAST_BYTES) }
 }
 
-/// Reads the manifest and opens the parts that hold the range.
+/// Finds and opens the parts that hold the range.
 async fn open_parts(
     operation: &Rc<Operation>,
     located: Located,
@@ -195,8 +200,8 @@ async fn open_parts(
     range: (u64, u64),
     to_region: bool,
 ) -> Result<PartReader, ReadError> {
-    let manifest = read_manifest(operation, located).await?;
-    PartReader::open(operation, (manifest, opening), range, to_region).await
+    let excerpt = parts_of_range(operation, located, range).await?;
+    PartReader::open(operation, (excerpt, opening), range, to_region).await
 }
 
 #[cfg(test)]

@@ -50,6 +50,7 @@ pub struct Acceptor {
     pub is_release_0_1: bool,
     /// No room for bytes; tombstones and everything else continue.
     pub full: bool,
+    pub manifest_bytes_sent: std::cell::Cell<u64>,
 }
 
 impl Acceptor {

@@ -36,6 +36,7 @@ impl Worker {
                 .and(model.check_min_ballot(state.min_ballot))
         };
         let newest = state.records.first().filter(|head| head.kind == Kind::Data && want != Want::Heads);
+        let newest = newest.filter(|head| !head.coding.is_large_manifest(head.payload_size));
         match (newest, shard) {
             (Some(head), Some(shard)) if head.write_id == shard.write_id => {
                 result = result.and(self.verify_bytes(head, &shard, first, count));

@@ -1,11 +1,22 @@
 //! Heads and blocks of the drive in memory.
 
 use super::{Acceptor, Version};
-use openlake_drive::{Answer, Block, Key, Shard, ShardBytes, Want};
+use openlake_drive::{Answer, Block, Key, Shard, ShardBytes, Space, Want};
 
 impl Acceptor {
+    /// Lets the records of all parts claim the size of their number, so that an object can have more parts than memory holds.
+    pub fn set_part_sizes(&mut self, size_of: fn(u16) -> u64) {
+        for (key, versions) in self.keys.iter_mut().filter(|(key, _)| key.space == Space::Part) {
+            // The name ends with the part number and a write id.
+            let at = key.name.len() - 18;
+            let size = size_of(u16::from_be_bytes([key.name[at], key.name[at + 1]]));
+            versions.records.iter_mut().for_each(|version| version.record.size = size);
+        }
+    }
+
     pub(super) fn read(&self, key: &Key, want: Want) -> Answer {
         let newest = self.keys.get(key).and_then(|versions| versions.records.first());
+        let newest = newest.filter(|Version { record, .. }| !record.coding.is_large_manifest(record.payload_size));
         let shard = match (want, newest) {
             (Want::Blocks { first, count }, Some(version)) if !version.bytes.is_empty() => match version.record.shard {
                 Shard::Inline(_) | Shard::Copied(_) => Some(self.blocks(version, 0, 1)),
@@ -23,6 +34,9 @@ impl Acceptor {
         let size = 1usize << version.record.coding.block_shift;
         let chunks = version.bytes.chunks(size).skip(first as usize).take(count as usize);
         let block = |bytes: &[u8]| {
+            if version.record.coding.manifest {
+                self.manifest_bytes_sent.set(self.manifest_bytes_sent.get() + bytes.len() as u64);
+            }
             let checksum = openlake_checksum::crc64(bytes);
             let mut bytes = bytes.to_vec();
             if self.damage_blocks {
