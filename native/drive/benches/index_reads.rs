@@ -15,6 +15,7 @@ use std::time::Duration;
 const PAGE_ROWS: u32 = 1000;
 const LOOKUPS: u64 = 20_000;
 const HOT: u64 = 1000;
+const WRITERS: u64 = 256;
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
@@ -35,15 +36,16 @@ fn main() {
             set_epoch: 1,
             mount_check: MountCheck::Directory,
             adoption: Adoption::FormatNew,
-            capacity_bytes: Some(4 << 30),
+            capacity_bytes: Some((keys * 2048).max(4 << 30)),
             cache_bytes: 64 << 20,
             index_bytes,
             boot_at_least: 0,
         };
         let drive = Drive::open(&runtime, options.clone()).await.expect("the drive opens");
         let start = runtime.now();
-        fill(&drive, &runtime, keys).await;
+        let peak_bytes = fill(&drive, &runtime, keys).await;
         println!("filled with {keys} keys in {:?}", runtime.now().since(start));
+        println!("peak memory of the index: {peak_bytes} of {index_bytes} bytes");
         println!("{:?}, {} waits", drive.status().memory, drive.status().memory_waits);
         // Dropped without a close: what a kill leaves.
         drop(drive);
@@ -57,6 +59,7 @@ fn main() {
         let start = runtime.now();
         let drive = Drive::open(&runtime, options.clone()).await.expect("the drive opens");
         let status = drive.status();
+        assert!(status.keys >= keys, "only {} keys are left", status.keys);
         println!(
             "open after a close: {:?}; {} keys, {:.2} bytes of memory a key for filters and fences",
             runtime.now().since(start),
@@ -107,12 +110,14 @@ fn key(number: u64) -> Key {
     }
 }
 
-async fn fill(drive: &Drive, runtime: &Runtime, keys: u64) {
-    let now_ms = runtime.wall_ms();
-    for batch in 0..keys.div_ceil(64) {
-        let puts = (batch * 64..keys.min(batch * 64 + 64)).map(|number| async move {
+/// Returns the most memory that the index had between two batches.
+async fn fill(drive: &Drive, runtime: &Runtime, keys: u64) -> u64 {
+    let mut peak_bytes = 0_u64;
+    for first in (0..keys).step_by(WRITERS as usize) {
+        let now_ms = runtime.wall_ms();
+        let puts = (first..keys.min(first + WRITERS)).map(|number| async move {
             let ballot = Ballot {
-                clock: (now_ms << 16) + number,
+                clock: (now_ms << 16) + number - first,
                 node: 1,
                 boot: 1,
             };
@@ -139,7 +144,9 @@ async fn fill(drive: &Drive, runtime: &Runtime, keys: u64) {
             drive.handle(Request::MarkCommitted { key: key(number), ballot }).await;
         });
         join_all(puts).await;
+        peak_bytes = peak_bytes.max(drive.status().memory.index_used());
     }
+    peak_bytes
 }
 
 async fn list(drive: &Drive) -> u32 {
@@ -169,7 +176,7 @@ async fn look_up(drive: &Drive, runtime: &Runtime, what: &str, numbers: &[u64]) 
     let count = names.len();
     for key in names {
         let answer = drive.handle(Request::Read { key, want: Want::Heads }).await;
-        assert!(matches!(answer, Answer::State { .. }));
+        assert!(matches!(answer, Answer::State { state, .. } if state.records.is_empty() == (what == "absent")));
     }
     let spent = runtime.now().since(start);
     let reads = drive.status().reads - before.reads;

@@ -95,7 +95,7 @@ impl Checkpoints {
         self.number.set(number);
         *self.base.borrow_mut() = Some(base);
         self.retained.borrow_mut().push_back(Retained {
-            _runs: runs,
+            _runs: runs.iter().map(|run| run.blob.extents.clone()).collect(),
             _manifest: manifest,
             retired: Vec::new(),
         });

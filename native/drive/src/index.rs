@@ -25,6 +25,7 @@ pub mod run_encoder;
 pub mod run_footer;
 pub mod run_key;
 pub mod run_writer;
+pub mod shape;
 pub mod slot;
 pub mod usage;
 pub mod usage_counts;
@@ -39,7 +40,9 @@ pub(crate) use fences::Fences;
 #[cfg(test)]
 pub(crate) use filter::{Filter, KeyHash};
 pub(crate) use freeze::FrozenRows;
+#[cfg(test)]
 pub(crate) use merge_choice::choose_merge;
+pub(crate) use merge_choice::plan_merge;
 pub(crate) use merge_cursor::MergeCursor;
 pub(crate) use open_index::OpenIndex;
 pub(crate) use piece::{Next, Piece};
@@ -55,6 +58,7 @@ pub(crate) use run_key::{
     SpecialKey, bitmap_key, decode_key, decode_special_key, encode_key, name_in, put_name, range_end, shares_key, special_range_start,
     unresolved_key,
 };
+pub(crate) use shape::{RunShape, RunSize};
 pub(crate) use usage_counts::{BucketUsages, add_usage, row_usage};
 #[cfg(test)]
 pub(crate) use varint::{put_varint, take_bytes, take_length, take_varint};

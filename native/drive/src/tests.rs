@@ -16,6 +16,7 @@ pub mod harness;
 mod healing;
 mod identity;
 mod index;
+mod large_index;
 mod lists;
 mod memory;
 mod model;

@@ -1,13 +1,13 @@
 //! Retained checkpoints, which a start may fall back to.
 
 use crate::format::{ManifestPlace, Place};
-use crate::index::Run;
 use crate::space::ExtentSet;
 use std::rc::Rc;
 
 /// What a durable checkpoint rests on.
 pub(crate) struct Retained {
-    pub _runs: Vec<Rc<Run>>,
+    /// Only their space: the filters and fences of runs that were merged since are not needed.
+    pub _runs: Vec<Rc<ExtentSet>>,
     pub _manifest: Option<Rc<ExtentSet>>,
     /// Log segments that were retired before it was frozen: they are in use by older checkpoints only.
     pub retired: Vec<u32>,

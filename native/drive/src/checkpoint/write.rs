@@ -73,7 +73,7 @@ impl Checkpoints {
             return Err(Answer::Failed(text));
         }
         let retained = Retained {
-            _runs: runs,
+            _runs: runs.iter().map(|run| run.blob.extents.clone()).collect(),
             _manifest: Some(manifest.extents),
             retired: frozen.retired.clone(),
         };

@@ -10,9 +10,9 @@
 //!    used       restarts: 2 bytes each, where an entry with nothing shared begins; zeros to whole pages
 //! ```
 //! An entry's key starts with the first `shared` bytes of the key before; every 16th key is stored in full as a restart point. A block has
-//! 4 KiB, or, where a single row is larger, as many pages as that takes.
+//! 4 to 64 KiB, by the shape of its run, or, where a single row is larger, as many pages as that takes.
 
-use crate::format::{PAGE_BYTES, round_to_page};
+use crate::format::round_to_page;
 use crate::index::varint::{put_varint, take_bytes, take_length};
 use bytes::Bytes;
 use openlake_checksum::Crc64;
@@ -33,12 +33,17 @@ pub(crate) struct RunSeed {
 impl RunSeed {
     /// The checksum of a section of the run that starts at `offset`.
     pub fn checksum(&self, offset: u64, bytes: &[u8]) -> u64 {
+        let mut crc = self.begin_checksum(offset);
+        crc.update(bytes);
+        crc.finish()
+    }
+    /// The same for a section that comes in pieces.
+    pub fn begin_checksum(&self, offset: u64) -> Crc64 {
         let mut crc = Crc64::new();
         crc.update(&self.salt.to_le_bytes());
         crc.update(&self.run.to_le_bytes());
         crc.update(&offset.to_le_bytes());
-        crc.update(bytes);
-        crc.finish()
+        crc
     }
 }
 
@@ -60,11 +65,11 @@ impl BlockBuilder {
     pub fn last_key(&self) -> &[u8] {
         &self.last_key
     }
-    /// Whether an entry fits; into an empty block every one does.
-    pub fn fits(&self, key: &[u8], value: &[u8]) -> bool {
+    /// Whether an entry fits into `block_bytes`; into an empty block every one does.
+    pub fn fits(&self, key: &[u8], value: &[u8], block_bytes: usize) -> bool {
         let used = HEADER_BYTES + self.entries.len() + self.restarts.len() * 2;
         let more = ENTRY_NUMBERS_BYTES + key.len() + value.len() + 2;
-        self.is_empty() || used + more - self.shared_with(key) <= PAGE_BYTES
+        self.is_empty() || used + more - self.shared_with(key) <= block_bytes
     }
     fn shared_with(&self, key: &[u8]) -> usize {
         if self.is_empty() || self.since_restart >= RESTART_INTERVAL {
@@ -76,7 +81,7 @@ impl BlockBuilder {
     pub fn push(&mut self, key: &[u8], value: &[u8]) {
         let shared = self.shared_with(key);
         if self.is_empty() || self.since_restart >= RESTART_INTERVAL {
-            // A block with a second entry is one page long, so that its offsets fit.
+            // A block with a second entry has at most 64 KiB, so that its offsets fit.
             self.restarts.push((HEADER_BYTES + self.entries.len()) as u16);
             self.since_restart = 0;
         }

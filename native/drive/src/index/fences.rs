@@ -9,6 +9,7 @@
 use crate::format::PAGE_BYTES;
 use crate::index::block::common_prefix;
 use crate::index::varint::{put_varint, take_bytes, take_length};
+use std::ops::Range;
 
 /// No key of a run is longer, so no fence is.
 const FENCE_LIMIT_BYTES: usize = PAGE_BYTES;
@@ -25,6 +26,20 @@ pub(crate) struct Fences {
 }
 
 impl Fences {
+    /// No fences yet, and room for those of `blocks` blocks that take `memory_bytes`.
+    pub fn with_capacity(blocks: usize, memory_bytes: usize) -> Fences {
+        Fences {
+            bytes: Vec::with_capacity(memory_bytes.saturating_sub(blocks * 8)),
+            ends: Vec::with_capacity(blocks),
+            pages: Vec::with_capacity(blocks),
+        }
+    }
+    /// No more blocks come.
+    pub fn shrink_to_fit(&mut self) {
+        self.bytes.shrink_to_fit();
+        self.ends.shrink_to_fit();
+        self.pages.shrink_to_fit();
+    }
     /// Adds a block of `length` bytes (whole pages): all its keys are at or above `fence`, all before it below.
     pub fn push(&mut self, fence: &[u8], length: usize) {
         let page = self.pages.last().copied().unwrap_or(0);
@@ -68,10 +83,10 @@ impl Fences {
         let start = number.checked_sub(1).and_then(|before| self.ends.get(before).copied()).unwrap_or(0) as usize;
         self.bytes.get(start..end).unwrap_or_default()
     }
-    /// Appends the stored form.
-    pub fn encode(&self, target: &mut Vec<u8>) {
-        let mut before: &[u8] = &[];
-        for number in 0..self.len() {
+    /// Appends the stored form for these blocks, as far as it has them.
+    pub fn encode(&self, blocks: Range<usize>, target: &mut Vec<u8>) {
+        let mut before: &[u8] = blocks.start.checked_sub(1).map_or(&[][..], |number| self.fence(number));
+        for number in blocks.start..blocks.end.min(self.len()) {
             let fence = self.fence(number);
             let shared = common_prefix(before, fence);
             let pages = self.block(number).map_or(0, |(_, length)| length / PAGE_BYTES);
@@ -85,7 +100,8 @@ impl Fences {
     /// The inverse of [`Fences::encode`] for fences of `blocks` blocks that cover `data_bytes`; `None` when they do not.
     pub fn decode(bytes: &[u8], blocks: u64, data_bytes: u64) -> Option<Fences> {
         let mut rest = bytes;
-        let mut fences = Fences::default();
+        // A stored fence has three bytes or more.
+        let mut fences = Fences::with_capacity(blocks.min(bytes.len() as u64 / 3) as usize, 0);
         let mut fence: Vec<u8> = Vec::new();
         let mut page = 0_u32;
         while !rest.is_empty() {
@@ -107,7 +123,7 @@ impl Fences {
             fences.push(&fence, pages as usize * PAGE_BYTES);
         }
         let fits = fences.len() as u64 == blocks && u64::from(page) * PAGE_BYTES as u64 == data_bytes;
-        fences.bytes.shrink_to_fit();
+        fences.shrink_to_fit();
         fits.then_some(fences)
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A Bloom filter divided into blocks of one cache line (Putze, Sanders, Singler: "Cache-, Hash- and Space-Efficient Bloom Filters", 2007):
 //! a key's seven bits are all in one block of 512, so that a lookup costs one CPU cache miss. 10 bits a key give about 1 % false positives.
+//! A run has fewer where memory is short, down to a single block that lets every key through.
 //!
 //! ```text
 //!  bytes field
@@ -10,12 +11,18 @@
 
 use crate::mutation::{Mutation, is_on};
 use openlake_checksum::crc64;
+use std::ops::Range;
 
-const BITS_A_KEY: u64 = 10;
 const WORDS: usize = 8;
 /// Bytes of one block.
 pub(crate) const FILTER_BLOCK_BYTES: usize = WORDS * 8;
 const PROBES: u32 = 7;
+
+/// The size of a filter for `keys` keys.
+pub(crate) fn filter_bytes(keys: u64, bits_a_key: u64) -> u64 {
+    let block_bytes = FILTER_BLOCK_BYTES as u64;
+    keys.saturating_mul(bits_a_key).div_ceil(block_bytes * 8).max(1) * block_bytes
+}
 
 /// The filter of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,11 +46,26 @@ impl KeyHash {
 
 impl Filter {
     /// An empty filter with room for `keys` keys.
-    pub fn with_room_for(keys: u64) -> Filter {
-        let blocks = keys.saturating_mul(BITS_A_KEY).div_ceil(FILTER_BLOCK_BYTES as u64 * 8).max(1);
+    pub fn with_room_for(keys: u64, bits_a_key: u64) -> Filter {
         Filter {
-            blocks: vec![[0; WORDS]; blocks as usize],
+            blocks: vec![[0; WORDS]; filter_bytes(keys, bits_a_key) as usize / FILTER_BLOCK_BYTES],
         }
+    }
+    /// A filter that lets every key through.
+    pub fn passing_all() -> Filter {
+        Filter {
+            blocks: vec![[u64::MAX; WORDS]],
+        }
+    }
+    /// No filter yet: one of `bytes` is to be put together by [`Filter::append`].
+    pub fn with_capacity(bytes: usize) -> Filter {
+        Filter {
+            blocks: Vec::with_capacity(bytes / FILTER_BLOCK_BYTES),
+        }
+    }
+    /// Adds the blocks of the next piece.
+    pub fn append(&mut self, mut piece: Filter) {
+        self.blocks.append(&mut piece.blocks);
     }
     /// Takes a key in.
     pub fn add(&mut self, hash: KeyHash) {
@@ -66,10 +88,13 @@ impl Filter {
     pub fn bytes(&self) -> usize {
         self.blocks.len() * FILTER_BLOCK_BYTES
     }
-    /// Appends the stored form.
-    pub fn encode(&self, bytes: &mut Vec<u8>) {
-        bytes.reserve(self.bytes());
-        for word in self.blocks.iter().flatten() {
+    /// Number of blocks.
+    pub fn blocks(&self) -> usize {
+        self.blocks.len()
+    }
+    /// Appends the stored form of these blocks, as far as it has them.
+    pub fn encode(&self, blocks: Range<usize>, bytes: &mut Vec<u8>) {
+        for word in self.blocks.iter().take(blocks.end).skip(blocks.start).flatten() {
             bytes.extend_from_slice(&word.to_le_bytes());
         }
     }

@@ -9,6 +9,7 @@ use crate::index::run_key::{encode_key, unresolved_key};
 use crate::index::run_writer::RunWriter;
 use crate::index::slot::RowState;
 use crate::protocol::Key;
+use crate::space::ExtentSet;
 use std::ops::Bound;
 use std::rc::Rc;
 
@@ -111,7 +112,8 @@ impl Index {
     pub fn unwritten_bytes(&self) -> usize {
         self.dirty_bytes + self.frozen_bytes
     }
-    /// Puts `merged` in the place of the runs that it was made of. They keep their space until [`Index::take_retired`].
+    /// Puts `merged` in the place of the runs that it was made of. They keep their space, but not their memory, until
+    /// [`Index::take_retired`].
     pub fn replace(&mut self, inputs: &[Rc<Run>], merged: Option<Rc<Run>>) {
         let is_input = |run: &Rc<Run>| inputs.iter().any(|input| Rc::ptr_eq(input, run));
         let mut runs = self.runs.to_vec();
@@ -121,10 +123,10 @@ impl Index {
             runs.insert(at.min(runs.len()), merged);
         }
         self.put_runs(runs);
-        self.retired.extend(inputs.iter().cloned());
+        self.retired.extend(inputs.iter().map(|run| run.blob.extents.clone()));
     }
-    /// Takes the runs that merges replaced: their space may be given back when a root is durable whose manifest was made later.
-    pub fn take_retired(&mut self) -> Vec<Rc<Run>> {
+    /// Takes the space of the runs that merges replaced: it may be given back when a root is durable whose manifest was made later.
+    pub fn take_retired(&mut self) -> Vec<Rc<ExtentSet>> {
         std::mem::take(&mut self.retired)
     }
 }

@@ -1,7 +1,7 @@
 //! Backpressure on writers when too many changed rows are in memory.
 //!
-//! Clean rows are evicted when the index's budget is used up; rows that changed stay until a checkpoint has written them. A quarter of the
-//! budget full of those asks for a checkpoint; as much again may change while it is written; then writers that would change further rows
+//! Clean rows are evicted when the index's budget is used up; rows that changed stay until a checkpoint has written them. They ask for one at a
+//! quarter of what filters and fences leave; as much again may change while it is written; then writers that would change further rows
 //! wait for it. Checkpoint and marks never wait for memory, and the cleaner does not where it makes the space that a checkpoint needs, so
 //! the wait ends as soon as the device works.
 
@@ -11,7 +11,7 @@ use futures_util::future::select;
 use std::pin::pin;
 use std::time::Duration;
 
-/// Of the index's memory, the share that rows may take before they are written out.
+/// Of the index's memory for rows and blocks, the share that rows may take before they are written out.
 const ROWS_SHARE: usize = 4;
 /// However small that memory is.
 const LEAST_ROWS_BYTES: usize = 64 << 10;
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 impl OpenIndex {
     /// Rows that changed may take this much before a checkpoint is due.
     fn rows_limit_bytes(&self) -> usize {
-        (self.borrow().limit_bytes() / ROWS_SHARE).max(LEAST_ROWS_BYTES)
+        (self.borrow().unpinned_limit_bytes() / ROWS_SHARE).max(LEAST_ROWS_BYTES)
     }
     /// Whether the rows that changed take more than their share of the index's memory.
     pub fn rows_overflow(&self) -> bool {

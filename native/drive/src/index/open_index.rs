@@ -4,14 +4,16 @@
 
 use crate::device::io::DriveIo;
 use crate::health::Health;
-use crate::index::block::Block;
+use crate::index::block::{Block, RunSeed};
 use crate::index::checkpoint_due::CheckpointDue;
 use crate::index::filter::KeyHash;
 use crate::index::resident::Index;
 use crate::index::row_codec::decode_row;
 use crate::index::run::{Run, RunError};
+use crate::index::run_encoder::RunEncoder;
 use crate::index::run_key::encode_key;
 use crate::index::run_writer::RunWriter;
+use crate::index::shape::{RunShape, RunSize, SHAPES};
 use crate::protocol::{Answer, Key};
 use crate::signal::Signal;
 use crate::volume::{DeviceParts, Volume};
@@ -186,8 +188,17 @@ impl OpenIndex {
     }
     /// Begins a run of about `expected_entries` (`level` as in [`Run`]), which takes no segment when only `withheld_segments` are free.
     pub fn begin_run(&self, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
-        let run = self.runtime.random_u64();
-        RunWriter::new(&self.volume, self.salt, run, level, expected_entries, withheld_segments)
+        let expected = RunSize {
+            entries: expected_entries,
+            ..RunSize::default()
+        };
+        self.begin_shaped_run(level, expected, SHAPES[0], withheld_segments)
+    }
+    /// The same in any shape.
+    pub fn begin_shaped_run(&self, level: u8, expected: RunSize, shape: RunShape, withheld_segments: u32) -> RunWriter {
+        let (salt, run) = (self.salt, self.runtime.random_u64());
+        let encoder = RunEncoder::new(RunSeed { salt, run }, expected, shape);
+        RunWriter::new(&self.volume, encoder, level, withheld_segments)
     }
     /// After a run was installed: rows are clean that were not, and there may be something to merge.
     pub fn runs_installed(&self) {

@@ -9,17 +9,19 @@ use crate::collections::cache::Cache;
 use crate::collections::table::Table;
 use crate::index::block::Block;
 use crate::index::run::Run;
+use crate::index::shape::RunSize;
 use crate::index::slot::{Image, RowState, SLOT_OVERHEAD_BYTES, Slot};
 use crate::index::usage_counts::UsageCounts;
 use crate::protocol::{Key, Space as NameSpace};
+use crate::space::ExtentSet;
 use crate::versions::Row;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::rc::Rc;
 
-/// Of the budget, the share that cached blocks of runs may take.
-const BLOCKS_SHARE: usize = 4;
+/// Of what filters and fences leave of the budget, the share that cached blocks of runs may take.
+pub(super) const BLOCKS_SHARE: usize = 4;
 
 /// A block of a run: the run's id, the block's number.
 pub(crate) type BlockName = (u64, usize);
@@ -59,8 +61,10 @@ pub(crate) struct Index {
     pub(super) runs: Rc<Vec<Rc<Run>>>,
     /// Memory of their filters and fences.
     pub(super) pinned_bytes: usize,
-    /// Replaced by a merge, but still named by the last root.
-    pub(super) retired: Vec<Rc<Run>>,
+    /// The runs that merges are writing, estimated.
+    pub(super) merging: Vec<RunSize>,
+    /// The space of runs that a merge replaced, but that the last root still names.
+    pub(super) retired: Vec<Rc<ExtentSet>>,
     pub(super) generation: u64,
     pub(super) blocks: Cache<BlockName>,
     pub(super) limit_bytes: usize,
@@ -92,6 +96,7 @@ impl Index {
             looked_in_vain: 0,
             runs: Rc::default(),
             pinned_bytes: 0,
+            merging: Vec::new(),
             retired: Vec::new(),
             generation: 0,
             blocks: Cache::new(limit_bytes / BLOCKS_SHARE as u64),
@@ -254,10 +259,7 @@ impl Index {
     pub(super) fn put_runs(&mut self, runs: Vec<Rc<Run>>) {
         self.pinned_bytes = runs.iter().map(|run| run.memory_bytes()).sum();
         self.runs = Rc::new(runs);
-        // What filters and fences take beyond their share, cached blocks give up.
-        let share = self.limit_bytes / BLOCKS_SHARE;
-        self.blocks
-            .set_limit((share * 2).saturating_sub(self.pinned_bytes).clamp(share / 8, share));
+        self.fit_blocks();
     }
     /// A run marks this resident key as unresolved.
     pub fn set_marked(&mut self, key: &Key) {

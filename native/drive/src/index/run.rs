@@ -8,14 +8,17 @@ use crate::index::filter::{Filter, KeyHash};
 use crate::index::run_encoder::EncodedRun;
 use crate::index::run_footer::RunFooter;
 use crate::index::run_key::special_range_start;
+use crate::index::shape::RunSize;
 use crate::volume::blob::Blob;
 use bytes::{Bytes, BytesMut};
 use std::{fmt, io};
 
 /// A block is given up after this many reads: an index is long to rebuild.
 const ATTEMPTS: u32 = 3;
-/// Up to this many unneeded blocks are read if that saves a separate read.
-pub(super) const BLOCKS_READ_OVER: usize = 7;
+/// Up to this many unneeded pages are read if that saves a separate read.
+const PAGES_READ_OVER: u64 = 7;
+/// A filter is read in such steps, so that it is never in memory twice.
+const FILTER_STEP_BYTES: u64 = 1 << 20;
 
 /// Why a run cannot be used.
 #[derive(Debug)]
@@ -48,6 +51,7 @@ pub(crate) struct Run {
     pub level: u8,
     seed: RunSeed,
     entries: u64,
+    data_bytes: u64,
     fences: Fences,
     filter: Filter,
     /// The highest key that is not special (empty: there is none), where it is known.
@@ -56,44 +60,43 @@ pub(crate) struct Run {
 
 impl Run {
     /// A run that was just written to `blob`.
-    pub fn written(blob: Blob, level: u8, salt: u64, encoded: EncodedRun) -> Run {
-        let seed = RunSeed {
-            salt,
-            run: encoded.footer.run,
-        };
+    pub fn written(blob: Blob, level: u8, encoded: EncodedRun) -> Run {
         Run {
             blob,
             level,
-            seed,
-            entries: encoded.footer.entries,
+            seed: encoded.seed,
+            entries: encoded.entries,
+            data_bytes: encoded.data_bytes,
             fences: encoded.fences,
             filter: encoded.filter,
             last_plain: Some(encoded.last_plain),
         }
     }
-    /// Reads footer, fences and filter of a run.
-    pub async fn open(io: &DriveIo, salt: u64, blob: Blob, level: u8) -> Result<Run, RunError> {
+    /// Reads footer, fences and filter of a run. It does without the filter if that and the fences exceed `room_bytes`.
+    pub async fn open(io: &DriveIo, salt: u64, blob: Blob, level: u8, room_bytes: u64) -> Result<Run, RunError> {
         let damaged = |what: &str| RunError::Damaged(format!("{what} of a run of {} bytes", blob.length));
         let last = blob.length.checked_sub(PAGE_BYTES as u64).ok_or_else(|| damaged("the footer"))?;
         let page = blob.read_at(io, last, PAGE_BYTES).await?;
         let footer = RunFooter::decode(&page, salt, blob.length).ok_or_else(|| damaged("the footer"))?;
         let seed = RunSeed { salt, run: footer.run };
-        let (fences_at, filter_at) = (footer.data_bytes, footer.data_bytes + footer.fences_bytes);
+        let fences_at = footer.data_bytes;
         let bytes = blob.read_at(io, fences_at, footer.fences_bytes as usize).await?;
         let fences = (seed.checksum(fences_at, &bytes) == footer.fences_crc)
             .then(|| Fences::decode(&bytes, footer.blocks, footer.data_bytes))
             .flatten()
             .ok_or_else(|| damaged("the fences"))?;
-        let bytes = blob.read_at(io, filter_at, footer.filter_bytes as usize).await?;
-        let filter = (seed.checksum(filter_at, &bytes) == footer.filter_crc)
-            .then(|| Filter::decode(&bytes))
-            .flatten()
-            .ok_or_else(|| damaged("the filter"))?;
+        drop(bytes);
+        let filter = if fences.memory_bytes() as u64 + footer.filter_bytes <= room_bytes {
+            read_filter(io, &blob, seed, &footer).await?.ok_or_else(|| damaged("the filter"))?
+        } else {
+            Filter::passing_all()
+        };
         let mut run = Run {
             blob,
             level,
             seed,
             entries: footer.entries,
+            data_bytes: footer.data_bytes,
             fences,
             filter,
             last_plain: None,
@@ -128,15 +131,23 @@ impl Run {
     }
     /// Bytes of filter and fences.
     pub fn memory_bytes(&self) -> usize {
-        self.filter_bytes() + self.fences_bytes() + self.last_plain.as_ref().map_or(0, Vec::capacity)
+        self.size().memory_bytes() as usize + self.last_plain.as_ref().map_or(0, Vec::capacity)
     }
-    /// Bytes of the filter.
-    pub fn filter_bytes(&self) -> usize {
-        self.filter.bytes()
+    /// Its measures.
+    pub fn size(&self) -> RunSize {
+        RunSize {
+            entries: self.entries,
+            blocks: self.blocks() as u64,
+            data_bytes: self.data_bytes,
+            stored_bytes: self.blob.length,
+            fences_bytes: self.fences.memory_bytes() as u64,
+            filter_bytes: self.filter.bytes() as u64,
+        }
     }
-    /// Bytes of the fences.
-    pub fn fences_bytes(&self) -> usize {
-        self.fences.memory_bytes()
+    /// Up to this many unneeded blocks are read if that saves a separate read.
+    pub(super) fn blocks_read_over(&self) -> usize {
+        let pages = self.data_bytes / PAGE_BYTES as u64 / (self.blocks() as u64).max(1);
+        (PAGES_READ_OVER / pages.max(1)) as usize
     }
     /// Number of blocks.
     pub fn blocks(&self) -> usize {
@@ -183,7 +194,8 @@ impl Run {
     }
     /// Reads blocks, whose numbers rise, all at the same time: neighbours, and those with few blocks between them, with one read.
     pub async fn read_chosen(&self, io: &DriveIo, numbers: &[usize]) -> Result<Vec<Block>, RunError> {
-        let groups = numbers.chunk_by(|one, next| next - one <= BLOCKS_READ_OVER + 1);
+        let read_over = self.blocks_read_over();
+        let groups = numbers.chunk_by(|one, next| next - one <= read_over + 1);
         let mut read = futures_util::future::try_join_all(groups.map(|group| self.read_at_once(io, group))).await?;
         match read.len() {
             1 => Ok(read.pop().unwrap_or_default()),
@@ -224,6 +236,20 @@ impl Run {
         let (run, blocks) = (self.id(), self.blocks());
         RunError::Damaged(format!("block {block} of {blocks} of run {run:016x}"))
     }
+}
+
+/// `None`: it is damaged.
+async fn read_filter(io: &DriveIo, blob: &Blob, seed: RunSeed, footer: &RunFooter) -> io::Result<Option<Filter>> {
+    let start = footer.data_bytes + footer.fences_bytes;
+    let (mut filter, mut crc) = (Filter::with_capacity(footer.filter_bytes as usize), seed.begin_checksum(start));
+    for done in (0..footer.filter_bytes).step_by(FILTER_STEP_BYTES as usize) {
+        let length = (footer.filter_bytes - done).min(FILTER_STEP_BYTES);
+        let bytes = blob.read_at(io, start + done, length as usize).await?;
+        crc.update(&bytes);
+        let Some(piece) = Filter::decode(&bytes) else { return Ok(None) };
+        filter.append(piece);
+    }
+    Ok((filter.blocks() > 0 && crc.finish() == footer.filter_crc).then_some(filter))
 }
 
 /// `length` bytes from `at` on out of pieces that follow each other; copied only if they span several.

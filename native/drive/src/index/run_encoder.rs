@@ -1,16 +1,16 @@
-//! Encodes sorted keys and values as a run. Pure: the caller writes the bytes.
+//! Encodes sorted keys and values as the blocks of a run, and gathers its fences and filter. Pure: the caller writes the bytes.
 
-use crate::format::{PAGE_BYTES, round_to_page};
 use crate::index::block::{BlockBuilder, RunSeed, common_prefix};
 use crate::index::fences::Fences;
 use crate::index::filter::{Filter, KeyHash};
-use crate::index::run_footer::RunFooter;
 use crate::index::run_key::is_special;
+use crate::index::shape::{RunShape, RunSize};
 
 /// A run under construction.
 pub(crate) struct RunEncoder {
     seed: RunSeed,
     block: BlockBuilder,
+    block_bytes: usize,
     /// Of the block under construction.
     fence: Vec<u8>,
     fences: Fences,
@@ -28,7 +28,9 @@ pub(crate) struct RunEncoder {
 
 /// A finished run's metadata.
 pub(crate) struct EncodedRun {
-    pub footer: RunFooter,
+    pub seed: RunSeed,
+    pub entries: u64,
+    pub data_bytes: u64,
     pub fences: Fences,
     pub filter: Filter,
     /// The highest key that is not special; empty: there is none.
@@ -36,14 +38,18 @@ pub(crate) struct EncodedRun {
 }
 
 impl RunEncoder {
-    /// A run of at most about `expected_entries` (more make its filter weaker). `seed.run` should be random.
-    pub fn new(seed: RunSeed, expected_entries: u64) -> RunEncoder {
+    /// A run of at most about the `expected` entries (more make its filter weaker). `seed.run` should be random.
+    pub fn new(seed: RunSeed, expected: RunSize, shape: RunShape) -> RunEncoder {
+        // With a margin, because fences that outgrow their room are held twice while they are copied.
+        let RunSize { blocks, fences_bytes, .. } = expected.in_shape(shape);
+        let with_margin = |number: u64| (number + number / 16) as usize;
         RunEncoder {
             seed,
             block: BlockBuilder::default(),
+            block_bytes: shape.block_bytes,
             fence: Vec::new(),
-            fences: Fences::default(),
-            filter: Filter::with_room_for(expected_entries),
+            fences: Fences::with_capacity(with_margin(blocks), with_margin(fences_bytes)),
+            filter: Filter::with_room_for(expected.entries, shape.filter_bits),
             hashes: Vec::new(),
             entries: 0,
             last_plain: None,
@@ -57,7 +63,7 @@ impl RunEncoder {
         if self.last_plain.is_none() && is_special(key) {
             self.last_plain = Some(self.block.last_key().to_vec());
         }
-        if !self.block.fits(key, value) {
+        if !self.block.fits(key, value, self.block_bytes) {
             self.finish_block();
         }
         if self.block.is_empty() {
@@ -91,41 +97,21 @@ impl RunEncoder {
     pub fn take(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.bytes)
     }
-    /// Ends the run: its last bytes, and what it is.
+    /// Ends the run: the bytes of its last blocks, and what it is.
     pub fn finish(mut self) -> (Vec<u8>, EncodedRun) {
         let last_plain = self.last_plain.take().unwrap_or_else(|| self.block.last_key().to_vec());
         if !self.block.is_empty() {
             self.finish_block();
         }
-        let mut bytes = self.bytes;
-        let start = bytes.len();
-        self.fences.encode(&mut bytes);
-        let fences_bytes = (bytes.len() - start) as u64;
-        let fences_crc = self.seed.checksum(self.data_bytes, &bytes[start..]);
-        let filter_start = bytes.len();
-        self.filter.encode(&mut bytes);
-        let filter_bytes = (bytes.len() - filter_start) as u64;
-        let filter_crc = self.seed.checksum(self.data_bytes + fences_bytes, &bytes[filter_start..]);
-        bytes.resize(start + round_to_page(bytes.len() - start), 0);
-        let footer = RunFooter {
-            run: self.seed.run,
-            entries: self.entries,
-            blocks: self.fences.len() as u64,
-            data_bytes: self.data_bytes,
-            fences_bytes,
-            filter_bytes,
-            fences_crc,
-            filter_crc,
-        };
-        bytes.extend_from_slice(&footer.encode(self.seed.salt));
-        debug_assert!(bytes.len().is_multiple_of(PAGE_BYTES));
-        let (fences, filter) = (self.fences, self.filter);
+        self.fences.shrink_to_fit();
         let encoded = EncodedRun {
-            footer,
-            fences,
-            filter,
+            seed: self.seed,
+            entries: self.entries,
+            data_bytes: self.data_bytes,
+            fences: self.fences,
+            filter: self.filter,
             last_plain,
         };
-        (bytes, encoded)
+        (self.bytes, encoded)
     }
 }

@@ -1,32 +1,34 @@
 //! Writes a run to bulk space as its entries come, in order.
 
+use crate::format::PAGE_BYTES;
 use crate::index::block::RunSeed;
 use crate::index::run::Run;
 use crate::index::run_encoder::RunEncoder;
+use crate::index::run_footer::RunFooter;
 use crate::protocol::Answer;
 use crate::volume::Volume;
 use crate::volume::blob::BlobWriter;
+use std::ops::Range;
 use std::rc::Rc;
 
 /// Encoded bytes are handed on in such steps.
 const STEP_BYTES: usize = 64 << 10;
+/// Fences and blocks of the filter are encoded in such steps: those of a large run take hundreds of megabytes.
+const STEP_ITEMS: usize = 1024;
 
 /// A run on its way to the drive. Dropped before its end, it gives its space back.
 pub(crate) struct RunWriter {
     encoder: RunEncoder,
     blob: BlobWriter,
-    salt: u64,
     level: u8,
 }
 
 impl RunWriter {
-    /// A run of about `expected_entries`, with the drive's salt and a random number for the run; `level` as in [`Run`]. It takes no segment
-    /// when only `withheld_segments` are free.
-    pub fn new(volume: &Rc<Volume>, salt: u64, run: u64, level: u8, expected_entries: u64, withheld_segments: u32) -> RunWriter {
+    /// `level` as in [`Run`]. It takes no segment when only `withheld_segments` are free.
+    pub fn new(volume: &Rc<Volume>, encoder: RunEncoder, level: u8, withheld_segments: u32) -> RunWriter {
         RunWriter {
-            encoder: RunEncoder::new(RunSeed { salt, run }, expected_entries),
+            encoder,
             blob: BlobWriter::withholding(volume, withheld_segments),
-            salt,
             level,
         }
     }
@@ -54,7 +56,41 @@ impl RunWriter {
     pub async fn finish(mut self) -> Result<Run, Answer> {
         let (bytes, encoded) = self.encoder.finish();
         self.blob.append(&bytes).await?;
-        let blob = self.blob.finish().await?;
-        Ok(Run::written(blob, self.level, self.salt, encoded))
+        let (seed, fences, filter, blob) = (encoded.seed, &encoded.fences, &encoded.filter, &mut self.blob);
+        let (fences_bytes, fences_crc) = append_section(blob, seed, fences.len(), |some, bytes| fences.encode(some, bytes)).await?;
+        let (filter_bytes, filter_crc) = append_section(blob, seed, filter.blocks(), |some, bytes| filter.encode(some, bytes)).await?;
+        let footer = RunFooter {
+            run: seed.run,
+            entries: encoded.entries,
+            blocks: fences.len() as u64,
+            data_bytes: encoded.data_bytes,
+            fences_bytes,
+            filter_bytes,
+            fences_crc,
+            filter_crc,
+        };
+        let padding = blob.length().next_multiple_of(PAGE_BYTES as u64) - blob.length();
+        let mut end = vec![0_u8; padding as usize];
+        end.extend_from_slice(&footer.encode(seed.salt));
+        blob.append(&end).await?;
+        Ok(Run::written(self.blob.finish().await?, self.level, encoded))
     }
+}
+
+/// Appends a section of `items`; returns its length and checksum.
+async fn append_section(
+    blob: &mut BlobWriter,
+    seed: RunSeed,
+    items: usize,
+    encode: impl Fn(Range<usize>, &mut Vec<u8>),
+) -> Result<(u64, u64), Answer> {
+    let (start, mut bytes) = (blob.length(), Vec::new());
+    let mut crc = seed.begin_checksum(start);
+    for first in (0..items).step_by(STEP_ITEMS) {
+        bytes.clear();
+        encode(first..first + STEP_ITEMS, &mut bytes);
+        crc.update(&bytes);
+        blob.append(&bytes).await?;
+    }
+    Ok((blob.length() - start, crc.finish()))
 }

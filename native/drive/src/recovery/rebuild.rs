@@ -74,6 +74,7 @@ impl Replay for Gatherer {
         if self.parts.index.rows_overflow() {
             if spills {
                 self.parts.checkpoints.spill().await?;
+                self.parts.cleaner.merge_spilled().await;
             } else {
                 self.overflowed = true;
                 self.parts.forget_recovered();

@@ -149,11 +149,14 @@ async fn take_in(parts: &Rc<Parts>, place: &ManifestPlace, base: RootBase) -> Re
     let (manifest, blob) = read_manifest(parts, place).await?;
     claim(parts, &place.extents, "the manifest")?;
     let mut runs = Vec::with_capacity(manifest.runs.len());
+    let mut room_bytes = parts.index.borrow().runs_budget().most_at_start_bytes();
     for run in &manifest.runs {
         claim(parts, &run.extents, "a run")?;
         let blob = Blob::new(run.extents.clone(), run.length, parts.volume.extents());
-        let opened = Run::open(&parts.io, parts.log.seed.salt, blob, run.level).await;
-        runs.push(Rc::new(opened.map_err(|error| error.to_string())?));
+        let opened = Run::open(&parts.io, parts.log.seed.salt, blob, run.level, room_bytes).await;
+        let opened = opened.map_err(|error| error.to_string())?;
+        room_bytes = room_bytes.saturating_sub(opened.size().memory_bytes());
+        runs.push(Rc::new(opened));
     }
     for row in &manifest.log_segments {
         let mut space = parts.volume.space_mut();

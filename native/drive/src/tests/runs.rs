@@ -1,7 +1,8 @@
 //! Runs of the index against an ordered map, and the row codec and decoders against any bytes.
 
 use super::harness::*;
-use crate::index::{Block, Filter, KeyHash, MergeCursor, Next, Piece, Run, Wanted, special_range_start};
+use crate::index::shape::SHAPES;
+use crate::index::{Block, Filter, KeyHash, MergeCursor, Next, Piece, Run, RunSize, Wanted, special_range_start};
 use crate::parts::Parts;
 use crate::space::WITHHELD_FROM_INDEX;
 use crate::volume::blob::Blob;
@@ -34,14 +35,20 @@ fn maps() -> impl Strategy<Value = Map> {
 }
 
 async fn write(parts: &Rc<Parts>, map: &Map) -> Rc<Run> {
-    let mut writer = parts.index.begin_run(0, map.len() as u64, WITHHELD_FROM_INDEX);
+    let expected = RunSize {
+        entries: map.len() as u64,
+        ..RunSize::default()
+    };
+    // Half of the runs have the usual shape, the others any.
+    let shape = SHAPES.get(map.len() % (SHAPES.len() * 2)).unwrap_or(&SHAPES[0]);
+    let mut writer = parts.index.begin_shaped_run(0, expected, *shape, WITHHELD_FROM_INDEX);
     for (key, value) in map {
         writer.push(key, value);
         writer.write_out().await.expect("room for a run");
     }
     let written = writer.finish().await.expect("room for a run");
     let blob = Blob::new(written.blob.extents.to_vec(), written.blob.length, parts.volume.extents());
-    let opened = Run::open(&parts.io, parts.log.seed.salt, blob, 0).await.expect("a readable run");
+    let opened = Run::open(&parts.io, parts.log.seed.salt, blob, 0, u64::MAX).await.expect("a readable run");
     assert_eq!(
         (opened.id(), opened.entries(), opened.blocks()),
         (written.id(), written.entries(), written.blocks())
@@ -190,14 +197,14 @@ fn pieces_put_together_are_the_whole_range() {
 
 #[test]
 fn a_filter_has_no_false_negatives_and_few_false_positives() {
-    let mut filter = Filter::with_room_for(20_000);
+    let mut filter = Filter::with_room_for(20_000, 10);
     let hash = |number: u64| KeyHash::of(format!("bucket/prefix/{number:08}").as_bytes());
     (0..20_000).for_each(|number| filter.add(hash(number)));
     assert!((0..20_000).all(|number| filter.may_hold(hash(number))));
     let wrong = (20_000..120_000).filter(|number| filter.may_hold(hash(*number))).count();
     assert!(wrong < 2_500, "{wrong} of 100,000 strangers are let through");
     let mut bytes = Vec::new();
-    filter.encode(&mut bytes);
+    filter.encode(0..filter.blocks(), &mut bytes);
     assert_eq!(Filter::decode(&bytes), Some(filter));
 }
 

@@ -13,6 +13,10 @@ use std::rc::Rc;
 
 /// Bytes of one write, and of one step of allocation.
 const WRITE_BYTES: usize = 256 << 10;
+/// From this length on, a blob allocates a sixteenth of it ahead. In small steps its extents would alternate with those of shards, and
+/// every read and every checkpoint goes through their list.
+const AHEAD_FROM_BYTES: u64 = 16 << 20;
+const MOST_AHEAD_BYTES: u64 = 64 << 20;
 
 /// Bytes in bulk space. The last holder of `extents` gives the space back.
 #[derive(Clone)]
@@ -124,6 +128,16 @@ impl BlobWriter {
             length,
         })
     }
+    /// Space for `bytes` more, or for more than that.
+    async fn allocate(&self, bytes: u64) -> Result<Vec<Extent>, Answer> {
+        let ahead = (self.written / 16).min(MOST_AHEAD_BYTES).max(bytes);
+        if self.written >= AHEAD_FROM_BYTES
+            && let Ok(extents) = self.volume.allocate_own(ahead, self.withheld_segments).await
+        {
+            return Ok(extents);
+        }
+        self.volume.allocate_own(bytes, self.withheld_segments).await
+    }
     async fn write(&mut self) -> Result<(), Answer> {
         let mut full = std::mem::replace(&mut self.buffer, AlignedBuffer::with_stale_capacity(WRITE_BYTES));
         full.extend_zeroed(round_to_page(full.len()) - full.len());
@@ -131,8 +145,7 @@ impl BlobWriter {
         let end = self.written + full.len() as u64;
         let held = self.extents.granules() * u64::from(granule_bytes);
         if held < end {
-            self.extents
-                .extend(self.volume.allocate_own(end - held, self.withheld_segments).await?);
+            self.extents.extend(self.allocate(end - held).await?);
         }
         let places = self.extents.pieces(granule_bytes, self.written, full.len() as u64);
         let mut rest = full.freeze();

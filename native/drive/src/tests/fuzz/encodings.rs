@@ -311,15 +311,15 @@ pub fn fences(random: &mut Random) -> Vec<u8> {
     }
     let mut bytes = (fences.len() as u64).to_le_bytes().to_vec();
     bytes.extend(data_bytes.to_le_bytes());
-    fences.encode(&mut bytes);
+    fences.encode(0..fences.len(), &mut bytes);
     bytes
 }
 
 pub fn filter(random: &mut Random) -> Vec<u8> {
-    let mut filter = Filter::with_room_for(random.below(500));
+    let mut filter = Filter::with_room_for(random.below(500), 10);
     (0..random.below(500)).for_each(|_| filter.add(KeyHash::of(&random.array::<9>())));
     let mut bytes = Vec::new();
-    filter.encode(&mut bytes);
+    filter.encode(0..filter.blocks(), &mut bytes);
     bytes
 }
 
@@ -333,7 +333,7 @@ pub fn block(random: &mut Random) -> Vec<u8> {
         let (more, length) = (random.below(9) as usize, random.below(30) as usize);
         key.extend(random.bytes(more));
         let value = random.bytes(length);
-        if !builder.is_empty() && !builder.fits(&key, &value) {
+        if !builder.is_empty() && !builder.fits(&key, &value, 4096) {
             break;
         }
         builder.push(&key, &value);
