@@ -32,6 +32,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Bucket record', '../../../object/src/bucket/record'],
   ['Bucket setting', '../../../object/src/bucket/settings'],
   ['Object metadata', '../../../object/src/metadata'],
+  ['Part manifest', '../../../object/src/multipart/manifest'],
   ['Wrapped data key', '../../../encryption/src/envelope'],
   ['Key of a record copy', '../../../object/src/bucket/copies/place'],
   ['Record copy', '../../../object/src/bucket/copies/copy'],
@@ -78,7 +79,7 @@ Within format 1, the contents of records depend on the [cluster version](protoco
 |---|---|---|
 | 1 | commit cf78c5e | objects, multipart uploads, bucket records |
 | 2 | commit 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
-| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; the record \`cluster-version\` |
+| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\` |
 `;
 
 /** The page as it should be. */

@@ -12,8 +12,9 @@ import { layoutHash } from '../../layout/hash.ts';
 import { layoutNodes } from '../../layout/uneven.ts';
 import { readWholeNumber } from '../../text/number.ts';
 import { check, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
-import { DEFAULT_MEMORY_BYTES, DEFAULT_WEIGHT, MINIMUM_MEMORY_BYTES } from '../defaults.ts';
+import { DEFAULT_WEIGHT, MINIMUM_MEMORY_BYTES } from '../defaults.ts';
 import type { NodeConfig } from '../schema.ts';
+import { defaultMemoryBytes, driveBytesOf } from './memory.ts';
 import { adminPort, checkHostRules } from './rules.ts';
 import { type HostFile, HostFileSchema } from './schema.ts';
 import { deriveSecrets } from './secrets.ts';
@@ -44,10 +45,6 @@ const LONG_NAMES: readonly (readonly [RegExp, string])[] = [
   [/\blisten\.s3\b/g, 's3_addr'],
   [/\blisten\.peer\b/g, 'rpc_addr'],
 ];
-
-/** The default memory budget of the data plane: this fraction of the host's memory, up to the limit. */
-const MEMORY_SHARE = 1 / 32;
-const MEMORY_LIMIT_BYTES = 4 * 1024 ** 3;
 
 /** Whether a parsed file has the short form. */
 export function isHostFile(document: Table): boolean {
@@ -180,9 +177,9 @@ function secretsOf({ credentials, secrets }: HostFile): Table {
   return { peer_secrets: derived.map(({ peerSecret }) => peerSecret), admin_token: derived[0]?.adminToken, ...secrets };
 }
 
-function ioOf({ io, memory_pool: pool }: HostFile): unknown {
+function ioOf({ io, memory_pool: pool, data_dirs: drives, capacity_bytes: capacity }: HostFile): unknown {
   if (io !== undefined && (typeof io !== 'object' || io === null)) return io;
-  const share = Math.min(MEMORY_LIMIT_BYTES, Math.max(DEFAULT_MEMORY_BYTES, Math.floor(totalmem() * MEMORY_SHARE)));
+  const share = defaultMemoryBytes(totalmem(), capacity === undefined ? driveBytesOf(drives) : capacity * drives.length);
   const memory_bytes = pool?.size_bytes === undefined ? share : Math.max(MINIMUM_MEMORY_BYTES, pool.size_bytes);
   return { memory_bytes, ...io };
 }

@@ -1,9 +1,9 @@
 //! Backpressure on writers when too many changed rows are in memory.
 //!
-//! Clean rows are evicted when the index's budget is used up; rows that changed stay until a checkpoint has written them. They ask for one at a
-//! quarter of what filters and fences leave; as much again may change while it is written; then writers that would change further rows
-//! wait for it. Checkpoint and marks never wait for memory, and the cleaner does not where it makes the space that a checkpoint needs, so
-//! the wait ends as soon as the device works.
+//! Clean rows are evicted when the index's budget is used up; rows that changed stay until a checkpoint has written them. One is due when
+//! they take a quarter of what filters and fences leave; as much again may change while it is written; then writers that would change
+//! further rows wait for it. Checkpoint and marks never wait for memory, and the cleaner does not where it makes the space that a
+//! checkpoint needs, so the wait ends as soon as the device works.
 
 use crate::index::open_index::OpenIndex;
 use crate::protocol::Answer;
