@@ -6,6 +6,12 @@ use crate::versions::Entry;
 use futures_util::future::join_all;
 use std::rc::Rc;
 
+/// Whether a read that wants blocks gets those of this version.
+fn comes_with_head(entry: &Entry) -> bool {
+    let head = &entry.head;
+    head.kind == Kind::Data && !head.coding.is_large_manifest(head.payload_size)
+}
+
 impl Queries {
     /// What the drive knows of a key, with blocks of the newest version if wanted. `None`: memory does not hold all of it, or something
     /// in it is damaged.
@@ -16,7 +22,7 @@ impl Queries {
             None => return None,
         };
         let shard = match (want, newest) {
-            (Want::Blocks { .. }, Some(entry)) if entry.head.kind == Kind::Data => {
+            (Want::Blocks { .. }, Some(entry)) if comes_with_head(&entry) => {
                 if entry.extents.is_some() {
                     return None;
                 }
@@ -43,7 +49,7 @@ impl Queries {
             }
         };
         let shard = match (want, newest) {
-            (Want::Blocks { first, count }, Some(entry)) if entry.head.kind == Kind::Data => {
+            (Want::Blocks { first, count }, Some(entry)) if comes_with_head(&entry) => {
                 Some(self.reader.read_blocks(&entry, first, count).await)
             }
             _ => None,
