@@ -48,10 +48,12 @@ export function adoptingResource({ cluster, members, sets }: Recovery, version: 
 }
 
 function drivesOf(pool: string, members: readonly RecoveredMember[]): object {
-  const paths = members.map(({ machine }) => machine?.record?.writer.drives).find((known) => known !== undefined);
-  if (paths === undefined) throw new Error(`the drive paths of pool ${pool} are unknown: add the survey of one of its machines`);
-  if (paths.every((place) => place.startsWith('/dev/'))) return { devices: { paths } };
-  const parents = [...new Set(paths.map((place) => path.dirname(place)))];
+  const writer = members.map(({ machine }) => machine?.record?.writer).find((known) => known !== undefined);
+  if (writer === undefined) throw new Error(`the drive paths of pool ${pool} are unknown: add the survey of one of its machines`);
+  const { drives: paths, spares } = writer;
+  if (paths.every((place) => place.startsWith('/dev/'))) return { devices: { paths }, ...(spares && { spares }) };
+  const parents = [...new Set([...paths, ...(spares ?? [])].map((place) => path.dirname(place)))];
   if (parents.length > 1) throw new Error(`the drives of pool ${pool} are in ${parents.join(' and ')}: a resource needs one directory`);
-  return { directories: { parent: parents[0], names: paths.map((place) => path.basename(place)) } };
+  const namesOf = (places: readonly string[]): string[] => places.map((place) => path.basename(place));
+  return { directories: { parent: parents[0], names: namesOf(paths) }, ...(spares && { spares: namesOf(spares) }) };
 }

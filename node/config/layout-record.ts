@@ -37,7 +37,7 @@ export const LayoutRecordSchema = Type.Object({
   writeOffs: Type.Optional(Type.Array(Type.Object({ epoch: Count, sets: Type.Array(Count) }))),
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
   /** The member that had the drive. A node knows the name and the drive paths of no other member. */
-  writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text) }),
+  writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text), spares: Type.Optional(Type.Array(Text)) }),
 });
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
@@ -48,7 +48,9 @@ export function layoutOf({ layout, sets }: NodeConfig): Layout {
 
 /** The record that a node with this configuration stores on its drives. */
 export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: NodeConfig): LayoutRecord {
-  const paths = drives.map((drive) => drive.path ?? drive.device ?? '');
+  const pathsOf = (isSpare: boolean): string[] =>
+    drives.filter(({ spare = false }) => spare === isSpare).map((drive) => drive.path ?? drive.device ?? '');
+  const [paths, spares] = [pathsOf(false), pathsOf(true)];
   return {
     format: FORMAT,
     cluster: { id: cluster.id, name: cluster.name, region: cluster.region },
@@ -57,7 +59,7 @@ export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: N
     sets,
     ...(layout.write_offs === undefined ? {} : { writeOffs: layout.write_offs }),
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
-    writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths },
+    writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths, ...(spares.length > 0 && { spares }) },
   };
 }
 

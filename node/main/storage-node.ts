@@ -215,7 +215,8 @@ export class StorageNode {
   /** Closes the S3 port and the drives. The process stays, so that its admin API reports the reason and nothing restarts it. */
   #retire(reason: string): void {
     const { log } = this.#options;
-    if (this.#replaced === '') log.error('this machine was replaced and serves nothing: stop it, and wipe its drives for reuse', { reason });
+    if (this.#replaced === '')
+      log.error('this machine was replaced and serves nothing: stop it, and wipe its drives for reuse', { reason });
     const engine = this.#engine;
     [this.#replaced, this.#phase, this.#engine] = [reason, 'stopped', undefined];
     this.#watch?.[Symbol.dispose]();

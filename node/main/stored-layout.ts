@@ -51,7 +51,9 @@ export class StoredLayout {
     let surveyed = { paths: '', dueMs: 0 };
     while (isWanted() && config().layout.provisional === true) {
       this.#wait('the layout is provisional: reporting what the drives store');
-      const paths = layoutRecordOf(config()).writer.drives;
+      // A spare may have taken a slot.
+      const { drives, spares = [] } = layoutRecordOf(config()).writer;
+      const paths = [...drives, ...spares];
       if (paths.join('\n') !== surveyed.paths || monotonicMs() >= surveyed.dueMs) {
         this.#surveys = await surveyDrives(paths);
         surveyed = { paths: paths.join('\n'), dueMs: monotonicMs() + SURVEY_EVERY_MS };

@@ -99,7 +99,9 @@ export const drivesRules: readonly Rule<PoolSpec['drives']>[] = [
     expected: 'spares of the same kind as the other drives, each listed once',
     broken: ({ spares = [], directories, devices }) => {
       const all = [...(directories?.names ?? []), ...(devices?.paths ?? []), ...spares];
-      const wrong = spares.find((spare) => spare.startsWith('/') !== (devices !== undefined) || all.indexOf(spare) !== all.lastIndexOf(spare));
+      const wrong = spares.find(
+        (spare) => spare.startsWith('/') !== (devices !== undefined) || all.indexOf(spare) !== all.lastIndexOf(spare),
+      );
       return wrong === undefined ? undefined : { field: 'spares', value: wrong };
     },
   },

@@ -16,16 +16,21 @@ export type LayoutResult =
   | { readonly kind: 'ok'; readonly layout: LayoutStatus; readonly warnings: readonly string[] }
   | { readonly kind: 'impossible'; readonly pool: string; readonly message: string };
 
+type LayoutInput = {
+  readonly pools: readonly PoolSpec[];
+  readonly members: readonly MemberStatus[];
+  /** The pools adopt drives whose layout is unknown. */
+  readonly isAdopting?: boolean;
+};
+
 /** The layout for these pools and members. `recorded` is the one in the status, if there is one. */
-export function desiredLayout(
-  input: { readonly pools: readonly PoolSpec[]; readonly members: readonly MemberStatus[] },
-  recorded?: LayoutStatus,
-): LayoutResult {
+export function desiredLayout(input: LayoutInput, recorded?: LayoutStatus): LayoutResult {
   const sets: ErasureSet[] = recorded === undefined ? [] : decodeSets(recorded);
   let changed = false;
   for (const pool of input.pools) {
     if (sets.some((set) => set.pool === pool.name)) continue;
-    const coding = codingOf(pool);
+    // Only drives that store no layout keep this one, and the releases that wrote them defaulted to the minimal coding.
+    const coding = codingOf(pool, input.isAdopting === true ? minimalCoding : defaultCoding);
     if (coding === undefined) {
       return { kind: 'impossible', pool: pool.name, message: noDefault(pool.nodes.count, drivesPerNode(pool)) };
     }
@@ -66,17 +71,17 @@ export function decodeSets(layout: LayoutStatus): ErasureSet[] {
   }));
 }
 
-/** The erasure coding of a new pool; undefined if there is no default and the resource must specify one. */
-function codingOf(pool: PoolSpec): Coding | undefined {
-  if (pool.erasure === undefined) return defaultCoding(pool.nodes.count, drivesPerNode(pool));
+/** The erasure coding of a pool; undefined if there is no default and the resource must specify one. */
+function codingOf(pool: PoolSpec, byDefault: typeof defaultCoding): Coding | undefined {
+  if (pool.erasure === undefined) return byDefault(pool.nodes.count, drivesPerNode(pool));
   return { data: pool.erasure.setSize - pool.erasure.parity, parity: pool.erasure.parity };
 }
 
 /** The codings that the drives of an existing pool may have. There are two if it has no `erasure` and the default changed after 0.1.0. */
 export function possibleCodings(pool: PoolSpec): Coding[] {
-  const current = codingOf(pool);
+  const current = codingOf(pool, defaultCoding);
   if (current === undefined) return [];
-  const earlier = pool.erasure === undefined ? minimalCoding(pool.nodes.count, drivesPerNode(pool)) : undefined;
+  const earlier = codingOf(pool, minimalCoding);
   return earlier === undefined || earlier.parity === current.parity ? [current] : [current, earlier];
 }
 

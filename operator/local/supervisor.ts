@@ -186,7 +186,8 @@ class Supervisor {
         message: `no node ${order.name}: expected one of ${this.#pods.map((candidate) => candidate.pod.name).join(', ')}`,
       };
     }
-    if (order.kind === 'replace') return await this.#replace(pod, order.by).catch((error: unknown) => ({ status: 409, message: messageOf(error) }));
+    if (order.kind === 'replace')
+      return await this.#replace(pod, order.by).catch((error: unknown) => ({ status: 409, message: messageOf(error) }));
     if (order.kind === 'start') {
       pod.start();
     } else {

@@ -19,7 +19,10 @@ test('the nodes of a local cluster are replaced', async (context) => {
   const run = (...words: string[]): Promise<Finished> => openlake([...words, '--data', paths.root]);
   const upWith = (members: readonly object[]): Promise<Finished> => {
     const file = join(paths.root, 'resource.yaml');
-    writeFileSync(file, `${MINIMAL.replace('      drives:\n', '$&        spares: [s0]\n')}  replacement:\n    members: ${JSON.stringify(members)}\n`);
+    writeFileSync(
+      file,
+      `${MINIMAL.replace('      drives:\n', '$&        spares: [s0]\n')}  replacement:\n    members: ${JSON.stringify(members)}\n`,
+    );
     return run('up', '--detach', '--file', file);
   };
   const members = (): string[] => readState(paths)?.members.map(({ nodeName, incarnation = 0 }) => `${nodeName}@${incarnation}`) ?? [];
@@ -32,7 +35,10 @@ test('the nodes of a local cluster are replaced', async (context) => {
   };
   const clientOf = async (name: string): Promise<S3Client> => {
     const endpoint = (await cluster.status()).nodes.find((node) => node.name === name)?.endpoints.s3 ?? 'http://127.0.0.1:1';
-    const credentials = { accessKeyId: cluster.env['AWS_ACCESS_KEY_ID'] ?? '', secretAccessKey: cluster.env['AWS_SECRET_ACCESS_KEY'] ?? '' };
+    const credentials = {
+      accessKeyId: cluster.env['AWS_ACCESS_KEY_ID'] ?? '',
+      secretAccessKey: cluster.env['AWS_SECRET_ACCESS_KEY'] ?? '',
+    };
     return new S3Client({ endpoint, region: 'us-east-1', forcePathStyle: true, credentials });
   };
   await settled();

@@ -173,7 +173,11 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         })
     };
     let drives = config.drives.iter().map(plan_drive);
-    let spares = config.spares.iter().flatten().map(|spare| plan_drive(spare).map(|plan| plan.options));
+    let spares = config
+        .spares
+        .iter()
+        .flatten()
+        .map(|spare| plan_drive(spare).map(|plan| plan.options));
     Ok(NodePlan {
         cluster,
         node: config.node,

@@ -247,7 +247,11 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
         control_waiting: status.control_waiting,
         control_refused: status.control_refused as f64,
         drives: status.drives.into_iter().map(drive_object).collect(),
-        spares: status.spares.into_iter().map(|(path, problem)| SpareStatus { path, problem }).collect(),
+        spares: status
+            .spares
+            .into_iter()
+            .map(|(path, problem)| SpareStatus { path, problem })
+            .collect(),
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
         operations: operations.collect(),

@@ -102,7 +102,7 @@ pub enum Mutation {
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 46] = [
+    pub const ALL: [Mutation; 47] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,

@@ -74,7 +74,11 @@ impl Object {
         let [before, after] = FULL.map(|number| pattern(number.into(), (self.size_of)(number) as usize));
         let across = [&before[before.len() - 9..], &after[..9]].concat();
         costs.push(self.read(self.start_of(FULL[1]) - 9, &across).await);
-        let (_, span) = self.store.part_span(self.bucket, &KEY, None, (PARTS + 1, false)).await.expect("span");
+        let (_, span) = self
+            .store
+            .part_span(self.bucket, &KEY, None, (PARTS + 1, false))
+            .await
+            .expect("span");
         assert_eq!(span, None);
         costs.sort_unstable();
         costs
@@ -89,7 +93,10 @@ fn a_range_reads_one_block_of_the_manifest_or_two_at_their_border() {
             let object = Object::upload(World::new(&runtime, 1, 1, data, parity), data + parity, |_| PART).await;
             let costs = object.costs().await;
             assert!(costs[0] > 0, "nothing was counted");
-            assert!(costs[costs.len() * 3 / 4] <= block && costs[costs.len() - 1] <= 2 * block, "{costs:?}");
+            assert!(
+                costs[costs.len() * 3 / 4] <= block && costs[costs.len() - 1] <= 2 * block,
+                "{costs:?}"
+            );
             object.world.set_down(0, true);
             object.costs().await;
         });

@@ -8,7 +8,8 @@ use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
 use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, Store, StoreOptions};
 use openlake_peer::{
-    Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId, TlsOptions, Versions,
+    Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId,
+    TlsOptions, Versions,
 };
 use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
@@ -151,7 +152,13 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         }
     };
     if let Some(first) = membership {
-        runtime.spawn(reload(runtime.clone(), mesh.clone(), fences.clone(), first, options.membership.clone()));
+        runtime.spawn(reload(
+            runtime.clone(),
+            mesh.clone(),
+            fences.clone(),
+            first,
+            options.membership.clone(),
+        ));
     }
     let state = NodeState::new(clock, fences);
     state.keys().replace(vec![MasterKey {

@@ -119,11 +119,17 @@ fn cursor_follows_the_fills(mutation: Option<Mutation>) -> bool {
     let (mut cluster, bucket) = filled(4_000, SMALL_BYTES, SimOptions::default());
     let (mut moved, mut follows) = (false, true);
     replace(&mut cluster, |cluster| {
-        let cursor = cluster.serving(REPLACED).and_then(|serving| serving.drives.first()?.heal_progress().healed);
-        let Some(cursor) = cursor.filter(|cursor| cursor.bucket == bucket.id) else { return };
+        let cursor = cluster
+            .serving(REPLACED)
+            .and_then(|serving| serving.drives.first()?.heal_progress().healed);
+        let Some(cursor) = cursor.filter(|cursor| cursor.bucket == bucket.id) else {
+            return;
+        };
         // The cursor is the last name of a range, and a zero byte.
         let digits = cursor.name.get(4..8).and_then(|digits| std::str::from_utf8(digits).ok());
-        let Some(last) = digits.and_then(|digits| digits.parse::<u64>().ok()) else { return };
+        let Some(last) = digits.and_then(|digits| digits.parse::<u64>().ok()) else {
+            return;
+        };
         moved = true;
         follows &= status(cluster, REPLACED).objects > last;
     });

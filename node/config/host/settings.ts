@@ -34,7 +34,9 @@ export function hostSettings(config: NodeConfig): HostSettings {
     default_parity_count: String(set.parity),
     ...Object.fromEntries(nodes.map(({ id }) => [diskCountKey(id), String(disks.get(id)?.length ?? 0)])),
     ...Object.fromEntries(nodes.map(({ id, address, peer_port }) => [`rpc_addr of node ${id}`, joinEndpoint(address, peer_port)])),
-    ...Object.fromEntries(nodes.flatMap(({ id, incarnation = 0 }) => (incarnation === 0 ? [] : [[`incarnation of node ${id}`, `${incarnation}`]]))),
+    ...Object.fromEntries(
+      nodes.flatMap(({ id, incarnation = 0 }) => (incarnation === 0 ? [] : [[`incarnation of node ${id}`, `${incarnation}`]])),
+    ),
     layout: config.layout.hash.slice(0, 16),
     peer_tls: config.peer_tls?.mode ?? 'none',
     credentials: fingerprint(

@@ -49,7 +49,14 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
   const members = newest.nodes.map(({ id, address, incarnation }): MemberStatus => {
     const pool = newest.sets.find((set) => set.slots.some((slot) => slot.node === id))?.pool ?? '';
     const own = configs.find((config) => config.node.id === id);
-    return { id, pool, nodeName: own?.node.name ?? `${pool}-${id}`, address, zone: '', ...(incarnation === undefined ? {} : { incarnation }) };
+    return {
+      id,
+      pool,
+      nodeName: own?.node.name ?? `${pool}-${id}`,
+      address,
+      zone: '',
+      ...(incarnation === undefined ? {} : { incarnation }),
+    };
   });
   const offsets = newest.nodes.map((node) => node.s3_port - (newest.nodes[0]?.s3_port ?? 0));
   const portOffsets = Object.fromEntries(members.map(({ nodeName }, index) => [nodeName, offsets[index] ?? 0]));

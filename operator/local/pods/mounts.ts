@@ -58,7 +58,6 @@ function makeDrives(text: string, { firstStart }: { readonly firstStart: boolean
   const result = parseNodeConfig(text);
   if (result.kind === 'invalid') return;
   for (const drive of result.config.drives) {
-    if (drive.path !== undefined && (firstStart || drive.spare === true))
-      mkdirSync(drive.path, { recursive: true, mode: 0o700 });
+    if (drive.path !== undefined && (firstStart || drive.spare === true)) mkdirSync(drive.path, { recursive: true, mode: 0o700 });
   }
 }

@@ -3,7 +3,6 @@
  * Secret.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import { possibleCodings } from '../../desired/layout.ts';
 import { identitySecretName } from '../../desired/names.ts';
 import { type Finding, no } from '../conditions.ts';
 import type { ObservedMember } from '../health/members.ts';
@@ -31,19 +30,12 @@ export function checkDriveOwners(members: readonly ObservedMember[], clusterId: 
 }
 
 /**
- * Why the layout cannot be recovered; undefined if it can. IDs follow the order of the matching nodes, so exactly the same nodes must match
- * as at cluster creation, or the resource must list them. Drives would not reject a wrong coding, so it is never guessed.
+ * Why the machines to adopt are unknown; undefined if they are known. If the drives store no layout, IDs follow the order of the matching
+ * nodes, so exactly the same nodes must match as at cluster creation, or the resource must list them.
  */
 export function whyAmbiguous(cluster: OpenLakeCluster, nodes: readonly ObservedNode[]): string | undefined {
   const secret = identitySecretName({ name: cluster.metadata.name });
   for (const pool of cluster.spec.pools) {
-    const [current, earlier] = possibleCodings(pool);
-    if (current !== undefined && earlier !== undefined) {
-      return (
-        `without the old Secret ${secret}, the erasure coding of pool ${pool.name} is unknown: recreate the resource with erasure.setSize ` +
-        `${current.data + current.parity}, and erasure.parity ${earlier.parity} if operator 0.1.0 created the cluster, otherwise ${current.parity}`
-      );
-    }
     if (pool.nodes.names !== undefined) continue;
     const matching = nodes.filter(
       (node) => node.holder === undefined && whyNotEligible({ ...node, unfit: undefined, taints: [] }, pool) === undefined,

@@ -71,7 +71,9 @@ export function planCluster(input: PlanInput): ClusterPlan {
       rejected: membership.rejected,
     };
   }
-  const layout = desiredLayout({ pools: cluster.spec.pools, members: membership.members }, applyWriteOff(cluster.spec, recorded.layout));
+  const { pools, adopt } = cluster.spec;
+  const isAdopting = adopt !== undefined && recorded.members.length === 0;
+  const layout = desiredLayout({ pools, members: membership.members, isAdopting }, applyWriteOff(cluster.spec, recorded.layout));
   if (layout.kind === 'impossible')
     return { kind: 'blocked', reason: 'LayoutImpossible', message: `pool ${layout.pool}: ${layout.message}`, rejected: [] };
   const children = desiredChildren({

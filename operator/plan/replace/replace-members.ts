@@ -35,6 +35,8 @@ const BY_URGENCY: readonly Reason[] = [
 ];
 
 export function replaceMembers(draft: Draft, cluster: PlacedCluster): void {
+  // The IDs and incarnations of provisional members are placeholders until the drives have been read.
+  if (cluster.layout.provisional === true) return;
   const { snapshot, status } = draft;
   const { nowMs, nodes } = snapshot;
   const { update, paused } = cluster.resource.spec;

@@ -187,9 +187,8 @@ test('healing shows what is left, and how long that takes at the pace so far', a
   const first = await get();
   assert.ok(Value.Check(HealView, first), JSON.stringify(first));
   assert.deepEqual([first.fullyRedundant, first.whole, first.hintsHeld], [false, false, 2]);
-  const { state, objectsLeft, secondsLeft, leastShards, allShards } = first.drives[0] ?? {};
+  const { state, objectsLeft, secondsLeft, leastShards, allShards, redundancy, unrecoverable, irreparable } = first.drives[0] ?? {};
   assert.deepEqual([state, objectsLeft, secondsLeft, leastShards, allShards], ['Dirty', 900, null, 3, 4]);
-  const { redundancy, unrecoverable, irreparable } = first.drives[0] ?? {};
   assert.deepEqual([redundancy, unrecoverable, irreparable], ['Backfilling', ['photos/lost.jpg'], ['photos/lost.jpg']]);
   status = healingStatus(700, 14);
   assert.equal((await get()).drives[0]?.secondsLeft, 14);

@@ -1,16 +1,18 @@
-/** A cluster of 256 nodes: what the operator writes fits into the API server, and its default coding is kept or stated, never guessed. */
+/** A cluster of 256 nodes: what the operator writes fits into the API server, and existing pools keep their coding. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { check } from '../../../node/config/check.ts';
+import type { Survey } from '../../../node/config/layout-recovery.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
 import { MAXIMUM_NODES } from '../../../operator/api/pool.ts';
-import { StatusSchema } from '../../../operator/api/status.ts';
+import { type LayoutStatus, StatusSchema } from '../../../operator/api/status.ts';
 import { bytesOf } from '../../../operator/desired/config.ts';
+import { decodeSets } from '../../../operator/desired/layout.ts';
 import { planPass } from '../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../operator/plan/snapshot.ts';
 import { type sampleDocument, wholeConfigs } from '../sample-cluster.ts';
 import { answersOf, carryOut, freshSnapshot, NOW_MS, revisionsOf, runningSnapshot, samplePod } from '../sample-snapshot.ts';
-import { condition, message, withSpec } from './pass-views.ts';
+import { condition, withSpec } from './pass-views.ts';
 
 const SECRET_BYTES = 2 ** 20;
 /** etcd's default limit for a request is 1.5 MiB. The rest is for the spec and for managed fields. */
@@ -101,16 +103,33 @@ test('a cluster that got 14+2 by default keeps it, also after its status was los
   for (const seen of [snapshot, lost]) assert.deepEqual(planPass(seen).status.layout, created.cluster.status.layout);
 });
 
-test('drives of a large pool are not adopted with a guessed coding', () => {
+/** The parity with which 16 nodes are adopted, after each has reported its drive. Without `stored`, the drives have no layout record. */
+function adoptedParity(stored?: LayoutStatus): number | undefined {
+  const id = 'a'.repeat(32);
   let snapshot = freshSnapshot((document) => {
     shape(16, 1)(document);
-    Object.assign(document.spec, { adopt: 'a'.repeat(32) });
+    Object.assign(document.spec, { adopt: id });
   }, 16);
-  for (let turn = 0; turn < 4; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
-  const { status } = snapshot.cluster;
-  assert.equal(status.layout, undefined);
-  assert.match(
-    message(status, 'NodesEligible'),
-    /erasure.setSize 16, and erasure.parity 2 if operator 0.1.0 created the cluster, otherwise 4/,
-  );
+  for (let turn = 0; turn < 3; turn += 1) snapshot = carryOut(snapshot, planPass(snapshot));
+  const { layout: provisional, members = [] } = snapshot.cluster.status;
+  assert.ok(provisional?.provisional === true);
+  const { epoch, hash } = stored ?? provisional;
+  const sets = decodeSets(stored ?? provisional).map((set) => ({ ...set, slots: [...set.slots] }));
+  const known = members.map((member) => ({ id: member.id, address: member.address, incarnation: 0 }));
+  const answers = members.map((member) => {
+    const path = '/mnt/openlake/nvme0';
+    const place = { cluster: id, set: 0, slot: sets[0]?.slots.findIndex(({ node }) => node === member.id) ?? 0 };
+    const writer = { id: member.id, name: member.nodeName, incarnation: 0, drives: [path] };
+    const record = { format: 1, cluster: { id, name: 'old', region: 'us-east-1' }, epoch, hash, sets, members: known, writer };
+    const survey: Survey = { drives: [{ path, place, problem: '' }], ...(stored && { record }) };
+    return [member.id, { info: undefined, config: undefined, view: undefined, error: 'status 503', surveys: [survey] }] as const;
+  });
+  const { layout } = planPass({ ...snapshot, answers: new Map(answers) }).status;
+  assert.equal(layout?.provisional, undefined);
+  return layout?.sets[0]?.parity;
+}
+
+test('a large pool without erasure is adopted with the coding that its drives store, or else with the default of 0.1.0', () => {
+  assert.equal(adoptedParity(runningSnapshot(shape(16, 1), 16).cluster.status.layout), 4);
+  assert.equal(adoptedParity(), 2);
 });

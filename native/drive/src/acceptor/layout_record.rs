@@ -19,7 +19,7 @@
 //! sets      for each: id, pool, data, parity, weight, and its slots as node and drive
 //! writeOffs if sets were written off: for each time, the epoch and their ids
 //! members   for each: id, address, incarnation
-//! writer    the member that had this drive: id, name, incarnation, and the paths of its drives
+//! writer    the member that had this drive: id, name, incarnation, the paths of its drives and, if it has any, of its spares
 //! ```
 
 use crate::acceptor::Acceptor;

@@ -17,7 +17,11 @@ const STEP_BYTES: usize = 256 << 10;
 /// Entries between two yields: about 100 us of work.
 const STEP_ENTRIES: usize = 128;
 /// Newer runs do not wait for a merge of this many bytes; few in tests, so that merges overlap.
-const LONG_BYTES: u64 = if cfg!(any(test, feature = "mutations")) { 1 << 20 } else { 256 << 20 };
+const LONG_BYTES: u64 = if cfg!(any(test, feature = "mutations")) {
+    1 << 20
+} else {
+    256 << 20
+};
 /// A rebuild merges only above this many runs, or for memory: it has little space, and no client waits for its lookups.
 const MOST_SPILLED_RUNS: usize = 64;
 

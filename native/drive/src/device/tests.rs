@@ -71,5 +71,9 @@ fn a_spare_is_assigned_only_to_the_drive_that_it_holds() {
     assert_eq!(assign(&two, &[None, holding(1, 1), None]), [0, 1], "a blank spare stays unused");
     assert_eq!(assign(&two, &[holding(0, 1), holding(1, 1), holding(0, 2)]), [2, 1]);
     assert_eq!(assign(&two, &[None, holding(1, 1), holding(0, 2)]), [2, 1]);
-    assert_eq!(assign(&two, &[holding(0, 1), holding(1, 1), holding(0, 0)]), [0, 1], "never adopted");
+    assert_eq!(
+        assign(&two, &[holding(0, 1), holding(1, 1), holding(0, 0)]),
+        [0, 1],
+        "never adopted"
+    );
 }

@@ -96,7 +96,11 @@ pub(super) fn plan_piece(runs: &[Rc<Run>], wanted: &Wanted<'_>) -> PiecePlan {
             continue;
         }
         let skipped = track.blocks.last().map_or(0, |last| track.next - last - 1);
-        let read_over = if skipped > track.run.blocks_read_over() { 0 } else { skipped * PAGE_BYTES };
+        let read_over = if skipped > track.run.blocks_read_over() {
+            0
+        } else {
+            skipped * PAGE_BYTES
+        };
         let more = track.run.block_bytes(track.next) + read_over;
         if bytes > 0 && (parts >= most || bytes + more > PIECE_LIMIT_BYTES) {
             break;

@@ -118,7 +118,11 @@ impl RunsBudget {
     /// A shape for each run. Whichever takes the most memory gives way first: a filter saves one read per lookup, however large it is.
     pub(super) fn plan(self, runs: &[RunSize]) -> Vec<RunShape> {
         let last = SHAPES.len() - 1;
-        let fastest = |run: &RunSize| SHAPES.iter().position(|shape| run.in_shape(*shape).fences_bytes <= FENCES_LIMIT_BYTES);
+        let fastest = |run: &RunSize| {
+            SHAPES
+                .iter()
+                .position(|shape| run.in_shape(*shape).fences_bytes <= FENCES_LIMIT_BYTES)
+        };
         let mut steps: Vec<usize> = runs.iter().map(|run| fastest(run).unwrap_or(last)).collect();
         loop {
             let bytes_of = |at: usize| runs[at].in_shape(SHAPES[steps[at]]).memory_bytes();

@@ -89,8 +89,14 @@ fn runs_of_every_shape_hold_their_keys_in_the_memory_that_the_formula_predicts()
             let written = write(parts, 0..SAMPLE_KEYS, shape).await;
             let run = Rc::new(reopen(parts, &written, u64::MAX).await);
             assert_eq!(run.size(), written.size());
-            let (real, predicted) = (run.size().memory_bytes(), scaled(sample, SAMPLE_KEYS).in_shape(shape).memory_bytes());
-            assert!(real.abs_diff(predicted) <= real / 8, "{shape:?}: {real} bytes, {predicted} predicted");
+            let (real, predicted) = (
+                run.size().memory_bytes(),
+                scaled(sample, SAMPLE_KEYS).in_shape(shape).memory_bytes(),
+            );
+            assert!(
+                real.abs_diff(predicted) <= real / 8,
+                "{shape:?}: {real} bytes, {predicted} predicted"
+            );
             assert_holds(parts, &run, 0..SAMPLE_KEYS).await;
             let mut cursor = MergeCursor::seek(&[run], &parts.io, &[], 256 << 10).await.expect("a readable run");
             for number in 0..SAMPLE_KEYS {
@@ -117,7 +123,9 @@ fn scaled(sample: RunSize, entries: u64) -> RunSize {
 
 #[test]
 fn five_hundred_million_keys_fit_into_any_usual_budget() {
-    let sample = on_drive(64 << 20, |drive| async move { write(drive.parts(), 0..SAMPLE_KEYS, SHAPES[0]).await.size() });
+    let sample = on_drive(64 << 20, |drive| async move {
+        write(drive.parts(), 0..SAMPLE_KEYS, SHAPES[0]).await.size()
+    });
     // The shares of one of eight drives in budgets of 8, 30 and 128 GiB.
     for (index_bytes, is_ample) in [(256_u64 << 20, false), (960 << 20, false), (4 << 30, true)] {
         let budget = RunsBudget::of(index_bytes as usize);
@@ -137,7 +145,10 @@ fn five_hundred_million_keys_fit_into_any_usual_budget() {
             let held = RunSize::sum(&runs).memory_bytes();
             assert!(held <= index_bytes / 2 && runs.len() <= 30, "{held} bytes in {} runs", runs.len());
         }
-        eprintln!("budget {index_bytes}: peak {peak_bytes}, {merged_entries} entries merged, {:?}", RunSize::sum(&runs));
+        eprintln!(
+            "budget {index_bytes}: peak {peak_bytes}, {merged_entries} entries merged, {:?}",
+            RunSize::sum(&runs)
+        );
         assert!(peak_bytes <= index_bytes / 8 * 7, "a peak of {peak_bytes} of {index_bytes} bytes");
     }
 }

@@ -48,7 +48,9 @@ async fn write(parts: &Rc<Parts>, map: &Map) -> Rc<Run> {
     }
     let written = writer.finish().await.expect("room for a run");
     let blob = Blob::new(written.blob.extents.to_vec(), written.blob.length, parts.volume.extents());
-    let opened = Run::open(&parts.io, parts.log.seed.salt, blob, 0, u64::MAX).await.expect("a readable run");
+    let opened = Run::open(&parts.io, parts.log.seed.salt, blob, 0, u64::MAX)
+        .await
+        .expect("a readable run");
     assert_eq!(
         (opened.id(), opened.entries(), opened.blocks()),
         (written.id(), written.entries(), written.blocks())

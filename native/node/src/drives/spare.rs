@@ -24,7 +24,10 @@ pub(crate) async fn choose(runtime: &Runtime, node: &Node) -> Option<DrivePlan> 
             && let Some(plan) = node.places.move_to_spare(runtime, drive.index).await
         {
             let (index, failed, spare) = (drive.index, &drive.path, plan.options.path.display());
-            let text = format!("drive {index} ({failed}) has failed: the spare drive {spare} takes over {}", drive.slot);
+            let text = format!(
+                "drive {index} ({failed}) has failed: the spare drive {spare} takes over {}",
+                drive.slot
+            );
             node.control_plane.log(text);
             return Some(plan);
         }

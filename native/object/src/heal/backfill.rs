@@ -100,7 +100,11 @@ impl Healer {
                 events.push(self.list_range(from, min_ballot, most_shards).map(Event::Listed).boxed_local());
             }
             while let Some((ticket, task)) = window.start_task(self.pace.at_once(MOST_AT_ONCE), self.pace.scaled(MOST_INLINE_SHARDS)) {
-                events.push(self.run_task(task).map(move |failures| Event::Healed(ticket, failures)).boxed_local());
+                events.push(
+                    self.run_task(task)
+                        .map(move |failures| Event::Healed(ticket, failures))
+                        .boxed_local(),
+                );
             }
             match events.next().await {
                 Some(Event::Listed(Ok((plan, next)))) => {

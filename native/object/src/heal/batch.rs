@@ -103,7 +103,9 @@ impl Healer {
                 continue;
             }
             for (place, block) in places.into_iter().zip(blocks).filter(|(_, block)| block.is_some()) {
-                let Some((planned, prefetched)) = batch.get_mut(place) else { continue };
+                let Some((planned, prefetched)) = batch.get_mut(place) else {
+                    continue;
+                };
                 let Some(small) = planned.small else { continue };
                 let shard = ShardBytes {
                     write_id: small.write_id,

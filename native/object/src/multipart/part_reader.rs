@@ -64,7 +64,10 @@ impl PartReader {
             start = next;
         }
         if start < end || first < excerpt.start {
-            let text = format!("the manifest lists bytes {:?}, the object's record requires {first}..{end}", excerpt.bytes());
+            let text = format!(
+                "the manifest lists bytes {:?}, the object's record requires {first}..{end}",
+                excerpt.bytes()
+            );
             return Err(ReadError::Failed(StoreError::Unavailable(text)));
         }
         let mut reader = PartReader {

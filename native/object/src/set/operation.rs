@@ -284,7 +284,11 @@ impl Operation {
         let result = coordinator.slots.call(id, fence, request.clone(), limit).await;
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(self.set(), self.began) {
-            self.note_failure(slot, request, Silence::Other("a machine was replaced during the operation".to_owned()));
+            self.note_failure(
+                slot,
+                request,
+                Silence::Other("a machine was replaced during the operation".to_owned()),
+            );
             return Err(CallError::Lost);
         }
         match &result {

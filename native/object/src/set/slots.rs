@@ -4,7 +4,9 @@ use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
 use openlake_drive::{Answer, Ballot, Request};
 use openlake_io::Instant;
-use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency};
+use openlake_peer::{
+    CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
+};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;

@@ -23,7 +23,11 @@ pub struct Roster {
 impl Roster {
     /// The revision of a connection whose responder sent this roster. Older releases cannot learn, so they are never behind.
     pub fn revision(&self, version: u8) -> u64 {
-        if version < ROSTERS_SINCE { u64::MAX } else { revision_of(&self.known) }
+        if version < ROSTERS_SINCE {
+            u64::MAX
+        } else {
+            revision_of(&self.known)
+        }
     }
 }
 
@@ -34,7 +38,11 @@ pub struct WithRoster<T>(pub T, pub Roster);
 impl<T> WithRoster<T> {
     /// Omits the roster for a peer that would reject it.
     pub fn for_version(version: u8, message: T, roster: &Roster) -> WithRoster<T> {
-        let roster = if version < ROSTERS_SINCE { Roster::default() } else { roster.clone() };
+        let roster = if version < ROSTERS_SINCE {
+            Roster::default()
+        } else {
+            roster.clone()
+        };
         WithRoster(message, roster)
     }
 }

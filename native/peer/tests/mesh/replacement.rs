@@ -37,7 +37,11 @@ fn one_configuration_fences_a_machine_everywhere_and_voids_what_it_answered() {
 #[test]
 fn a_node_of_the_previous_release_is_fenced_and_confirms_by_connecting() {
     on_every_engine(|runtime| async move {
-        let nodes = [Node::start(&runtime, Identity::node(1), loopback()), older(&runtime, 2), older(&runtime, 3)];
+        let nodes = [
+            Node::start(&runtime, Identity::node(1), loopback()),
+            older(&runtime, 2),
+            older(&runtime, 3),
+        ];
         join(&nodes);
         until(&runtime, || nodes[2].is_linked(1) && nodes[1].is_linked(3) && nodes[1].is_linked(1)).await;
         let incarnations = IncarnationMap::from([(3, 1)]);

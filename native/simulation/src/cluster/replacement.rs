@@ -21,7 +21,9 @@ impl Cluster {
     /// Starts a node on a machine with blank drives. No other machine's configuration changes. The previous machine and the nodes in
     /// `island` are cut off from the rest, unless `island` is `None`.
     pub fn replace_machine(&mut self, node: usize, island: Option<&[usize]>) {
-        self.event(&format!("node {node} is given to another machine; cut off with the previous one: {island:?}"));
+        self.event(&format!(
+            "node {node} is given to another machine; cut off with the previous one: {island:?}"
+        ));
         self.history.count("machines replaced");
         let next = Machine {
             host: self.hosts,

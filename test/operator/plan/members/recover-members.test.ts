@@ -83,6 +83,15 @@ test('incarnations are recovered, and that of a member whose machine is gone ris
   );
 });
 
+test('no member is replaced while the layout is provisional', () => {
+  const replacement = { members: [{ id: 3, incarnation: 1, nodeName: 'node-9' }] };
+  const waiting = withSpec(reporting([driveOf(2), driveOf(0), driveOf(3)]), (spec) => Object.assign(spec, { replacement }));
+  // Drives that were in service, so that only the provisional layout keeps the entry from being examined.
+  const { status } = planPass({ ...waiting, cluster: { ...waiting.cluster, status: { ...waiting.cluster.status, bootstrapped: true } } });
+  assert.equal(status.layout?.provisional, true);
+  assert.doesNotMatch(JSON.stringify(status), /Replacement(Invalid|Unsafe|InProgress)|claimedNode/);
+});
+
 test('drives of another cluster, blank ones, and other pools are named, and nothing is recorded', () => {
   const all = [0, 1, 2, 3];
   const cases: readonly (readonly [Snapshot, RegExp])[] = [
