@@ -275,6 +275,14 @@ spec:
                             description: Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.
                             required:
                               - paths
+                          spares:
+                            type: array
+                            items:
+                              type: string
+                              pattern: ^([A-Za-z0-9][-._A-Za-z0-9]{0,62}|/dev(/[A-Za-z0-9][-._:+A-Za-z0-9]*)+)$
+                              maxLength: 256
+                            maxItems: 8
+                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Requires 0.2.0 on all nodes. Keep an entry once a spare has been used."
                           adoptBlank:
                             type: boolean
                             default: true
@@ -287,6 +295,8 @@ spec:
                             message: expected unique names
                           - rule: "!has(self.devices) || self.devices.paths.all(n, self.devices.paths.exists_one(x, x == n))"
                             message: expected unique paths
+                          - rule: "!has(self.spares) || self.spares.all(s, s.startsWith('/') == has(self.devices) && self.spares.exists_one(x, x == s) && !(has(self.devices) && s in self.devices.paths) && !(has(self.directories) && s in self.directories.names))"
+                            message: expected spares of the same kind as the other drives, each listed once
                       erasure:
                         type: object
                         properties:
@@ -338,6 +348,27 @@ spec:
                       message: expected at most 256 nodes in all pools together
                     - rule: oldSelf.all(o, self.exists(n, n.name == o.name))
                       message: "expected every existing pool: pools are append-only"
+                writeOff:
+                  type: object
+                  properties:
+                    sets:
+                      type: array
+                      items:
+                        type: integer
+                        minimum: 0
+                        maximum: 65535
+                      minItems: 1
+                      maxItems: 4096
+                      description: IDs of the sets.
+                    confirmation:
+                      type: string
+                      pattern: ^[0-9a-f]{16}$
+                      maxLength: 16
+                      description: Printed by `openlake write-off`. Valid only for these sets and the current layout.
+                  description: Gives up erasure sets that are lost for good, with all their objects. Cannot be undone.
+                  required:
+                    - sets
+                    - confirmation
                 transport:
                   type: object
                   properties:
@@ -1244,6 +1275,26 @@ spec:
                           - writesLose
                           - readsLose
                       maxItems: 16
+                    writeOffs:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          epoch:
+                            type: integer
+                          sets:
+                            type: array
+                            items:
+                              type: integer
+                            maxItems: 4096
+                        required:
+                          - epoch
+                          - sets
+                      maxItems: 4096
+                      description: The sets that were written off, with the epoch of each change.
+                    provisional:
+                      type: boolean
+                      description: Set while `spec.adopt` waits for the layout that the drives store.
                   required:
                     - epoch
                     - hash

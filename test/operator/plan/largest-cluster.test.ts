@@ -122,7 +122,8 @@ function adoptedParity(stored?: LayoutStatus): number | undefined {
     const writer = { id: member.id, name: member.nodeName, incarnation: 0, drives: [path] };
     const record = { format: 1, cluster: { id, name: 'old', region: 'us-east-1' }, epoch, hash, sets, members: known, writer };
     const survey: Survey = { drives: [{ path, place, problem: '' }], ...(stored && { record }) };
-    return [member.id, { info: undefined, config: undefined, view: undefined, error: 'status 503', surveys: [survey] }] as const;
+    const surveys = [survey];
+    return [member.id, { info: undefined, config: undefined, view: undefined, error: 'status 503', surveys }] as const;
   });
   const { layout } = planPass({ ...snapshot, answers: new Map(answers) }).status;
   assert.equal(layout?.provisional, undefined);

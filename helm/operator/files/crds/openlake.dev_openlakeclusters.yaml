@@ -147,7 +147,7 @@ spec:
                           count:
                             type: integer
                             minimum: 1
-                            maximum: 128
+                            maximum: 256
                             description: Number of nodes in the pool. Immutable.
                           gpu:
                             type: string
@@ -207,7 +207,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$
                               maxLength: 253
                             minItems: 1
-                            maxItems: 128
+                            maxItems: 256
                             x-kubernetes-list-type: set
                             description: Explicit node names. Overrides `gpu` and `rdma`. Cannot be combined with `selector`.
                           resources:
@@ -275,6 +275,14 @@ spec:
                             description: Raw block devices, listed in `paths`. Storage pods run privileged. Immutable.
                             required:
                               - paths
+                          spares:
+                            type: array
+                            items:
+                              type: string
+                              pattern: ^([A-Za-z0-9][-._A-Za-z0-9]{0,62}|/dev(/[A-Za-z0-9][-._:+A-Za-z0-9]*)+)$
+                              maxLength: 256
+                            maxItems: 8
+                            description: "Blank drives that replace a failed drive of their node: names under `directories.parent`, or device paths. Requires 0.2.0 on all nodes. Keep an entry once a spare has been used."
                           adoptBlank:
                             type: boolean
                             default: true
@@ -287,6 +295,8 @@ spec:
                             message: expected unique names
                           - rule: "!has(self.devices) || self.devices.paths.all(n, self.devices.paths.exists_one(x, x == n))"
                             message: expected unique paths
+                          - rule: "!has(self.spares) || self.spares.all(s, s.startsWith('/') == has(self.devices) && self.spares.exists_one(x, x == s) && !(has(self.devices) && s in self.devices.paths) && !(has(self.directories) && s in self.directories.names))"
+                            message: expected spares of the same kind as the other drives, each listed once
                       erasure:
                         type: object
                         properties:
@@ -300,7 +310,7 @@ spec:
                             minimum: 1
                             maximum: 15
                             description: "Number of parity shards: how many shards an object can lose."
-                        description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down. Immutable.
+                        description: Erasure coding. Defaults to the lowest parity that keeps write quorum with one node down, or to 4 in sets of 12 or more drives on 16 or more nodes. Immutable.
                         required:
                           - setSize
                           - parity
@@ -334,10 +344,31 @@ spec:
                     - name
                   description: "1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used."
                   x-kubernetes-validations:
-                    - rule: self.map(p, p.nodes.count).sum() <= 128
-                      message: expected at most 128 nodes in all pools together
+                    - rule: self.map(p, p.nodes.count).sum() <= 256
+                      message: expected at most 256 nodes in all pools together
                     - rule: oldSelf.all(o, self.exists(n, n.name == o.name))
                       message: "expected every existing pool: pools are append-only"
+                writeOff:
+                  type: object
+                  properties:
+                    sets:
+                      type: array
+                      items:
+                        type: integer
+                        minimum: 0
+                        maximum: 65535
+                      minItems: 1
+                      maxItems: 4096
+                      description: IDs of the sets.
+                    confirmation:
+                      type: string
+                      pattern: ^[0-9a-f]{16}$
+                      maxLength: 16
+                      description: Printed by `openlake write-off`. Valid only for these sets and the current layout.
+                  description: Gives up erasure sets that are lost for good, with all their objects. Cannot be undone.
+                  required:
+                    - sets
+                    - confirmation
                 transport:
                   type: object
                   properties:
@@ -1036,6 +1067,92 @@ spec:
                     guard: true
                     keep: Writable
                     maxUnavailableNodes: 1
+                replacement:
+                  type: object
+                  properties:
+                    members:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          id:
+                            type: integer
+                            minimum: 0
+                            maximum: 4294967295
+                            description: ID of the member (`status.members[].id`).
+                          incarnation:
+                            type: integer
+                            minimum: 1
+                            maximum: 2147483647
+                            description: "The next incarnation of the member: its current one plus 1. An entry at or below the current one has no effect."
+                          nodeName:
+                            type: string
+                            pattern: ^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$
+                            maxLength: 253
+                          allowZoneChange:
+                            type: boolean
+                            description: Accepts a node in another zone, which may reduce zone fault tolerance.
+                        required:
+                          - id
+                          - incarnation
+                          - nodeName
+                      maxItems: 256
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - id
+                      description: "Members to move to another node: `id`, `nodeName`, `incarnation` (the current one plus 1), and optionally `allowZoneChange`. Each entry takes effect once; removing it reverts nothing."
+                    automatic:
+                      type: object
+                      properties:
+                        afterSeconds:
+                          type: integer
+                          minimum: 10
+                          maximum: 2592000
+                          default: 1800
+                          description: How long a node must be down before a spare replaces it. Counted only while the operator observes it.
+                        maxUnavailableNodes:
+                          type: integer
+                          minimum: 1
+                          maximum: 256
+                          default: 2
+                          description: Automatic replacement is suspended while more members than this are down or being backfilled after a replacement.
+                        spareSelector:
+                          type: object
+                          properties:
+                            matchLabels:
+                              type: object
+                              additionalProperties:
+                                type: string
+                                maxLength: 4096
+                              maxProperties: 32
+                            matchExpressions:
+                              type: array
+                              items:
+                                type: object
+                                properties:
+                                  key:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 316
+                                  operator:
+                                    type: string
+                                    enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                  values:
+                                    type: array
+                                    items:
+                                      type: string
+                                      maxLength: 63
+                                    maxItems: 64
+                                required:
+                                  - key
+                                  - operator
+                              maxItems: 16
+                          description: Label selector that spares must match, in addition to the requirements of the pool. Required with `nodes.names`.
+                      description: Enables automatic replacement of nodes that are down. If unset, it is disabled.
               required:
                 - version
                 - pools
@@ -1158,6 +1275,26 @@ spec:
                           - writesLose
                           - readsLose
                       maxItems: 16
+                    writeOffs:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          epoch:
+                            type: integer
+                          sets:
+                            type: array
+                            items:
+                              type: integer
+                            maxItems: 4096
+                        required:
+                          - epoch
+                          - sets
+                      maxItems: 4096
+                      description: The sets that were written off, with the epoch of each change.
+                    provisional:
+                      type: boolean
+                      description: Set while `spec.adopt` waits for the layout that the drives store.
                   required:
                     - epoch
                     - hash
@@ -1185,6 +1322,45 @@ spec:
                       zone:
                         type: string
                         maxLength: 253
+                      incarnation:
+                        type: integer
+                        minimum: 0
+                        description: How often the member has moved to another node. Unset means 0.
+                      previousNodes:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            nodeName:
+                              type: string
+                              maxLength: 253
+                            incarnation:
+                              type: integer
+                              description: Incarnation of the member while it ran on this node.
+                            replacedAt:
+                              type: string
+                              maxLength: 40
+                            online:
+                              type: boolean
+                              description: Whether the node is Ready. It is fenced either way.
+                          required:
+                            - nodeName
+                            - incarnation
+                            - replacedAt
+                            - online
+                        maxItems: 4
+                        description: The last nodes that were replaced, newest first.
+                      backfillPending:
+                        type: boolean
+                        description: True from a replacement until the new drives are fully redundant.
+                      downSince:
+                        type: string
+                        maxLength: 40
+                        description: Start of the delay before an automatic replacement.
+                      claimedNode:
+                        type: string
+                        maxLength: 253
+                        description: Node that the member is about to move to.
                       state:
                         type: string
                         enum:
