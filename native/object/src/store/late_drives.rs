@@ -26,27 +26,29 @@ impl Store {
         self.healing.statuses.forget(slot);
     }
     /// Whether the set can do without a slot's drive and adopt another: enough other drives serve, and none is being replaced.
-    pub async fn can_replace(&self, slot: SlotId) -> bool {
-        let coordinator = &self.coordinator;
-        let layout = coordinator.slots.layout();
-        let Some(set) = layout.sets.iter().find(|set| set.id == slot.set) else {
-            return false;
-        };
-        let others = (0..set.slots.len() as u8).filter(|other| *other != slot.slot);
-        let calls = others.map(|other| {
-            let (other, request) = (SlotId { slot: other, ..slot }, Request::SlotOwnership { step: Step::Ask });
-            coordinator.slots.call(other, None, request, coordinator.deadline)
-        });
-        let mut serving = 0;
-        for answer in join_all(calls).await {
-            match answer {
-                Ok(Answer::Blank) => return false,
-                Ok(Answer::SetView(view)) if view.backfilling => return false,
-                Ok(Answer::SetView(view)) if view.serves => serving += 1,
-                _ => {}
+    pub fn can_replace(&self, slot: SlotId) -> LocalBoxFuture<'_, bool> {
+        Box::pin(async move {
+            let coordinator = &self.coordinator;
+            let layout = coordinator.slots.layout();
+            let Some(set) = layout.sets.iter().find(|set| set.id == slot.set) else {
+                return false;
+            };
+            let others = (0..set.slots.len() as u8).filter(|other| *other != slot.slot);
+            let calls = others.map(|other| {
+                let (other, request) = (SlotId { slot: other, ..slot }, Request::SlotOwnership { step: Step::Ask });
+                coordinator.slots.call(other, None, request, coordinator.deadline)
+            });
+            let mut serving = 0;
+            for answer in join_all(calls).await {
+                match answer {
+                    Ok(Answer::Blank) => return false,
+                    Ok(Answer::SetView(view)) if view.backfilling => return false,
+                    Ok(Answer::SetView(view)) if view.serves => serving += 1,
+                    _ => {}
+                }
             }
-        }
-        serving >= Quorum::new(set.data, set.parity).ownership()
+            serving >= Quorum::new(set.data, set.parity).ownership()
+        })
     }
     /// Whether any drive was ever registered for a slot.
     pub fn was_filled(&self, slot: SlotId) -> LocalBoxFuture<'_, Result<bool, String>> {

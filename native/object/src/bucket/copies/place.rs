@@ -2,7 +2,7 @@
 //!
 //! Key of a copy: `copy/HOME/NAME SALT`. HOME is the id of the record's home set. SALT is the smallest number with which the ordinary
 //! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off changes
-//! where records and copies belong, so the copies start anew under `copy/HOME@EPOCH/`, with the epoch of the latest write-off.
+//! where records and copies belong, so the copies start again under `copy/HOME@EPOCH/`, with the epoch of the latest write-off.
 
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, reserved_key};
