@@ -19,6 +19,7 @@ import { ACCESS_SETTING, parseAccess } from '../settings/ownership.ts';
 import { PUBLIC_ACCESS_SETTING } from '../settings/public-access-block.ts';
 import { writeIfUnchanged } from '../settings/setting.ts';
 import {
+  ATTEMPTS,
   type Author,
   type Authors,
   concurrentChange,
@@ -94,11 +95,15 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
   };
 }
 
+/** Checks again after each concurrent change, such as the operator's write of the same setting. */
 async function changeIfUnchanged(caller: Caller, setting: string, text: string | undefined): Promise<void> {
   const { bucket, primitives } = caller;
-  const found = await primitives.readBucketSettings(bucket, setting);
-  await admitChange(caller, setting, text);
-  if (!(await writeIfUnchanged(bucket, primitives, { setting, found, text }))) throw concurrentChange();
+  for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
+    const found = await primitives.readBucketSettings(bucket, setting);
+    await admitChange(caller, setting, text);
+    if (await writeIfUnchanged(bucket, primitives, { setting, found, text })) return;
+  }
+  throw concurrentChange();
 }
 
 /** Versioning takes no condition. So a suspension is undone if an administrator has become the author since it was admitted. */

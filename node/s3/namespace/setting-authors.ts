@@ -12,7 +12,7 @@ import { writeIfUnchanged } from '../settings/setting.ts';
 export const NAMESPACE_SETTING = 'namespace';
 export const AUTHORS_SETTING = 'setting-authors';
 /** Each attempt fails only because another change was made. */
-const ATTEMPTS = 10;
+export const ATTEMPTS = 10;
 
 export type Author = 'administrator' | 'namespace';
 export type Authors = ReadonlyMap<string, Author>;

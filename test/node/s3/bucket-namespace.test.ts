@@ -85,6 +85,15 @@ test("an administrator's quota holds, however a request of the namespace interle
   }
 });
 
+test('concurrent changes of a setting by its namespace all succeed', async () => {
+  const bucket = emptyBucket();
+  bucket.settings.set('namespace', { text: 'red', etag: '1' });
+  const { send } = memoryRouter(new Map([['old', bucket]]));
+  const requests = [1, 2, 3].map((objects) => controlRequest('PUT', '/old?quota&x-openlake-namespace=red', quota(objects)));
+  const statuses = await Promise.all(requests.map(async (request) => (await send(request)).status));
+  assert.deepEqual(statuses, [200, 200, 200]);
+});
+
 const versioning = (status: string): string => `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`;
 const lock = (days?: number): string => {
   const rule = days === undefined ? '' : `<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>${days}</Days></DefaultRetention></Rule>`;
