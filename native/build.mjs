@@ -12,11 +12,11 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { lockTarget } from './build-lock.mjs';
 import { prepareCompiler } from './c-compiler.mjs';
 import { trustContent } from './content-freshness.mjs';
 import { followCargo, formatDuration, say, startProgress } from './progress.mjs';
 import { prepareRust } from './rust-toolchain.mjs';
-import { lockTarget } from './target-lock.mjs';
 
 const workspace = dirname(fileURLToPath(import.meta.url));
 

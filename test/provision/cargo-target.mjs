@@ -10,8 +10,8 @@ import { readdirSync, readFileSync, rmSync, statSync, utimesSync } from 'node:fs
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { lockTarget } from '../../native/build-lock.mjs';
 import { trustContent } from '../../native/content-freshness.mjs';
-import { lockTarget } from '../../native/target-lock.mjs';
 
 const cache = process.env.OPENLAKE_TEST_CACHE ?? join(homedir(), '.cache', 'openlake-test');
 const workspace = fileURLToPath(new URL('../../native/', import.meta.url));
