@@ -314,6 +314,8 @@ export type EngineConfig = {
   /** 32 hex digits. */
   readonly cluster: string;
   readonly node: number;
+  /** The incarnation of this machine. Absent: 0. */
+  readonly incarnation?: number | undefined;
   readonly bootstrap: boolean;
   /** One or two, in hex. The first one signs. */
   readonly peerSecrets: readonly string[];
@@ -340,6 +342,8 @@ export type EngineConfig = {
   readonly cores: number;
   readonly memoryBytes: number;
   readonly drives: readonly DriveConfig[];
+  /** Drives that replace failed ones. Their `set` and `slot` are ignored. */
+  readonly spares?: readonly DriveConfig[] | undefined;
   readonly layout: LayoutConfig;
 };
 
@@ -359,6 +363,7 @@ export type EngineStatus = {
   readonly controlWaiting: number;
   readonly controlRefused: number;
   readonly drives: readonly DriveStatus[];
+  readonly spares: readonly SpareStatus[];
   readonly peers: readonly PeerStatus[];
   readonly port: PortStatus;
   readonly operations: readonly OperationCounters[];
@@ -416,6 +421,7 @@ export type LayoutConfig = {
   readonly epoch: number;
   /** Only the first 32 hex digits are used. */
   readonly hash: string;
+  readonly writeOffs: readonly WriteOffConfig[];
   readonly sets: readonly SetConfig[];
   readonly nodes: readonly PeerConfig[];
 };
@@ -452,8 +458,11 @@ export type NativeMemory = {
 
 /** An unsolicited message of the data plane. */
 export type Notice = {
-  /** `Log`: a log line. `CoreLost`: a data core died, and only a restart reopens its drives. `Fatal`: no drive is left. */
-  readonly kind: 'Log' | 'CoreLost' | 'Fatal';
+  /**
+   * `Log`: a log line. `CoreLost`: a data core died, and only a restart reopens its drives. `Fatal`: no drive is left.
+   * `Replaced`: the node's member was given to another machine.
+   */
+  readonly kind: 'Log' | 'CoreLost' | 'Fatal' | 'Replaced';
   readonly message: string;
 };
 
@@ -481,6 +490,8 @@ export type OperationLatency = {
 export type PeerConfig = {
   readonly id: number;
   readonly address: string;
+  /** The incarnation of its current machine. Absent: 0. */
+  readonly incarnation?: number | undefined;
 };
 
 /** The links of all cores to another node. */
@@ -559,6 +570,8 @@ export type RawCompletion = {
   /** In decimal digits. */
   readonly bucketId?: string | undefined;
   readonly page?: Buffer | undefined;
+  /** A drive's layout record. */
+  readonly layout?: Buffer | undefined;
   readonly head?: RawHead | undefined;
   readonly deleted?: RawDeletion | undefined;
   readonly versioning?: 'Enabled' | 'Suspended' | undefined;
@@ -646,6 +659,8 @@ export type RawQuery = {
   readonly delimiter: Buffer;
   readonly after: Buffer;
   readonly limit: number;
+  /** Only for objects: lists what the remaining drives of this set know of, without a quorum, prefix or delimiter. */
+  readonly lostSet?: number | undefined;
 };
 
 /** A request for the control plane. */
@@ -753,6 +768,13 @@ export type SlotConfig = {
   readonly drive: number;
 };
 
+/** A configured path that no slot uses. */
+export type SpareStatus = {
+  readonly path: string;
+  /** Why it cannot replace a failed drive. Empty if it can. */
+  readonly problem: string;
+};
+
 /** The usage of one bucket or of all. */
 export type Usage = {
   readonly buckets: readonly BucketUsage[];
@@ -768,6 +790,12 @@ export type WorkCounters = {
   readonly registeredBytes: number;
   readonly zeroCopyBytes: number;
   readonly zeroCopyFallbacks: number;
+};
+
+/** Sets that were given up as lost, with the epoch of that change. */
+export type WriteOffConfig = {
+  readonly epoch: number;
+  readonly sets: readonly number[];
 };
 
 /** A running engine. After `release` every call is refused. */
@@ -800,6 +828,10 @@ export type NativeEngine = {
   release(): void;
   /** State and counters. */
   status(call: number): void;
+  /** The layout record of an open drive. */
+  readLayout(call: number, drive: number): void;
+  /** Replaces the layout record of an open drive. */
+  writeLayout(call: number, drive: number, record: Buffer): void;
   /** A page of keys. */
   listObjects(call: number, query: RawQuery): void;
   /** A page of incomplete multipart uploads. */
@@ -872,6 +904,8 @@ export type NativeModule = {
   orderDriveRebuild(path: string): Promise<void>;
   /** Transfers and compares bytes on each RDMA device. A network interface is tested with TCP. The bytes do not leave the host. */
   probeRdma(devices: readonly string[]): Promise<RdmaProbe[]>;
+  /** The layout record of the drive at a path, if it has one. Rejects like `inspectDrive`. */
+  readDriveLayout(path: string): Promise<Buffer | null>;
   /** Rebuilds a drive's index from its log. Rejects like `inspectDrive`. */
   rebuildDriveIndex(path: string): Promise<DriveRebuilt>;
   /** Restores overwritten superblocks. Resolves with what was wrong, if anything; rejects if none is left or the drive is in use. */
