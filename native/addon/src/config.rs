@@ -2,8 +2,10 @@
 
 pub mod folder;
 pub mod live;
+pub mod rebalance;
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls};
+use crate::config::rebalance::{MoveConfig, RebalanceConfig, plan_placements, plan_rebalance};
 use crate::hex::{from_hex, hex16};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
@@ -22,6 +24,8 @@ pub struct EngineConfig {
     /// The incarnation of this machine. Absent: 0.
     pub incarnation: Option<u32>,
     pub bootstrap: bool,
+    /// The node's pool is being added: blank drives of sets without weight are formatted. It overrides `bootstrap`.
+    pub joining: Option<bool>,
     /// One or two, in hex. The first one signs.
     pub peer_secrets: Vec<String>,
     /// The first one encrypts new objects.
@@ -52,6 +56,8 @@ pub struct EngineConfig {
     /// Drives that replace failed ones. Their `set` and `slot` are ignored.
     pub spares: Option<Vec<DriveConfig>>,
     pub layout: LayoutConfig,
+    /// Absent: not paused, and without a rate limit.
+    pub rebalance: Option<RebalanceConfig>,
 }
 
 /// RDMA between nodes.
@@ -85,6 +91,10 @@ pub struct LayoutConfig {
     /// Only the first 32 hex digits are used.
     pub hash: String,
     pub write_offs: Vec<WriteOffConfig>,
+    /// The epoch in which weights or moves last changed. Absent: they never have.
+    pub placement_epoch: Option<u32>,
+    /// The unfinished moves, oldest first.
+    pub moves: Option<Vec<MoveConfig>>,
     pub sets: Vec<SetConfig>,
     pub nodes: Vec<PeerConfig>,
 }
@@ -178,12 +188,14 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         .iter()
         .flatten()
         .map(|spare| plan_drive(spare).map(|plan| plan.options));
+    let joining = config.joining.unwrap_or(false);
     Ok(NodePlan {
         cluster,
         node: config.node,
         incarnation: config.incarnation.unwrap_or(0),
         incarnations: plan_incarnations(&config.layout),
-        bootstrap: config.bootstrap,
+        bootstrap: config.bootstrap && !joining,
+        joining,
         secrets: decode_secrets(&config.peer_secrets)?,
         master_keys: plan_master_keys(&config.master_keys)?,
         peer_tls: plan_tls(config.peer_tls)?,
@@ -204,6 +216,7 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         drives: drives.collect::<Result<_, String>>()?,
         spares: spares.collect::<Result<_, String>>()?,
         layout: Arc::new(plan_layout(&config.layout)?),
+        rebalance: plan_rebalance(config.rebalance.as_ref())?,
         folder: None,
     })
 }
@@ -256,6 +269,7 @@ pub fn plan_layout(config: &LayoutConfig) -> Result<ClusterLayout, String> {
         hash,
         write_offs: write_offs.collect(),
         sets: sets.collect::<Result<_, String>>()?,
+        placements: plan_placements(config)?,
         nodes: nodes.collect::<Result<_, String>>()?,
     })
 }

@@ -1,8 +1,10 @@
 //! The status of the node, for JavaScript.
 
 mod counters;
+mod rebalance;
 
 use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
+use crate::status::rebalance::{SetRebalance, rebalance_object};
 use napi_derive::napi;
 use openlake_http::LATENCY_BOUNDS_US;
 use openlake_io::{DurabilityClass, WorkCounts};
@@ -30,6 +32,8 @@ pub struct EngineStatus {
     pub spares: Vec<SpareStatus>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
+    /// Of the sets that this node leads.
+    pub rebalance: Vec<SetRebalance>,
     pub operations: Vec<OperationCounters>,
     pub latencies: Latencies,
     /// Bytes of buffers, in use and pooled. Drives report their own memory.
@@ -254,6 +258,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
             .collect(),
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
+        rebalance: status.rebalance.into_iter().map(rebalance_object).collect(),
         operations: operations.collect(),
         latencies: Latencies {
             bounds_us: LATENCY_BOUNDS_US.map(|bound| bound as f64).into(),

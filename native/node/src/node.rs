@@ -15,7 +15,7 @@ use crate::node::places::Places;
 use crate::plan::NodePlan;
 use openlake_http::{ControlReply, DigestCores, LogCollector, Tables};
 use openlake_io::{RemoteHandle, Runtime};
-use openlake_object::{MasterKey, NodeState};
+use openlake_object::{MasterKey, NodeState, RebalanceOptions};
 use openlake_peer::{AddressCredits, Clock, ClusterLayout, Fences, IncarnationMap, PeerTls, SharedPort};
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -103,12 +103,20 @@ impl Node {
         *self.tables.lock().unwrap_or_else(PoisonError::into_inner) = tables.clone();
         self.each_serving(move |serving| serving.server.set_tables(tables.clone()));
     }
-    /// Replaces secrets, certificates and addresses on every core.
+    /// Replaces secrets, certificates and the layout on every core.
     pub fn set_peers(&self, secrets: Vec<Vec<u8>>, tls: Option<PeerTls>, layout: Arc<ClusterLayout>) {
         self.each_serving(move |serving| {
             if let Some(mesh) = serving.mesh {
                 mesh.set_tls(tls.clone());
                 mesh.reload(secrets.clone(), copy_for_core(&layout));
+            }
+        });
+    }
+    /// Pauses, resumes or limits rebalancing on every core. Call it before `set_peers`, so that no move begins under earlier options.
+    pub fn set_rebalance(&self, options: RebalanceOptions) {
+        self.each_serving(move |serving| {
+            if let Some(store) = serving.storage.store() {
+                store.set_rebalance(options);
             }
         });
     }

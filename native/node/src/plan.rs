@@ -10,7 +10,7 @@ use crate::plan::rdma::Rdma;
 use crate::plan::rdma_links::RdmaLinks;
 use openlake_drive::{DriveOptions, OpenError};
 use openlake_folder::Folder;
-use openlake_object::MasterKey;
+use openlake_object::{MasterKey, RebalanceOptions};
 use openlake_peer::{ClusterLayout, IncarnationMap, PeerTls, SlotId};
 use serde::Deserialize;
 use std::net::SocketAddr;
@@ -22,7 +22,7 @@ pub struct DrivePlan {
     /// Its position in the node's list.
     pub index: u32,
     pub slot: SlotId,
-    /// How to open it. While the cluster is being created, blank drives are formatted instead.
+    /// How to open it. Blank drives of a new cluster or a joining pool are formatted instead.
     pub options: DriveOptions,
 }
 
@@ -66,12 +66,16 @@ pub struct NodePlan {
     pub incarnations: IncarnationMap,
     /// The cluster is being created.
     pub bootstrap: bool,
+    /// The node's pool is being added to a running cluster. It excludes `bootstrap`.
+    pub joining: bool,
     pub secrets: Vec<Vec<u8>>,
     /// The first one encrypts new objects. None: nothing is encrypted.
     pub master_keys: Vec<MasterKey>,
     /// `None`: links without TLS.
     pub peer_tls: Option<PeerTls>,
+    /// The layout and the options at the start. Each core has the current ones.
     pub layout: Arc<ClusterLayout>,
+    pub rebalance: RebalanceOptions,
     pub listen_s3: SocketAddr,
     /// A second address for S3.
     pub listen_s3_also: Option<SocketAddr>,
@@ -95,6 +99,10 @@ pub struct NodePlan {
 }
 
 impl NodePlan {
+    /// Whether a blank drive may be the first of its slot, and so needs no backfill. A joining pool is empty only until a move fills it.
+    pub(crate) fn may_format_new(&self, slot: SlotId, layout: &ClusterLayout) -> bool {
+        self.bootstrap || (self.joining && !layout.has_keys(slot.set))
+    }
     /// The core that a drive belongs to.
     pub(crate) fn core_of(&self, drive: &DrivePlan) -> usize {
         drive.index as usize % self.cores

@@ -9,8 +9,9 @@ use openlake_drive::{DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::{Device, PinnedMemory};
 use openlake_http::{Latency, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
-use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, Store};
+use openlake_object::{DegradedReads, HealStatus, LifecycleStatus, RebalanceStatus, Store};
 use openlake_peer::{Mesh, PeerStatus, PortStatus, SlotId};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -44,6 +45,8 @@ pub struct NodeStatus {
     pub spares: Vec<(String, String)>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
+    /// Of the sets that this node leads, by ascending id.
+    pub rebalance: Vec<RebalanceStatus>,
     /// Per kind of request, as in [`ServerCounters`].
     pub operations: BTreeMap<String, [u64; 5]>,
     pub latencies: BTreeMap<String, Latency>,
@@ -77,6 +80,7 @@ struct Part {
     counters: ServerCounters,
     healing: BTreeMap<SlotId, HealStatus>,
     lifecycle: BTreeMap<SlotId, LifecycleStatus>,
+    rebalance: Vec<RebalanceStatus>,
     hints_held: u64,
     buffers: BufferMemory,
     degraded_reads: DegradedReads,
@@ -136,6 +140,7 @@ fn part_of_core() -> Part {
         counters: serving.map(|serving| serving.server.counters()).unwrap_or_default(),
         healing: store.map(Store::heal_status).unwrap_or_default(),
         lifecycle: store.map(Store::lifecycle_status).unwrap_or_default(),
+        rebalance: store.map(Store::rebalance_status).unwrap_or_default(),
         hints_held: store.map_or(0, |store| store.hints_held() as u64),
         buffers: openlake_io::buffer_memory(),
         degraded_reads: store.map(Store::degraded_reads).unwrap_or_default(),
@@ -166,6 +171,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         spares: node.places.spares(),
         peers: Vec::new(),
         port: node.port.status(),
+        rebalance: Vec::new(),
         operations: BTreeMap::new(),
         latencies: BTreeMap::new(),
         buffers: BufferMemory::default(),
@@ -191,8 +197,12 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         drives.extend(part.drives);
         healing.extend(part.healing);
         lifecycle.extend(part.lifecycle);
+        status.rebalance.extend(part.rebalance);
         hints_held += part.hints_held;
     }
+    // Two cores report a set while its lead passes from one drive of this node to another.
+    status.rebalance.sort_by_key(|report| (report.set, Reverse(report.sequence)));
+    status.rebalance.dedup_by_key(|report| report.set);
     status.peers = peers.into_values().collect();
     status.drives = report_drives(records, drives, healing);
     for drive in &mut status.drives {

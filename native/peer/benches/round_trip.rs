@@ -9,7 +9,7 @@ mod ca;
 use bytes::Bytes;
 use ca::{Ca, ready};
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Ballot, Chunk, Key, KeyState, Request, Space, Want, WriteId};
+use openlake_drive::{Answer, Ballot, Chunk, Key, KeyState, Request, Route, Space, Want, WriteId};
 use openlake_io::{EngineKind, Runtime, process_time};
 use openlake_peer::{
     Answering, Clock, ClusterLayout, Fences, LocalDrive, Mesh, MeshOptions, NodeAddress, PeerTls, SetLayout, SlotId, SlotPlace, SlotServer,
@@ -23,7 +23,7 @@ use std::time::Duration;
 struct Instant;
 
 impl SlotServer for Instant {
-    fn handle(&self, request: Request) -> Answering {
+    fn handle(&self, _: Route, request: Request) -> Answering {
         Box::pin(std::future::ready(match request {
             Request::Read { .. } => Answer::State {
                 state: KeyState::default(),
@@ -59,6 +59,7 @@ fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
         hash: [0; 16],
         write_offs: Vec::new(),
         sets,
+        placements: Default::default(),
         nodes,
     })
 }

@@ -30,6 +30,11 @@ pub enum NodeRequest {
     },
     /// Asks for the latencies of the node's clients, by which healing throttles itself.
     Latency,
+    /// Asks for the node's placement epoch. Unless `reload_for` is 0, a node that has that placement epoch also reloads the records of
+    /// buckets and access keys (rebalancing.md, "Entering a layout").
+    Layout {
+        reload_for: u32,
+    },
 }
 
 /// A node's answer.
@@ -47,6 +52,11 @@ pub enum NodeAnswer {
     Region(Option<RemoteRegion>),
     /// A histogram of client requests since the node started. The object layer defines the buckets.
     Latency(Vec<u64>),
+    /// `reloaded_for`: the highest placement epoch for which this process has finished a reload.
+    Layout {
+        placement_epoch: u32,
+        reloaded_for: u32,
+    },
 }
 
 /// A link as status shows it.

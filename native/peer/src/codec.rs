@@ -18,6 +18,7 @@ pub mod arena;
 mod cursor;
 mod envelope;
 pub mod frame;
+mod handoff;
 mod node;
 mod record;
 mod region;
@@ -31,6 +32,7 @@ mod writer;
 
 pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
+pub use handoff::HANDOFFS_SINCE;
 pub use writer::Writer;
 
 use openlake_drive::{Ballot, WriteId};

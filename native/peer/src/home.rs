@@ -2,7 +2,7 @@
 
 use crate::cluster::fence::{CoreFences, Passage};
 use crate::cluster::skew::Skew;
-use crate::codec::{NodeEnvelope, RequestEnvelope};
+use crate::codec::{HANDOFFS_SINCE, NodeEnvelope, RequestEnvelope};
 use crate::flow::credit::credit_bytes;
 use crate::handshake::{Credentials, Versions};
 use crate::local::{Address, LocalDrive, register, unregister};
@@ -77,13 +77,18 @@ impl Home {
     /// The current inputs of a handshake.
     pub fn credentials(&self) -> Credentials {
         let layout = self.layout.borrow();
+        let mut versions = self.versions;
+        // An older release knows no routes, and would look for keys in the sets that they have left.
+        if layout.placements.epoch != 0 {
+            versions.oldest = versions.oldest.max(HANDOFFS_SINCE).min(versions.newest);
+        }
         Credentials {
             cluster: self.cluster,
             node: self.node,
             boot: self.boot,
             epoch: layout.epoch,
             layout_hash: layout.hash,
-            versions: self.versions,
+            versions,
             secrets: self.secrets.borrow().clone(),
             tls: self.tls.borrow().clone(),
             nodes: layout.nodes.clone(),
@@ -211,6 +216,17 @@ impl Home {
             // Only sessions expose memory regions. A local call needs none.
             NodeRequest::Region { .. } => NodeAnswer::Region(None),
             NodeRequest::Latency => NodeAnswer::Latency(self.latency.borrow().as_ref().map_or_else(Vec::new, |source| source())),
+            NodeRequest::Layout { reload_for } => {
+                let placement_epoch = self.layout.borrow().placements.epoch;
+                // Under an earlier layout, a reload could not find the records.
+                if placement_epoch >= *reload_for {
+                    self.fences.node.request_reload(*reload_for);
+                }
+                NodeAnswer::Layout {
+                    placement_epoch,
+                    reloaded_for: self.fences.node.reloaded_for(),
+                }
+            }
             NodeRequest::Ping => NodeAnswer::Pong {
                 wall_ms: self.runtime.wall_ms(),
                 loaded: self.fences.node.is_loaded(),

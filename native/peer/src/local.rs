@@ -3,9 +3,10 @@
 //! A drive never moves between cores. Each core has a thread-local registry in which posted closures look up their drive.
 
 use crate::SlotId;
+use crate::codec::RequestEnvelope;
 use foldhash::HashMap;
 use futures_channel::oneshot;
-use openlake_drive::{Answer, Drive, Request};
+use openlake_drive::{Answer, Drive, Request, Route};
 use openlake_io::{RemoteHandle, Runtime};
 use std::cell::RefCell;
 use std::future::Future;
@@ -19,9 +20,9 @@ pub type Answering = Pin<Box<dyn Future<Output = Answer>>>;
 /// Serves a slot on the core that owns its drive.
 pub trait SlotServer {
     /// Handles one request. The work continues even if the caller stops waiting.
-    fn handle(&self, request: Request) -> Answering;
+    fn handle(&self, route: Route, request: Request) -> Answering;
     /// Answers at once what needs no waiting; `None`: it has to be handled.
-    fn answer_in_memory(&self, _request: &Request) -> Option<Answer> {
+    fn answer_in_memory(&self, _route: Route, _request: &Request) -> Option<Answer> {
         None
     }
     /// The drive's generation: counts the drives that the slot has had.
@@ -29,11 +30,11 @@ pub trait SlotServer {
 }
 
 impl SlotServer for Drive {
-    fn handle(&self, request: Request) -> Answering {
-        Drive::handle(self, request)
+    fn handle(&self, route: Route, request: Request) -> Answering {
+        self.handle_routed(route, request)
     }
-    fn answer_in_memory(&self, request: &Request) -> Option<Answer> {
-        Drive::answer_in_memory(self, request)
+    fn answer_in_memory(&self, route: Route, request: &Request) -> Option<Answer> {
+        self.answer_routed_in_memory(route, request)
     }
     fn generation(&self) -> u32 {
         self.identity().generation
@@ -86,25 +87,26 @@ fn find(address: &Address) -> Option<Rc<dyn SlotServer>> {
 }
 
 /// The reply of a drive of this core, if it needs no waiting. On `None`, use [`start`].
-pub fn reply_in_memory(drive: &LocalDrive, generation: u32, request: &Request) -> Option<Reply> {
+pub fn reply_in_memory(drive: &LocalDrive, envelope: &RequestEnvelope, request: &Request) -> Option<Reply> {
     let server = drive.drive.as_ref()?;
     let own = server.generation();
-    if !matches_generation(generation, own) {
+    if !matches_generation(envelope.generation, own) {
         return None;
     }
-    let answer = server.answer_in_memory(request)?;
+    let answer = server.answer_in_memory(envelope.route, request)?;
     Some(Reply { generation: own, answer })
 }
 
-/// Calls a drive of this node. `done` gets the reply, synchronously if it is ready. `generation` 0 matches any.
+/// Calls a drive of this node. `done` gets the reply, synchronously if it is ready.
 pub fn start(
     runtime: &Runtime,
     drive: &LocalDrive,
     address: Address,
-    generation: u32,
+    envelope: &RequestEnvelope,
     request: Request,
     done: impl FnOnce(Reply) + 'static,
 ) {
+    let RequestEnvelope { generation, route, .. } = *envelope;
     if let Some(server) = &drive.drive {
         let own = server.generation();
         if let Some(answer) = wrong_generation(&address, generation, own) {
@@ -112,7 +114,7 @@ pub fn start(
         }
         // Poll once inline, so that a cache hit needs no task. Slower requests get their own task, which cannot be canceled halfway.
         // Its first poll registers its waker.
-        let mut answering = server.handle(request);
+        let mut answering = server.handle(route, request);
         match answering.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(answer) => done(Reply { generation: own, answer }),
             Poll::Pending => runtime.spawn(async move {
@@ -133,7 +135,7 @@ pub fn start(
         };
         let own = server.generation();
         // Only reads may overtake the tasks of earlier requests: a commit mark must not arrive before the prepare that it releases.
-        let at_once = || matches!(request, Request::Read { .. }).then(|| server.answer_in_memory(&request))?;
+        let at_once = || matches!(request, Request::Read { .. }).then(|| server.answer_in_memory(route, &request))?;
         if let Some(answer) = wrong_generation(&address, generation, own).or_else(at_once) {
             let _ = sender.send(Reply { generation: own, answer });
             return;
@@ -141,7 +143,7 @@ pub fn start(
         runtime.spawn(async move {
             let _ = sender.send(Reply {
                 generation: own,
-                answer: server.handle(request).await,
+                answer: server.handle(route, request).await,
             });
         });
     }));

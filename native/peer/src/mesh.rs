@@ -189,8 +189,9 @@ impl Mesh {
         linked.chain(unauthenticated).collect()
     }
 
-    /// Applies new secrets and addresses on a configuration reload. A link reconnects if its peer's address changed. A link that used an
-    /// older secret is replaced without losing requests. A session whose secret is no longer accepted closes immediately.
+    /// Applies new secrets and a new layout on a configuration reload. Added nodes get links, and removed ones lose links and sessions. A
+    /// link reconnects if its peer's address changed. A link that used an older secret is replaced without losing requests. A session whose
+    /// secret is no longer accepted closes immediately.
     pub fn reload(&self, secrets: Vec<Vec<u8>>, layout: Arc<ClusterLayout>) {
         self.follow_incarnations();
         if self.home.closed.get() {
@@ -198,13 +199,14 @@ impl Mesh {
         }
         let accepted: Vec<[u8; 8]> = secrets.iter().map(|secret| key_id(secret)).collect();
         self.home.secrets.replace(secrets);
-        let known: Vec<u32> = layout.nodes.iter().map(|node| node.id).collect();
-        self.home.layout.replace(layout);
+        self.home.layout.replace(layout.clone());
+        self.home.skew.borrow_mut().retain(|node| layout.has_node(node));
+        self.newest.borrow_mut().retain(|slot, _| layout.place(*slot).is_some());
         // A peer that is still misconfigured is rejected again.
         self.home.refusals.borrow_mut().clear();
         self.sessions
-            .close(|session| !known.contains(&session.peer.node) || !accepted.contains(&session.peer.key_id));
-        self.relink("the layout changed its address");
+            .close(|session| !layout.has_node(session.peer.node) || !accepted.contains(&session.peer.key_id));
+        self.relink("the layout removed the node or changed its address");
         self.links.borrow().values().for_each(|link| link.renew());
     }
 

@@ -139,7 +139,8 @@ impl Sessions {
             Ok(Err(refusal)) => return home.refused(refusal.node, refusal.reason),
             Err(_) => return home.refused(None, format!("{address} did not finish its handshake within {HANDSHAKE_TIMEOUT:?}")),
         };
-        if home.closed.get() {
+        // The layout may have changed during the handshake.
+        if home.closed.get() || !home.layout.borrow().has_node(peer.node) {
             return;
         }
         home.refusals.borrow_mut().remove(&peer.node);
@@ -293,27 +294,21 @@ impl Session {
                 );
             }
         };
-        if let Some(reply) = local::reply_in_memory(&drive, envelope.generation, &request) {
+        if let Some(reply) = local::reply_in_memory(&drive, &envelope, &request) {
             return self.answer(home, asker, reply);
         }
         let (answering, session, now) = (home.clone(), self.clone(), home.runtime.now());
         self.let_go_of_overdue(now);
         let place = self.count_until(now.after(COUNTED_FOR), running);
+        let deadline = Duration::from_millis(envelope.deadline_ms.into());
         let done = move |reply: Reply| {
             drop(passage);
             // After the deadline, the caller has stopped waiting.
-            if answering.runtime.now() <= now.after(Duration::from_millis(envelope.deadline_ms.into())) {
+            if answering.runtime.now() <= now.after(deadline) {
                 session.answer(&answering, asker, reply);
             }
             drop(place);
         };
-        local::start(
-            &home.runtime,
-            &drive,
-            home.address(envelope.slot),
-            envelope.generation,
-            request,
-            done,
-        );
+        local::start(&home.runtime, &drive, home.address(envelope.slot), &envelope, request, done);
     }
 }

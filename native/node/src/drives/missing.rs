@@ -149,7 +149,10 @@ async fn choose_options(runtime: &Runtime, node: &Node, plan: &DrivePlan) -> Res
         return Err(format!("the filesystem that held its drive is no longer mounted at {path}"));
     }
     options.boot_at_least = least_boot(runtime);
-    if node.plan.bootstrap && !was_filled(node, plan.slot).await? {
+    let mesh = data_core::serving()
+        .and_then(|serving| serving.mesh)
+        .ok_or("the node is starting")?;
+    if node.plan.may_format_new(plan.slot, &mesh.layout()) && !was_filled(node, plan.slot).await? {
         options.adoption = Adoption::FormatNew;
     }
     Ok(options)
@@ -161,7 +164,7 @@ async fn was_filled(node: &Node, slot: SlotId) -> Result<bool, String> {
     if drives.iter().any(|drive| drive.slot == slot && drive.was_open) {
         return Ok(true);
     }
-    // Until the node has joined, the new cluster may be waiting for this very drive.
+    // Until the node has joined, the new cluster or pool may be waiting for this very drive.
     if !node.fences.is_loaded() {
         return Ok(false);
     }

@@ -29,7 +29,7 @@ pub(crate) async fn open_drives(core: usize, runtime: &Runtime, node: &Node) -> 
     let opened = join_all(plans.iter().map(|plan| {
         let mut options = plan.options.clone();
         options.boot_at_least = boot_at_least;
-        if node.plan.bootstrap {
+        if node.plan.may_format_new(plan.slot, &node.plan.layout) {
             options.adoption = Adoption::FormatNew;
         }
         Drive::open_early(runtime, options)

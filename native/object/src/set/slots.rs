@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt;
 use futures_util::future::{LocalBoxFuture, ready};
-use openlake_drive::{Answer, Ballot, Request};
+use openlake_drive::{Answer, Ballot, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{
     CallError, ClientRegion, ClusterLayout, Delivered, Fence, Grant, Mesh, NodeAnswer, NodeRequest, SetLayout, SlotId, Urgency,
@@ -23,11 +23,12 @@ pub trait Slots {
         &self,
         slot: SlotId,
         fence: Option<Fence>,
+        route: Route,
         request: Request,
         deadline: Duration,
     ) -> LocalBoxFuture<'static, Result<Answer, CallError>>;
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.
-    fn call_in_memory(&self, _slot: SlotId, _fence: Option<Fence>, _request: &Request) -> Option<Answer> {
+    fn call_in_memory(&self, _slot: SlotId, _fence: Option<Fence>, _route: Route, _request: &Request) -> Option<Answer> {
         None
     }
     /// Waits until the slot's node may send so many bytes to this one. `None`: it may at once.
@@ -88,14 +89,15 @@ impl Slots for Mesh {
         &self,
         slot: SlotId,
         fence: Option<Fence>,
+        route: Route,
         request: Request,
         deadline: Duration,
     ) -> LocalBoxFuture<'static, Result<Answer, CallError>> {
         let mesh = self.clone();
-        async move { mesh.call(slot, fence, request, deadline).await }.boxed_local()
+        async move { mesh.call_routed(slot, fence, route, request, deadline).await }.boxed_local()
     }
-    fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, request: &Request) -> Option<Answer> {
-        Mesh::call_in_memory(self, slot, fence, request)
+    fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, route: Route, request: &Request) -> Option<Answer> {
+        Mesh::call_in_memory(self, slot, fence, route, request)
     }
     fn request_grant(&self, slot: SlotId, urgency: Urgency, bytes: u64) -> Option<LocalBoxFuture<'static, Grant>> {
         Some(Mesh::request_grant(self, slot, urgency, bytes)?.boxed_local())

@@ -204,6 +204,7 @@ impl Acceptor {
             | Request::HealScan { .. }
             | Request::InlineShards { .. }
             | Request::Digest { .. }
+            | Request::Handoff { .. }
             | Request::SlotOwnership { .. } => Answer::Failed("not played here".to_owned()),
             Request::Missed { .. } => Answer::Ack,
             Request::Scan {

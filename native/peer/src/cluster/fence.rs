@@ -4,7 +4,7 @@ use crate::cluster::incarnations::Incarnations;
 use crate::cluster::read_mostly::{CoreCache, ReadMostly};
 use foldhash::HashMap;
 use openlake_drive::Ballot;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Under which bucket and revision of it a request was made for a client.
@@ -29,6 +29,9 @@ pub struct Fences {
     /// Fences the machines that were replaced.
     pub incarnations: Arc<Incarnations>,
     loaded: AtomicBool,
+    /// Placement epochs, as in `NodeRequest::Layout`.
+    wanted_reload: AtomicU32,
+    reloaded_for: AtomicU32,
     revisions: ReadMostly<HashMap<u64, Ballot>>,
     passing: Mutex<Vec<Arc<Passing>>>,
 }
@@ -80,6 +83,22 @@ impl Fences {
     /// Whether `set_loaded` was called.
     pub fn is_loaded(&self) -> bool {
         self.loaded.load(Ordering::Acquire)
+    }
+    /// Asks for all records to be read again, because the node's sets gain keys in this placement epoch.
+    pub fn request_reload(&self, epoch: u32) {
+        self.wanted_reload.fetch_max(epoch, Ordering::AcqRel);
+    }
+    /// The highest placement epoch for which a reload was requested, or 0.
+    pub fn wanted_reload(&self) -> u32 {
+        self.wanted_reload.load(Ordering::Acquire)
+    }
+    /// Records the end of a reload that began after it was requested for `epoch`.
+    pub fn set_reloaded(&self, epoch: u32) {
+        self.reloaded_for.fetch_max(epoch, Ordering::AcqRel);
+    }
+    /// The highest placement epoch that was passed to `set_reloaded`, or 0.
+    pub fn reloaded_for(&self) -> u32 {
+        self.reloaded_for.load(Ordering::Acquire)
     }
     /// Whether a write that was admitted under an older revision is still in flight on any core. It may become durable and visible later.
     /// The caller has learned `revision` before.

@@ -1,5 +1,6 @@
 //! The cluster layout as the data plane needs it: explicit slot assignments, computed by the control plane.
 
+use openlake_drive::Placements;
 use std::net::SocketAddr;
 
 /// A slot of an erasure set.
@@ -48,6 +49,8 @@ pub struct ClusterLayout {
     /// Oldest first.
     pub write_offs: Vec<WriteOff>,
     pub sets: Vec<SetLayout>,
+    /// The placement epoch and the unfinished moves. Unless it is the default, its last placement equals the weights of `sets`.
+    pub placements: Placements,
     pub nodes: Vec<NodeAddress>,
 }
 
@@ -58,17 +61,28 @@ impl std::fmt::Display for SlotId {
 }
 
 impl ClusterLayout {
-    /// Positions of the sets that placement uses. A set of weight 0 is empty, unless no set has a weight.
+    /// Positions of the sets that may hold keys. A set without weight in any placement is empty, unless no set has a weight.
     pub fn sets_with_keys(&self) -> impl Iterator<Item = usize> + '_ {
         let is_weighted = self.sets.iter().any(|set| set.weight > 0);
-        (0..self.sets.len()).filter(move |position| self.sets[*position].weight > 0 || !is_weighted)
+        (0..self.sets.len()).filter(move |position| {
+            let set = &self.sets[*position];
+            set.weight > 0 || !is_weighted || self.placements.has_weight(set.id)
+        })
+    }
+    /// Whether a set is among [`ClusterLayout::sets_with_keys`].
+    pub fn has_keys(&self, set: u32) -> bool {
+        self.sets_with_keys().any(|position| self.sets[position].id == set)
+    }
+    /// Whether a node is a member.
+    pub fn has_node(&self, node: u32) -> bool {
+        self.nodes.iter().any(|member| member.id == node)
     }
     /// Whether a set was given up as lost.
     pub fn is_written_off(&self, set: u32) -> bool {
         self.write_offs.iter().any(|write_off| write_off.sets.contains(&set))
     }
-    /// Whether a request of this epoch is served. Consecutive epochs place every key alike, so nodes may change one after the other
-    /// (protocol.md, "Layout epochs").
+    /// Whether a request of this epoch is served. Consecutive epochs place every key alike, or drives redirect the earlier one, so nodes
+    /// may change one after the other (protocol.md, "Layout epochs").
     pub fn serves_epoch(&self, epoch: u32) -> bool {
         self.epoch.abs_diff(epoch) <= 1
     }

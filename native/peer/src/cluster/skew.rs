@@ -25,6 +25,11 @@ impl Skew {
         self.heard.insert(node, (time_ms, now));
     }
 
+    /// Forgets the clocks of all but these nodes. Those of a removed pool could otherwise outvote the remaining ones.
+    pub fn retain(&mut self, is_member: impl Fn(u32) -> bool) {
+        self.heard.retain(|node, _| is_member(*node));
+    }
+
     /// The majority time, or this node's time if that is earlier. Returns `None` if it was computed very recently.
     pub fn cluster_time(&mut self, wall_ms: u64, now: Instant) -> Option<u64> {
         let is_old = |at: Instant| now.0.saturating_sub(at.0) >= COMPARED_EVERY_NANOSECONDS;
@@ -64,6 +69,17 @@ mod tests {
         skew.note(2, 11_000, Instant(0));
         assert_eq!(skew.lead_ms(900_000, Instant(0)), 889_000);
         assert_eq!(skew.lead_ms(10_500, Instant(0)), 0);
+    }
+
+    #[test]
+    fn removed_nodes_have_no_vote() {
+        let mut skew = Skew::default();
+        for (node, time_ms) in [(1, 10_000), (2, 10_000), (3, 90_000)] {
+            skew.note(node, time_ms, Instant(0));
+        }
+        assert_eq!(skew.lead_ms(90_000, Instant(0)), 80_000);
+        skew.retain(|node| node == 3);
+        assert_eq!(skew.lead_ms(90_000, Instant(0)), 0);
     }
 
     #[test]

@@ -23,14 +23,34 @@
 //! 20 set view      generation u32, backfilling u8, serves u8, round 16, owners list owner
 //! 21 usage         list (bucket u64, 8 numbers u64, in the order of a drive's manifest), has more u8, is whole u8
 //! 22 inline shards list option block
+//! 23 handoff       sequence u64, epoch u32, purged u8, used bytes u64, capacity bytes u64     (version 3)
+//! 24 redirect      bytes (cursors)                                                            (version 3; before: wrong)
+//! 25 sealed                                                                                   (version 3; before: wrong)
+//! 26 routed page   bytes (cursors), the fields of a page                                      (version 3; before: wrong)
 //! ```
 
 use super::record::{decode_spot, encode_spot};
-use super::{Cursor, DecodeError, Wire, Writer};
+use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
 use openlake_drive::{Answer, BucketUsage, Covers, ScanRows};
 
 /// The error text of a blank drive. Nodes of 0.1.0 recognize a blank drive only by this text.
 const BLANK: &str = "the drive is blank and waits for its adoption";
+/// What an older node gets instead of a response that only a coordinator with cursors can interpret.
+const REBALANCED: &str = "this set takes part in rebalancing, which needs protocol version 3";
+
+fn encode_page(writer: &mut Writer<'_>, rows: &ScanRows, covers: &Covers, backfilling: bool) {
+    rows.encode(writer);
+    covers.encode(writer);
+    writer.u8(u8::from(backfilling));
+}
+
+fn decode_page(cursor: &mut Cursor<'_>) -> Result<Answer, DecodeError> {
+    Ok(Answer::Page {
+        rows: Wire::decode(cursor)?,
+        covers: Wire::decode(cursor)?,
+        backfilling: cursor.flag("backfilling")?,
+    })
+}
 
 impl Wire for ScanRows {
     const MIN_BYTES: usize = 4;
@@ -114,9 +134,7 @@ impl Wire for Answer {
             }
             Answer::Page { rows, covers, backfilling } => {
                 writer.u8(7);
-                rows.encode(writer);
-                covers.encode(writer);
-                writer.u8(u8::from(*backfilling));
+                encode_page(writer, rows, covers, *backfilling);
             }
             Answer::Nothing => writer.u8(8),
             Answer::NotStaged => writer.u8(9),
@@ -173,6 +191,27 @@ impl Wire for Answer {
                 writer.u8(22);
                 blocks.encode(writer);
             }
+            Answer::Handoff(status) => {
+                writer.u8(23);
+                status.encode(writer);
+            }
+            Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. } if writer.version() < HANDOFFS_SINCE => {
+                Answer::Wrong(REBALANCED.to_owned()).encode(writer);
+            }
+            Answer::Redirect(cursors) => {
+                writer.u8(24);
+                Wire::encode(cursors, writer);
+            }
+            Answer::Sealed => writer.u8(25),
+            Answer::RoutedPage { cursors, page } => match &**page {
+                Answer::Page { rows, covers, backfilling } => {
+                    writer.u8(26);
+                    Wire::encode(cursors, writer);
+                    encode_page(writer, rows, covers, *backfilling);
+                }
+                // Cursors qualify only rows.
+                other => other.encode(writer),
+            },
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
         }
     }
@@ -193,11 +232,7 @@ impl Wire for Answer {
                 committed: Wire::decode(cursor)?,
                 backfilling: Wire::decode(cursor)?,
             },
-            7 => Answer::Page {
-                rows: Wire::decode(cursor)?,
-                covers: Wire::decode(cursor)?,
-                backfilling: cursor.flag("backfilling")?,
-            },
+            7 => decode_page(cursor)?,
             8 => Answer::Nothing,
             9 => Answer::NotStaged,
             10 => Answer::ResolveFirst,
@@ -227,6 +262,13 @@ impl Wire for Answer {
                 is_complete: cursor.flag("is whole")?,
             },
             22 => Answer::InlineShards(Wire::decode(cursor)?),
+            23 => Answer::Handoff(Wire::decode(cursor)?),
+            24 => Answer::Redirect(Wire::decode(cursor)?),
+            25 => Answer::Sealed,
+            26 => Answer::RoutedPage {
+                cursors: Wire::decode(cursor)?,
+                page: Box::new(decode_page(cursor)?),
+            },
             value => {
                 return Err(DecodeError::Unknown {
                     field: "answer",

@@ -3,6 +3,7 @@
 //! ```text
 //! request       set u32, slot u8, epoch u32, generation u32 (0: any), fence (0; or 1, bucket u64, revision 16;
 //!               or 2, bucket, revision, signer u64, revision 16),
+//!               if 0x80 is added to the fence's first byte: placement epoch u32, seal u64 (version 3),
 //!               deadline u32 (milliseconds from the arrival on), clock u64 (of the sender)
 //! answer        generation u32 (of the drive; 0: no drive answered), clock u64
 //! node request  clock u64
@@ -11,6 +12,10 @@
 
 use super::{Cursor, DecodeError, Wire, Writer};
 use crate::{Fence, Signer, SlotId};
+use openlake_drive::Route;
+
+/// Marks a fence that is followed by a route. A cluster that was never rebalanced sends none.
+const ROUTED: u8 = 0x80;
 
 /// Before a request to a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +24,7 @@ pub struct RequestEnvelope {
     pub epoch: u32,
     pub generation: u32,
     pub fence: Option<Fence>,
+    pub route: Route,
     pub deadline_ms: u32,
     pub clock: u64,
 }
@@ -36,12 +42,12 @@ pub struct NodeEnvelope {
     pub clock: u64,
 }
 
-/// A fence with a signer is only sent with protocol version 2 or later.
-fn write_fence(fence: Option<Fence>, writer: &mut Writer<'_>) {
+/// A fence with a signer is only sent with protocol version 2 or later. `flags` are added to its first byte.
+fn write_fence(fence: Option<Fence>, flags: u8, writer: &mut Writer<'_>) {
     let Some(Fence { bucket, revision, signer }) = fence else {
-        return writer.u8(0);
+        return writer.u8(flags);
     };
-    writer.u8(if signer.is_some() { 2 } else { 1 });
+    writer.u8(flags | if signer.is_some() { 2 } else { 1 });
     writer.u64(bucket);
     revision.encode(writer);
     if let Some(Signer { id, revision }) = signer {
@@ -50,8 +56,7 @@ fn write_fence(fence: Option<Fence>, writer: &mut Writer<'_>) {
     }
 }
 
-fn read_fence(cursor: &mut Cursor<'_>) -> Result<Option<Fence>, DecodeError> {
-    let form = cursor.u8()?;
+fn read_fence(form: u8, cursor: &mut Cursor<'_>) -> Result<Option<Fence>, DecodeError> {
     if form == 0 {
         return Ok(None);
     }
@@ -79,19 +84,36 @@ impl Wire for RequestEnvelope {
         writer.u8(self.slot.slot);
         writer.u32(self.epoch);
         writer.u32(self.generation);
-        write_fence(self.fence, writer);
+        // Whatever the link's version: an older node must fail to decode a route, not serve the request without it.
+        let is_routed = self.route != Route::default();
+        write_fence(self.fence, if is_routed { ROUTED } else { 0 }, writer);
+        if is_routed {
+            writer.u32(self.route.epoch);
+            writer.u64(self.route.seal);
+        }
         writer.u32(self.deadline_ms);
         writer.u64(self.clock);
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<RequestEnvelope, DecodeError> {
-        Ok(RequestEnvelope {
-            slot: SlotId {
-                set: cursor.u32()?,
-                slot: cursor.u8()?,
+        let slot = SlotId {
+            set: cursor.u32()?,
+            slot: cursor.u8()?,
+        };
+        let (epoch, generation, form) = (cursor.u32()?, cursor.u32()?, cursor.u8()?);
+        let fence = read_fence(form & !ROUTED, cursor)?;
+        let route = match form & ROUTED {
+            0 => Route::default(),
+            _ => Route {
+                epoch: cursor.u32()?,
+                seal: cursor.u64()?,
             },
-            epoch: cursor.u32()?,
-            generation: cursor.u32()?,
-            fence: read_fence(cursor)?,
+        };
+        Ok(RequestEnvelope {
+            slot,
+            epoch,
+            generation,
+            fence,
+            route,
             deadline_ms: cursor.u32()?,
             clock: cursor.u64()?,
         })

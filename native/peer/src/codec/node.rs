@@ -5,14 +5,16 @@
 //!          2 ping
 //!          3 region   bytes u32                                                     (version 2)
 //!          4 latency                                                                (version 3; before: ping)
+//!          5 layout   reload for u32                                                (version 3; before: ping)
 //! answer   1 done
 //!          3 passing
 //!          2 pong     wall clock u64 in milliseconds since 1970, loaded u8
 //!          4 region   option region                                                 (version 2)
 //!          5 latency  buckets u8, for each the number of requests u64               (version 3)
+//!          6 layout   placement epoch u32, reloaded for u32                         (version 3)
 //! ```
 
-use super::{Cursor, DecodeError, Wire, Writer};
+use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
 use crate::{NodeAnswer, NodeRequest};
 
 /// The protocol version that added `latency`.
@@ -35,6 +37,11 @@ impl Wire for NodeRequest {
             }
             NodeRequest::Latency if writer.version() < LATENCY_SINCE => NodeRequest::Ping.encode(writer),
             NodeRequest::Latency => writer.u8(4),
+            NodeRequest::Layout { .. } if writer.version() < HANDOFFS_SINCE => NodeRequest::Ping.encode(writer),
+            NodeRequest::Layout { reload_for } => {
+                writer.u8(5);
+                writer.u32(*reload_for);
+            }
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeRequest, DecodeError> {
@@ -47,6 +54,7 @@ impl Wire for NodeRequest {
             2 => NodeRequest::Ping,
             3 => NodeRequest::Region { bytes: cursor.u32()? },
             4 => NodeRequest::Latency,
+            5 => NodeRequest::Layout { reload_for: cursor.u32()? },
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node request",
@@ -78,6 +86,14 @@ impl Wire for NodeAnswer {
                 writer.u8(buckets);
                 counts.iter().take(usize::from(buckets)).for_each(|count| writer.u64(*count));
             }
+            NodeAnswer::Layout {
+                placement_epoch,
+                reloaded_for,
+            } => {
+                writer.u8(6);
+                writer.u32(*placement_epoch);
+                writer.u32(*reloaded_for);
+            }
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<NodeAnswer, DecodeError> {
@@ -93,6 +109,10 @@ impl Wire for NodeAnswer {
                 let buckets = cursor.u8()?;
                 NodeAnswer::Latency((0..buckets).map(|_| cursor.u64()).collect::<Result<_, _>>()?)
             }
+            6 => NodeAnswer::Layout {
+                placement_epoch: cursor.u32()?,
+                reloaded_for: cursor.u32()?,
+            },
             value => {
                 return Err(DecodeError::Unknown {
                     field: "node answer",

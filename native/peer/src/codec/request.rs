@@ -22,11 +22,12 @@
 //! 20 stage share   key, write id 16, source key, source write id 16                                (version 3)
 //! 21 stage blocks  key, write id 16, block shift u8, shard length u64, offset u64, list block      (version 3; before: stage)
 //! 22 inline shards list (key, write id 16)                                                        (version 3; before: next space)
+//! 23 handoff       option bytes (handoff state)                                                   (version 3; before: next space)
 //! ```
 
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
-use super::{Cursor, DecodeError, Wire, Writer};
+use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
 use openlake_drive::{Key, Request, ShardName, Space, Want, WriteId};
 
 /// The protocol versions that added `list`, `stage copy`, `usage`, `stage share` and `inline shards`.
@@ -257,6 +258,11 @@ impl Wire for Request {
                 writer.u8(22);
                 names.encode(writer);
             }
+            Request::Handoff { .. } if writer.version() < HANDOFFS_SINCE => PAST_LAST_BUCKET.encode(writer),
+            Request::Handoff { state } => {
+                writer.u8(23);
+                state.encode(writer);
+            }
             Request::Usage { .. } if writer.version() < USAGE_SINCE => PAST_LAST_BUCKET.encode(writer),
             Request::Usage { from, limit } => {
                 writer.u8(18);
@@ -358,6 +364,9 @@ impl Wire for Request {
             },
             22 => Request::InlineShards {
                 names: Vec::<ShardName>::decode(cursor)?,
+            },
+            23 => Request::Handoff {
+                state: Wire::decode(cursor)?,
             },
             18 => Request::Usage {
                 from: cursor.u64()?,

@@ -2,6 +2,7 @@
 
 mod first_version;
 mod golden;
+mod handoff;
 mod healing;
 mod slot_ownership;
 mod stage;
@@ -12,7 +13,7 @@ use super::*;
 use crate::{Fence, NodeAnswer, NodeRequest, Signer, SlotId};
 use bytes::Bytes;
 use openlake_drive::{
-    Answer, Block, Chunk, Coding, Covers, Head, Key, KeyState, Kind, Record, Request, ScanRow, Shard, ShardBytes, Space, Want,
+    Answer, Block, Chunk, Coding, Covers, Head, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space, Want,
 };
 use proptest::collection::vec;
 use proptest::option;
@@ -202,6 +203,7 @@ fn request() -> impl Strategy<Value = Request> {
         slot_ownership::step().prop_map(|step| Request::SlotOwnership { step }),
         usage::request(),
         healing::request(),
+        handoff::request(),
     ]
 }
 
@@ -248,6 +250,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         slot_ownership::set_view().prop_map(Answer::SetView),
         usage::answer(),
         healing::answer(),
+        handoff::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {
             rows: rows.into_iter().collect(),
             covers,
@@ -273,15 +276,16 @@ fn envelope() -> impl Strategy<Value = RequestEnvelope> {
     let fence = (any::<u64>(), ballot());
     let signer = (any::<u64>(), ballot()).prop_map(|(id, revision)| Signer { id, revision });
     let fence = (fence, option::of(signer)).prop_map(|((bucket, revision), signer)| Fence { bucket, revision, signer });
-    (any::<(u32, u8, u32, u32)>(), option::of(fence), any::<(u32, u64)>()).prop_map(|((set, slot, epoch, generation), fence, last)| {
-        RequestEnvelope {
-            slot: SlotId { set, slot },
-            epoch,
-            generation,
-            fence,
-            deadline_ms: last.0,
-            clock: last.1,
-        }
+    let route = option::of(any::<(u32, u64)>().prop_map(|(epoch, seal)| Route { epoch, seal }));
+    let fields = (any::<(u32, u8, u32, u32)>(), option::of(fence), route, any::<(u32, u64)>());
+    fields.prop_map(|((set, slot, epoch, generation), fence, route, last)| RequestEnvelope {
+        slot: SlotId { set, slot },
+        epoch,
+        generation,
+        fence,
+        route: route.unwrap_or_default(),
+        deadline_ms: last.0,
+        clock: last.1,
     })
 }
 

@@ -8,7 +8,7 @@ use crate::link::{Asking, Link};
 use crate::local::{self, Reply};
 use crate::{CallError, Fence, MAX_SKEW_MS, NodeAnswer, NodeRequest, SlotId};
 use futures_channel::oneshot;
-use openlake_drive::{Answer, Ballot, Request};
+use openlake_drive::{Answer, Ballot, Request, Route};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -18,10 +18,22 @@ const FIRST_GENERATION: u32 = 1;
 const LOCAL_HEDGE: Duration = Duration::from_millis(20);
 
 impl Mesh {
-    /// Calls one slot. Returns the drive's response, or the reason why there is none.
+    /// As [`Mesh::call_routed`], under the current layout's placement epoch.
     pub async fn call(&self, slot: SlotId, fence: Option<Fence>, request: Request, deadline: Duration) -> Result<Answer, CallError> {
+        self.call_routed(slot, fence, self.current_route(), request, deadline).await
+    }
+
+    /// Calls one slot. Returns the drive's response, or the reason why there is none.
+    pub async fn call_routed(
+        &self,
+        slot: SlotId,
+        fence: Option<Fence>,
+        route: Route,
+        request: Request,
+        deadline: Duration,
+    ) -> Result<Answer, CallError> {
         let node = self.node_of(slot)?;
-        let envelope = self.envelope(slot, fence, deadline);
+        let envelope = self.envelope(slot, fence, route, deadline);
         if node == self.home.node {
             return match self.start_here(&envelope, request) {
                 Ok(receiver) => self.await_here(slot, receiver, deadline).await,
@@ -45,12 +57,13 @@ impl Mesh {
     }
 
     /// Calls a slot synchronously if its drive belongs to this core and has the response in memory. On `None`, use `call`.
-    pub fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, request: &Request) -> Option<Answer> {
+    pub fn call_in_memory(&self, slot: SlotId, fence: Option<Fence>, route: Route, request: &Request) -> Option<Answer> {
         if self.node_of(slot).ok()? != self.home.node {
             return None;
         }
-        let (drive, _) = self.home.admit(&self.envelope(slot, fence, Duration::ZERO), request).ok()?;
-        let reply = local::reply_in_memory(&drive, 0, request)?;
+        let envelope = self.envelope(slot, fence, route, Duration::ZERO);
+        let (drive, _) = self.home.admit(&envelope, request).ok()?;
+        let reply = local::reply_in_memory(&drive, &envelope, request)?;
         self.of_newest(slot, reply.generation, reply.answer).ok()
     }
 
@@ -101,7 +114,7 @@ impl Mesh {
 
     fn send_by(&self, slot: SlotId, request: Request, queue: fn(&Link, &(RequestEnvelope, Request)) -> bool) {
         let Ok(node) = self.node_of(slot) else { return };
-        let envelope = self.envelope(slot, None, Duration::MAX);
+        let envelope = self.envelope(slot, None, self.current_route(), Duration::MAX);
         if node != self.home.node {
             if let Ok(link) = self.link(node) {
                 queue(&link, &(envelope, request));
@@ -109,11 +122,11 @@ impl Mesh {
             return;
         }
         if let Ok((drive, _)) = self.home.admit(&envelope, &request)
-            && local::reply_in_memory(&drive, 0, &request).is_none()
+            && local::reply_in_memory(&drive, &envelope, &request).is_none()
         {
             let home = self.home.clone();
             self.home.runtime.spawn(async move {
-                local::start(&home.runtime, &drive, home.address(slot), 0, request, |_| ());
+                local::start(&home.runtime, &drive, home.address(slot), &envelope, request, |_| ());
             });
         }
     }
@@ -171,14 +184,7 @@ impl Mesh {
             // The caller may have stopped waiting.
             let _ = sender.send(reply);
         };
-        local::start(
-            &home.runtime,
-            &drive,
-            home.address(envelope.slot),
-            envelope.generation,
-            request,
-            done,
-        );
+        local::start(&home.runtime, &drive, home.address(envelope.slot), envelope, request, done);
         Ok(receiver)
     }
 
@@ -193,7 +199,12 @@ impl Mesh {
         }
     }
 
-    pub(super) fn envelope(&self, slot: SlotId, fence: Option<Fence>, deadline: Duration) -> RequestEnvelope {
+    pub(super) fn current_route(&self) -> Route {
+        let epoch = self.home.layout.borrow().placements.epoch;
+        Route { epoch, seal: 0 }
+    }
+
+    pub(super) fn envelope(&self, slot: SlotId, fence: Option<Fence>, route: Route, deadline: Duration) -> RequestEnvelope {
         let deadline_ms = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX);
         let epoch = self.home.layout.borrow().epoch;
         RequestEnvelope {
@@ -201,6 +212,7 @@ impl Mesh {
             epoch,
             generation: 0,
             fence,
+            route,
             deadline_ms,
             clock: self.home.clock_for_peers(),
         }

@@ -27,7 +27,7 @@ impl Mesh {
         if is_here && !link.address.ip().is_loopback() {
             return None;
         }
-        let message = (self.envelope(slot, fence, PREPARE_TIMEOUT), request);
+        let message = (self.envelope(slot, fence, self.current_route(), PREPARE_TIMEOUT), request);
         let destination = Destination { region, first, stride };
         let (blocks, generation) = link.deliver(&message, &destination, client).await?;
         self.of_newest(slot, generation, Answer::Ack).is_ok().then_some(blocks)

@@ -30,10 +30,8 @@ impl Session {
             return;
         }
         while let Err(error) = self.outgoing.push(FrameKind::Answer, id, &message) {
-            message.1 = match (message.1, error) {
-                (Answer::Page { rows, backfilling, .. }, FrameError::Size { .. }) if rows.len() > 1 => page::first_half(&rows, backfilling),
-                (_, error) => Answer::Failed(format!("the response does not fit in a frame: {error}")),
-            };
+            let shorter = page::first_half(message.1).filter(|_| matches!(error, FrameError::Size { .. }));
+            message.1 = shorter.unwrap_or_else(|| Answer::Failed(format!("the response does not fit in a frame: {error}")));
         }
     }
 

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use openlake_drive::{
-    Answer, Ballot, Block, Chunk, Coding, Covers, Key, KeyState, Kind, Record, Request, ScanRow, Shard, ShardBytes, Space, Want, WriteId,
+    Answer, Ballot, Block, Chunk, Coding, Covers, Key, KeyState, Kind, Record, Request, Route, ScanRow, Shard, ShardBytes, Space, Want,
+    WriteId,
 };
 use openlake_io::{EngineKind, Runtime};
 use openlake_peer::{
@@ -24,6 +25,7 @@ pub const BLOCK_BYTES: usize = 65536;
 pub const NEVER: u64 = u64::MAX;
 
 /// A fake drive. It answers reads, scans and stages immediately and records the stages; prepares never, and publishes after a delay.
+/// Its answer to a handoff shows the route that it got.
 pub struct Slot {
     pub runtime: Runtime,
     pub seen: Rc<RefCell<Vec<Request>>>,
@@ -32,7 +34,7 @@ pub struct Slot {
 }
 
 impl SlotServer for Slot {
-    fn handle(&self, request: Request) -> Answering {
+    fn handle(&self, route: Route, request: Request) -> Answering {
         self.seen.borrow_mut().push(request.clone());
         let (runtime, held) = (self.runtime.clone(), self.held.clone());
         Box::pin(async move {
@@ -64,6 +66,7 @@ impl SlotServer for Slot {
                     held.set((held.get().0 - bytes, held.get().1));
                     Answer::Ack
                 }
+                Request::Handoff { .. } => Answer::Failed(format!("{route:?}")),
                 Request::Drop { .. } | Request::Missed { .. } => Answer::Ack,
                 Request::Barrier { .. }
                 | Request::NextSpace { .. }
@@ -186,6 +189,7 @@ pub fn layout(addresses: &[SocketAddr]) -> Arc<ClusterLayout> {
         hash: [1; 16],
         write_offs: Vec::new(),
         sets,
+        placements: Default::default(),
         nodes,
     })
 }

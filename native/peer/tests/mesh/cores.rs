@@ -1,7 +1,7 @@
 //! A node of two cores: drives of the other core are reached by posted closures, and peers need not know which core owns what.
 
 use crate::cluster::{CLUSTER, Identity, Node, SECOND, Slot, key, layout, loopback, on_every_engine, read, slot, stop, until};
-use openlake_drive::{Answer, Ballot, Request};
+use openlake_drive::{Answer, Ballot, Request, Route};
 use openlake_io::{EngineKind, RemoteHandle, Runtime};
 use openlake_peer::{CallError, Clock, Fences, LocalDrive, Mesh, MeshOptions};
 use std::rc::Rc;
@@ -67,6 +67,11 @@ fn drives_of_another_core_answer_peers_and_their_own_node() {
         until(&runtime, || nodes[1].is_linked(1)).await;
         for node in &nodes {
             assert!(matches!(node.ask(0, read()).await, Ok(Answer::State { .. })));
+            let route = Route { epoch: 3, seal: 9 };
+            let routed = node
+                .mesh
+                .call_routed(slot(0), None, route, Request::Handoff { state: None }, 5 * SECOND);
+            assert_eq!(routed.await, Ok(Answer::Failed(format!("{route:?}"))));
             let never = Request::Prepare {
                 key: key(),
                 ballot: Ballot::MAX,

@@ -5,6 +5,7 @@ mod ca;
 mod cluster;
 mod cores;
 mod failure;
+mod growth;
 mod paced;
 mod piggyback;
 mod rdma;

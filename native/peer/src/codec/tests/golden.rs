@@ -40,6 +40,7 @@ fn golden_bytes() {
             revision: ballot,
             signer: None,
         }),
+        route: Route::default(),
         deadline_ms: 6,
         clock: 7,
     };
@@ -47,6 +48,12 @@ fn golden_bytes() {
     expected.extend([2, 1, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0]);
     expected.extend([6, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(written(&envelope).0, expected);
+
+    // Version 3 adds a route.
+    let route = Route { epoch: 8, seal: 9 };
+    expected[13] |= 0x80;
+    expected.splice(38..38, [8, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]);
+    assert_eq!(written(&RequestEnvelope { route, ..envelope }).0, expected);
 
     let touched = NodeRequest::Touched {
         bucket: 9,

@@ -12,7 +12,7 @@ pub fn answer() -> impl Strategy<Value = Answer> {
     shard_bytes().prop_map(|shard| Answer::InlineShards(shard.blocks))
 }
 
-fn as_received<T: Wire>(message: &T, version: u8) -> Result<T, DecodeError> {
+pub fn as_received<T: Wire>(message: &T, version: u8) -> Result<T, DecodeError> {
     let (mut head, mut bulk) = (Vec::new(), Vec::new());
     message.encode(&mut Writer::new(&mut head, &mut bulk).speaking(version));
     decode_all(&head, Bytes::new())

@@ -1,0 +1,53 @@
+//! The wire format of what rebalancing tells drives and coordinators. A state and cursors travel as `bytes`, in the encoding that drives
+//! store (on-disk-format.md).
+
+use super::{Cursor, DecodeError, Wire, Writer};
+use openlake_drive::{Cursors, HandoffState, HandoffStatus};
+
+/// The protocol version that added routes, handoffs and redirects.
+pub const HANDOFFS_SINCE: u8 = 3;
+
+fn decode_embedded<T>(cursor: &mut Cursor<'_>, field: &'static str, decode: fn(&[u8]) -> Option<T>) -> Result<Box<T>, DecodeError> {
+    let length = cursor.u32()? as usize;
+    decode(cursor.take(length)?).map(Box::new).ok_or(DecodeError::Malformed { field })
+}
+
+impl Wire for Box<HandoffState> {
+    const MIN_BYTES: usize = 4;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.bytes(&HandoffState::encode(self));
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Box<HandoffState>, DecodeError> {
+        decode_embedded(cursor, "handoff state", HandoffState::decode)
+    }
+}
+
+impl Wire for Box<Cursors> {
+    const MIN_BYTES: usize = 4;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.bytes(&Cursors::encode(self));
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Box<Cursors>, DecodeError> {
+        decode_embedded(cursor, "cursors", Cursors::decode)
+    }
+}
+
+impl Wire for HandoffStatus {
+    const MIN_BYTES: usize = 29;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.u64(self.sequence);
+        writer.u32(self.epoch);
+        writer.u8(u8::from(self.is_purged));
+        writer.u64(self.used_bytes);
+        writer.u64(self.capacity_bytes);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<HandoffStatus, DecodeError> {
+        Ok(HandoffStatus {
+            sequence: cursor.u64()?,
+            epoch: cursor.u32()?,
+            is_purged: cursor.flag("purged")?,
+            used_bytes: cursor.u64()?,
+            capacity_bytes: cursor.u64()?,
+        })
+    }
+}
