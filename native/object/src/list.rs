@@ -1,6 +1,8 @@
 //! Listings: pages of keys in byte order.
 
-mod drive_pages;
+pub(crate) mod drive_pages;
+mod homes;
+mod merge;
 mod open_keys;
 pub(crate) mod page;
 pub(crate) mod remains;

@@ -5,11 +5,11 @@ use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
 use crate::bucket::preflight::check_records;
 use crate::bucket::record::{BucketRecord, BucketState, describe, parse};
+use crate::bucket::reserved::at_home;
 use crate::bucket::table::{BucketTable, CoreTable};
 use crate::error::StoreError;
-use crate::set::bucket_view::{BucketView, reserved_key};
+use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
@@ -92,7 +92,6 @@ async fn write_record(
     created_ms: u64,
     condition: &Condition,
 ) -> Result<BucketRecord, StoreError> {
-    let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
     let etag = buckets.coordinator.new_write_id().0;
     let mut metadata = describe(&view, state, created_ms);
     if *condition == Condition::Absent && !name.starts_with(IDENTITIES) {
@@ -103,7 +102,10 @@ async fn write_record(
         metadata: metadata.encode(),
         ..Label::default()
     };
-    let revision = put_payload(&operation, buckets.coordinator.new_write_id(), &Bytes::new(), &label, condition).await?;
+    let revision = at_home(&buckets.coordinator, &record_name(name), async |operation| {
+        put_payload(operation, buckets.coordinator.new_write_id(), &Bytes::new(), &label, condition).await
+    })
+    .await?;
     // Before any node learns the revision: it refuses older ones, also while only the copies can be read.
     let copied = update_copies(&buckets.coordinator, &record_name(name)).await;
     copied.map_err(StoreError::after_a_write)?;

@@ -5,6 +5,7 @@
 //! set does not answer.
 
 pub(crate) mod copy;
+mod epochs;
 pub(crate) mod place;
 pub(crate) mod read;
 pub(crate) mod repair;

@@ -5,11 +5,12 @@ use crate::bucket::copies::write::update_copies;
 use crate::bucket::deleted;
 use crate::bucket::preflight::check_change;
 use crate::bucket::record::{BucketRecord, BucketState, HIDDEN};
+use crate::bucket::reserved::at_home;
 use crate::bucket::revision::bring_into_force;
 use crate::error::StoreError;
 use crate::list::page::{Listing, list_heads};
-use crate::set::bucket_view::{BucketView, Versioning, reserved_key};
-use crate::set::operation::Operation;
+use crate::set::bucket_view::{BucketView, Versioning};
+use crate::set::redirect::across_layouts;
 use crate::versions::list as versions;
 use crate::write::condition::Condition;
 use crate::write::put::put_tombstone;
@@ -69,12 +70,15 @@ async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord)
     let is_empty = is_empty(buckets, name, record.view).await?;
     if is_empty {
         deleted::note(&buckets.coordinator, name, record.view.id).await?;
-        let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
         let condition = Condition::Matches {
             etag: record.etag,
             parts: 0,
         };
-        put_tombstone(&operation, &condition).await.map_err(raced)?;
+        at_home(&buckets.coordinator, &record_name(name), async |operation| {
+            put_tombstone(operation, &condition).await
+        })
+        .await
+        .map_err(raced)?;
         buckets.table.doubt(name);
         // If this fails, the copies stay `deleting` until they are repaired, and serve no request.
         let _ = update_copies(&buckets.coordinator, &record_name(name)).await;
@@ -87,7 +91,7 @@ async fn delete_marked(buckets: &Rc<Buckets>, name: &str, record: &BucketRecord)
 }
 
 async fn is_empty(buckets: &Rc<Buckets>, name: &str, view: BucketView) -> Result<bool, StoreError> {
-    match lists_nothing(buckets, view).await {
+    match across_layouts(&buckets.coordinator, async || lists_nothing(buckets, view).await).await {
         // Clients cannot store objects in a hidden bucket, and an unavailable set must not keep an access key from being deleted.
         Err(error) if error.is_outage() && name.starts_with(HIDDEN) => Ok(true),
         listed => listed,

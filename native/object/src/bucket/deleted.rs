@@ -8,12 +8,10 @@ use crate::bucket::copies::read::read_all;
 use crate::bucket::copies::write::update_copies;
 use crate::bucket::listing::list_ids;
 use crate::bucket::record::HIDDEN;
-use crate::bucket::reserved::list_all;
+use crate::bucket::reserved::{at_home, list_all};
 use crate::error::StoreError;
 use crate::metadata::{value_of, with_pairs};
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload, put_tombstone};
 use bytes::Bytes;
@@ -40,23 +38,15 @@ fn id_in(note: &str) -> Option<u64> {
     u64::from_str_radix(note.strip_prefix(PREFIX)?, 16).ok()
 }
 
-fn record(coordinator: &Rc<Coordinator>, id: u64) -> Result<Rc<Operation>, StoreError> {
-    Operation::new(coordinator, reserved_key(note_name(id)), None)
-}
-
 /// Notes a bucket that is about to be deleted.
 pub(crate) async fn note(coordinator: &Rc<Coordinator>, bucket: &str, id: u64) -> Result<(), StoreError> {
     let label = Label {
         metadata: with_pairs(&Bytes::new(), bucket.starts_with(HIDDEN).then_some((IS_HIDDEN, "true"))),
         ..Label::default()
     };
-    put_payload(
-        &record(coordinator, id)?,
-        coordinator.new_write_id(),
-        &Bytes::new(),
-        &label,
-        &Condition::None,
-    )
+    at_home(coordinator, &note_name(id), async |record| {
+        put_payload(record, coordinator.new_write_id(), &Bytes::new(), &label, &Condition::None).await
+    })
     .await?;
     update_copies(coordinator, &note_name(id)).await
 }
@@ -88,5 +78,9 @@ pub(crate) async fn list(buckets: &Rc<Buckets>) -> Result<Vec<DeletedBucket>, St
 
 /// Forgets an id.
 pub(crate) async fn forget(coordinator: &Rc<Coordinator>, id: u64) -> Result<(), StoreError> {
-    put_tombstone(&record(coordinator, id)?, &Condition::None).await.map(drop)
+    at_home(coordinator, &note_name(id), async |record| {
+        put_tombstone(record, &Condition::None).await
+    })
+    .await
+    .map(drop)
 }

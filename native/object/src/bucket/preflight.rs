@@ -1,6 +1,7 @@
 //! Refuses a change that could not be completed, before anything of it is stored (protocol.md, "Copies of records").
 
-use crate::bucket::copies::place::{copy_sets, home_of};
+use crate::bucket::copies::place::{COPIES_PREFIX, copy_sets, home_of};
+use crate::bucket::reserved::at_home;
 use crate::error::StoreError;
 use crate::read::gather::Gather;
 use crate::set::bucket_view::reserved_key;
@@ -12,6 +13,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use openlake_peer::{ClusterLayout, NodeRequest};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// Checks that these records can be written, and that a new revision can be brought into force.
 pub(crate) async fn check_change(coordinator: &Rc<Coordinator>, records: &[&str]) -> Result<(), StoreError> {
@@ -27,18 +29,30 @@ pub(crate) async fn check_records(coordinator: &Rc<Coordinator>, records: &[&str
         return Ok(());
     }
     let checks = records.iter().map(|name| {
-        let home = home_of(&layout, name);
-        let copies = copy_sets(&layout, home).into_iter();
-        let any_copy = select_ok(copies.map(|set| check_set(coordinator, set, name).boxed_local()));
-        try_join(check_set(coordinator, home, name), any_copy)
+        let any_copy = check_copies(coordinator, &layout, name);
+        try_join(at_home(coordinator, name, check_set), any_copy)
     });
     try_join_all(checks).await.map(drop)
 }
 
-async fn check_set(coordinator: &Rc<Coordinator>, position: usize, name: &str) -> Result<(), StoreError> {
-    let key = reserved_key(name.to_owned());
-    let operation = Operation::in_set(coordinator, key, None, coordinator.slots.layout(), position)?;
-    let (answered, needed) = (Gather::all(&operation).await.answers.len(), operation.quorum.write());
+async fn check_copies(coordinator: &Rc<Coordinator>, layout: &Arc<ClusterLayout>, name: &str) -> Result<(), StoreError> {
+    let sets = copy_sets(layout, home_of(layout, name));
+    // A decommission may leave only one set.
+    if sets.is_empty() {
+        return Ok(());
+    }
+    // The record itself is not in these sets, so their drives would redirect a read of it.
+    let check = async |position: usize| {
+        let key = reserved_key(COPIES_PREFIX.to_owned());
+        check_set(&Operation::in_set(coordinator, key, None, layout.clone(), position)?).await
+    };
+    select_ok(sets.into_iter().map(|position| check(position).boxed_local()))
+        .await
+        .map(drop)
+}
+
+async fn check_set(operation: &Rc<Operation>) -> Result<(), StoreError> {
+    let (answered, needed) = (Gather::all(operation).await.answers.len(), operation.quorum.write());
     if answered >= needed {
         return Ok(());
     }
@@ -47,7 +61,7 @@ async fn check_set(coordinator: &Rc<Coordinator>, position: usize, name: &str) -
 
 async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
     let layout = coordinator.slots.layout();
-    if layout.sets.len() < 2 {
+    if layout.sets_with_keys().count() < 2 {
         return Ok(());
     }
     let ping = async |node: u32| {
@@ -65,9 +79,11 @@ async fn check_nodes(coordinator: &Rc<Coordinator>) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Describes the first set that could still serve requests without one of the `reached` nodes. `None`: they hold W slots of every set.
+/// Describes the first set that could still serve requests without one of the `reached` nodes. `None`: they hold W slots of every set
+/// that has keys.
 pub(crate) fn fence_shortfall(layout: &ClusterLayout, reached: &[u32]) -> Option<String> {
-    layout.sets.iter().filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
+    let sets = layout.sets_with_keys().map(|position| &layout.sets[position]);
+    sets.filter(|set| !layout.is_written_off(set.id)).find_map(|set| {
         let needed = Quorum::new(set.data, set.parity).write();
         let silent: Vec<u32> = set
             .slots

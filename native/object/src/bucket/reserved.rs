@@ -10,9 +10,13 @@ use crate::read::version::ReadError;
 use crate::set::bucket_view::{RESERVED_VIEW, reserved_key};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::set::redirect::{across_layouts, following};
+use crate::set::routing::Routing;
 use bytes::Bytes;
-use openlake_drive::{Head, Kind};
+use openlake_drive::{Cursors, Head, Kind, Position};
+use openlake_peer::ClusterLayout;
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// Rows of a page, where all records are wanted.
 pub(crate) const PAGE_ROWS: usize = 1000;
@@ -49,6 +53,15 @@ impl RecordPage {
         }
         Ok(rows)
     }
+}
+
+/// Runs `act` with an operation on a record, and again in the new home if the record has moved.
+pub(crate) async fn at_home<T>(
+    coordinator: &Rc<Coordinator>,
+    name: &str,
+    act: impl AsyncFn(&Rc<Operation>) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    following(async || act(&Operation::new(coordinator, reserved_key(name.to_owned()), None)?).await).await
 }
 
 /// The record under the operation's key, with its payload.
@@ -88,24 +101,25 @@ pub(crate) async fn list_page(coordinator: &Rc<Coordinator>, prefix: &str, after
         after: &Bytes::from(after.to_owned()),
         limit,
     };
-    let page = list_heads(coordinator, RESERVED_VIEW, &listing).await?;
+    let page = across_layouts(coordinator, async || list_heads(coordinator, RESERVED_VIEW, &listing).await).await?;
     Ok(RecordPage {
         rows: page.rows.into_iter().map(|(key, head)| (name_of(&key), head)).collect(),
         next: page.next.map(|key| name_of(&key)),
     })
 }
 
-/// The same for the set at one position of the layout.
+/// The same for the records that the layout's last placement assigns to the set at `position`. While records move, the set may still
+/// lack some, or hold outdated ones.
 pub(crate) async fn list_page_in_set(
     coordinator: &Rc<Coordinator>,
-    position: usize,
+    (layout, position): (&Arc<ClusterLayout>, usize),
     prefix: &str,
     after: &str,
     limit: usize,
 ) -> Result<RecordPage, StoreError> {
     let key = reserved_key(prefix.to_owned());
-    let operation = Operation::in_set(coordinator, key.clone(), None, coordinator.slots.layout(), position)?;
-    let mut cursor = SetCursor::new(operation, key.name, set_cursor::after(after.as_bytes()));
+    let operation = Operation::in_set(coordinator, key.clone(), None, layout.clone(), position)?;
+    let mut cursor = SetCursor::new(operation, key.name, set_cursor::after(after.as_bytes())).of_home(&after_all_moves(layout));
     let mut rows = Vec::new();
     while rows.len() < limit {
         cursor.fill(limit.min(PAGE_ROWS)).await?;
@@ -124,8 +138,29 @@ pub(crate) async fn list_all(coordinator: &Rc<Coordinator>, prefix: &str) -> Res
 }
 
 /// The same for one set.
-pub(crate) async fn list_in_set(coordinator: &Rc<Coordinator>, position: usize, prefix: &str) -> Result<Vec<(String, Head)>, StoreError> {
-    RecordPage::all(async |after| list_page_in_set(coordinator, position, prefix, &after, PAGE_ROWS).await).await
+pub(crate) async fn list_in_set(
+    coordinator: &Rc<Coordinator>,
+    set: (&Arc<ClusterLayout>, usize),
+    prefix: &str,
+) -> Result<Vec<(String, Head)>, StoreError> {
+    RecordPage::all(async |after| list_page_in_set(coordinator, set, prefix, &after, PAGE_ROWS).await).await
+}
+
+/// The routing in which every move of the layout is complete.
+fn after_all_moves(layout: &ClusterLayout) -> Routing {
+    let (placements, mut routing) = (&layout.placements, Routing::default());
+    if !placements.moves.is_empty() {
+        let cursors = Cursors {
+            sequence: u64::MAX,
+            epoch: placements.epoch,
+            series: placements.series(),
+            positions: vec![Position::END; placements.moves.len()],
+        };
+        for set in &layout.sets {
+            routing.learn(set.id, &cursors);
+        }
+    }
+    routing
 }
 
 fn name_of(key: &[u8]) -> String {

@@ -6,10 +6,10 @@ use crate::bucket::copies::write::update_copies;
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::fence_shortfall;
 use crate::bucket::record::BucketState;
+use crate::bucket::reserved::at_home;
 use crate::error::StoreError;
 use crate::read::locate::head;
-use crate::set::bucket_view::{BucketView, reserved_key};
-use crate::set::operation::Operation;
+use crate::set::bucket_view::BucketView;
 use openlake_drive::Ballot;
 use openlake_peer::{NodeAnswer, NodeRequest};
 use std::rc::Rc;
@@ -55,8 +55,7 @@ async fn revision_in_home_set(buckets: &Rc<Buckets>, name: &str) -> Result<Ballo
     if buckets.coordinator.slots.layout().sets_with_keys().count() < 2 {
         return Ok(Ballot::ZERO);
     }
-    let operation = Operation::new(&buckets.coordinator, reserved_key(record_name(name)), None)?;
-    match head(&operation).await {
+    match at_home(&buckets.coordinator, &record_name(name), head).await {
         Ok(found) => Ok(found.origin),
         Err(StoreError::NoSuchKey) => Err(StoreError::NoSuchBucket),
         Err(error) => Err(error),

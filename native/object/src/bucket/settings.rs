@@ -11,7 +11,7 @@ use crate::bucket::copies::write::update_copies;
 use crate::bucket::listing::list_ids;
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
-use crate::bucket::reserved::{StoredRecord, list_in_set, read_stored};
+use crate::bucket::reserved::{StoredRecord, at_home, list_in_set, read_stored};
 use crate::bucket::revision::renew;
 use crate::bucket::sealed_text;
 use crate::error::StoreError;
@@ -19,6 +19,7 @@ use crate::metadata::Metadata;
 use crate::metadata::encryption::SEALED;
 use crate::set::bucket_view::{BucketView, reserved_key};
 use crate::set::operation::Operation;
+use crate::set::redirect::following;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload, put_tombstone};
 use bytes::Bytes;
@@ -131,8 +132,8 @@ pub(crate) async fn write(
 /// Removes the settings of buckets that are gone, from the sets with these ids.
 pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) -> Result<(), StoreError> {
     let (layout, mut settings) = (buckets.coordinator.slots.layout(), Vec::new());
-    for (position, _) in layout.sets.iter().enumerate().filter(|(_, set)| is_ours(set.id)) {
-        let listed = list_in_set(&buckets.coordinator, position, PREFIX).await?;
+    for position in layout.sets_with_keys().filter(|position| is_ours(layout.sets[*position].id)) {
+        let listed = list_in_set(&buckets.coordinator, (&layout, position), PREFIX).await?;
         settings.extend(listed.into_iter().map(|(name, _)| name));
     }
     if settings.is_empty() {
@@ -143,8 +144,11 @@ pub(crate) async fn sweep(buckets: &Rc<Buckets>, is_ours: &dyn Fn(u32) -> bool) 
     for name in settings {
         let id = name.split('/').nth(1).and_then(|id| u64::from_str_radix(id, 16).ok());
         if id.is_some_and(|id| !ids.contains(&id)) {
-            let operation = Operation::new(&buckets.coordinator, reserved_key(name), None)?;
-            put_tombstone(&operation, &Condition::None).await?;
+            // The page only supplied the name, so the record may be deleted wherever it is by now.
+            at_home(&buckets.coordinator, &name, async |record| {
+                put_tombstone(record, &Condition::None).await
+            })
+            .await?;
         }
     }
     Ok(())
@@ -246,7 +250,7 @@ impl<'a> Setting<'a> {
     }
 
     async fn find(&self) -> Result<Option<Record>, StoreError> {
-        let stored = read_stored(&self.operation()?).await?;
+        let stored = following(async || read_stored(&self.operation()?).await).await?;
         stored.filter(StoredRecord::is_live).map(|stored| self.parse(stored)).transpose()
     }
     fn parse(&self, StoredRecord { head, payload: text }: StoredRecord) -> Result<Record, StoreError> {
@@ -276,10 +280,13 @@ impl<'a> Setting<'a> {
             metadata: Metadata { pairs }.encode(),
             ..Label::default()
         };
-        let write_id = self.buckets.coordinator.new_write_id();
-        put_payload(&self.operation()?, write_id, &text.bytes, &label, condition)
-            .await
-            .map(drop)
+        following(async || {
+            let write_id = self.buckets.coordinator.new_write_id();
+            put_payload(&self.operation()?, write_id, &text.bytes, &label, condition)
+                .await
+                .map(drop)
+        })
+        .await
     }
     /// A condition refers to the applied setting. The write then requires the record that the condition was evaluated on.
     async fn store_if(&self, record: &Record, condition: &Condition) -> Result<(), StoreError> {
@@ -307,7 +314,7 @@ impl<'a> Setting<'a> {
         renew(self.buckets, self.bucket, self.view.id, access::is_decided_by(self.name)).await?;
         let condition = unchanged(record.etag);
         let _ = match record.state {
-            State::Removed => put_tombstone(&self.operation()?, &condition).await.map(drop),
+            State::Removed => following(async || put_tombstone(&self.operation()?, &condition).await.map(drop)).await,
             _ => {
                 let settled = Record {
                     state: State::Applied,

@@ -4,7 +4,7 @@
 
 use crate::set::coordinator::Coordinator;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, BucketUsage, Request};
+use openlake_drive::{Answer, BucketUsage, Request, Route};
 use openlake_io::Instant;
 use openlake_peer::{SetLayout, SlotId};
 use std::collections::BTreeMap;
@@ -126,7 +126,7 @@ async fn usage_by(coordinator: &Coordinator, slot: SlotId, only: Option<u64>) ->
             buckets,
             has_more,
             is_complete: true,
-        }) = coordinator.slots.call(slot, None, request, TIMEOUT).await
+        }) = coordinator.slots.call(slot, None, Route::default(), request, TIMEOUT).await
         else {
             return None;
         };

@@ -12,9 +12,7 @@ use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::{LocalSlot, register, write_record};
 use crate::error::StoreError;
 use crate::metadata::{Metadata, hex};
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use openlake_drive::Ballot;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -46,6 +44,7 @@ pub(crate) async fn join(
         };
         match &error {
             StoreError::Unavailable(text) | StoreError::Unknown(text) => state.set_join_status(format!("waiting: {text}")),
+            StoreError::Moved => state.set_join_status("waiting: records are moving to another set".to_owned()),
             StoreError::ConditionalConflict | StoreError::PreconditionFailed => {
                 state.set_join_status("waiting: raced by another node".to_owned())
             }
@@ -87,6 +86,12 @@ async fn attempt(
         register(coordinator, state, local).await?;
     }
     state.set_join_status("reading the bucket records".to_owned());
+    load_buckets(buckets, state).await
+}
+
+/// Fills the table and the fences with all buckets, including the deleted ones.
+pub(super) async fn load_buckets(buckets: &Rc<Buckets>, state: &NodeState) -> Result<(), StoreError> {
+    let coordinator = &buckets.coordinator;
     let noted_before: HashSet<u64> = deleted::noted_ids(coordinator).await?.into_iter().collect();
     // Read after the notes: a bucket that has no record by now never gets one again.
     let mut live = load_all(buckets).await?;
@@ -111,7 +116,6 @@ async fn agree(
     pairs: &[(&str, String)],
     create: bool,
 ) -> Result<Option<Vec<String>>, StoreError> {
-    let operation = Operation::new(coordinator, reserved_key(name.clone()), None)?;
     match read_head(coordinator, &name).await {
         Ok(head) => {
             let metadata = Metadata::decode(&head.metadata);
@@ -120,7 +124,7 @@ async fn agree(
             Ok(if same { None } else { Some(found) })
         }
         Err(StoreError::NoSuchKey) if create => {
-            write_record(coordinator, &operation, pairs, &Condition::Absent).await?;
+            write_record(coordinator, &name, pairs, &Condition::Absent).await?;
             Ok(None)
         }
         Err(StoreError::NoSuchKey) => Err(StoreError::Invalid(format!(

@@ -9,6 +9,7 @@ use crate::set::client_latency::NodeLatency;
 use crate::set::cluster_version::RecordedVersion;
 use openlake_encryption::KeyRing;
 use openlake_peer::{Clock, Fences};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
 /// One for each node, made before the first [`crate::Store`].
@@ -23,6 +24,8 @@ pub struct NodeState {
     pub(crate) cluster_version: Arc<RecordedVersion>,
     pub(crate) client_latency: Arc<NodeLatency>,
     pub(crate) span_workers: Arc<SpanWorkers>,
+    /// One of the cores is reloading the records of buckets.
+    pub(crate) is_reloading: AtomicBool,
     join_status: Mutex<String>,
 }
 
@@ -39,6 +42,7 @@ impl NodeState {
             cluster_version: Arc::default(),
             client_latency: Arc::default(),
             span_workers: Arc::default(),
+            is_reloading: AtomicBool::new(false),
             join_status: Mutex::new("not started".to_owned()),
         })
     }

@@ -3,12 +3,11 @@
 
 use crate::bucket::copies::read::read_head;
 use crate::bucket::copies::write::update_copies;
+use crate::bucket::reserved::at_home;
 use crate::cluster::node_state::NodeState;
 use crate::error::StoreError;
 use crate::metadata::{Metadata, hex, unhex};
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
@@ -82,7 +81,6 @@ pub(crate) async fn slot_record(coordinator: &Rc<Coordinator>, slot: SlotId) -> 
 
 /// Registers this drive for its slot, unless a drive of the same or a later generation is registered. Returns that one.
 pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &LocalSlot) -> Result<Option<SlotRecord>, StoreError> {
-    let operation = Operation::new(coordinator, reserved_key(record_name(local.slot)), None)?;
     let condition = match read_head(coordinator, &record_name(local.slot)).await {
         Ok(head) => {
             let found = decode_record(&head.metadata)?;
@@ -105,7 +103,7 @@ pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &
     if incarnation > 0 {
         pairs.push(("incarnation", incarnation.to_string()));
     }
-    write_record(coordinator, &operation, &pairs, &condition).await?;
+    write_record(coordinator, &record_name(local.slot), &pairs, &condition).await?;
     Ok(None)
 }
 
@@ -132,7 +130,7 @@ fn decode_record(metadata: &Bytes) -> Result<SlotRecord, StoreError> {
 
 pub(crate) async fn write_record(
     coordinator: &Rc<Coordinator>,
-    operation: &Rc<Operation>,
+    name: &str,
     pairs: &[(&str, String)],
     condition: &Condition,
 ) -> Result<(), StoreError> {
@@ -144,9 +142,11 @@ pub(crate) async fn write_record(
         metadata: metadata.encode(),
         ..Label::default()
     };
-    operation.restart_clock();
-    put_payload(operation, coordinator.new_write_id(), &Bytes::new(), &label, condition).await?;
+    at_home(coordinator, name, async |operation| {
+        put_payload(operation, coordinator.new_write_id(), &Bytes::new(), &label, condition).await
+    })
+    .await?;
     // The sets of the copies may not have started yet. What they miss is repaired later.
-    let _ = update_copies(coordinator, &String::from_utf8_lossy(&operation.key.name)).await;
+    let _ = update_copies(coordinator, name).await;
     Ok(())
 }

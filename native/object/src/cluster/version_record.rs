@@ -7,10 +7,8 @@ use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::write_record;
 use crate::error::StoreError;
 use crate::metadata::Metadata;
-use crate::set::bucket_view::reserved_key;
 use crate::set::cluster_version::NEWEST_CLUSTER_VERSION;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use std::rc::Rc;
 use std::time::Duration;
@@ -24,7 +22,6 @@ pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState
     if state.cluster_version.get() >= NEWEST_CLUSTER_VERSION {
         return Ok(());
     }
-    let operation = Operation::new(coordinator, reserved_key(RECORD.to_owned()), None)?;
     let unchanged = match read_head(coordinator, RECORD).await {
         Ok(head) => {
             let recorded = Metadata::decode(&head.metadata).get(FIELD).and_then(|text| text.parse().ok());
@@ -35,7 +32,7 @@ pub(crate) async fn synchronize(coordinator: &Rc<Coordinator>, state: &NodeState
         Err(error) => return Err(error),
     };
     if state.cluster_version.get() < NEWEST_CLUSTER_VERSION && coordinator.slots.all_speak(NEWEST_CLUSTER_VERSION) {
-        write_record(coordinator, &operation, &[(FIELD, NEWEST_CLUSTER_VERSION.to_string())], &unchanged).await?;
+        write_record(coordinator, RECORD, &[(FIELD, NEWEST_CLUSTER_VERSION.to_string())], &unchanged).await?;
         state.cluster_version.raise(NEWEST_CLUSTER_VERSION);
     }
     Ok(())

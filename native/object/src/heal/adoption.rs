@@ -32,6 +32,10 @@ impl Healer {
         if !is_on(Mutation::HealBeforeAdoption) {
             self.raise_barrier(min_ballot).await?;
         }
+        // The previous drive may have acknowledged a seal. This one must not serve until it has read the handoff record.
+        if !is_on(Mutation::BlankServes) && !self.is_handoff_absent().await {
+            self.drive.forget_handoff().await?;
+        }
         self.drive.adopt(min_ballot, generation).await?;
         self.registered = false;
         Ok(())

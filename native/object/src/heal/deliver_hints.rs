@@ -1,7 +1,7 @@
 //! Delivers hints: notifies slots that are reachable again of the keys that they missed.
 
 use crate::set::coordinator::Coordinator;
-use openlake_drive::{Answer, Request};
+use openlake_drive::{Answer, Request, Route};
 use openlake_peer::SlotId;
 use std::rc::Rc;
 use std::time::Duration;
@@ -11,6 +11,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Notifies every reachable slot.
 pub(crate) async fn deliver_hints(coordinator: &Rc<Coordinator>) {
+    coordinator.hints.retain(&coordinator.slots.layout());
     let is_there = |slot: &SlotId| coordinator.slots.is_reachable(*slot) && !coordinator.slot_health.is_down(*slot);
     for slot in coordinator.hints.slots().into_iter().filter(is_there) {
         while deliver_some(coordinator, slot).await {}
@@ -23,7 +24,11 @@ async fn deliver_some(coordinator: &Rc<Coordinator>, slot: SlotId) -> bool {
         return false;
     };
     let request = Request::Missed { keys: keys.clone(), lost };
-    match coordinator.slots.call(slot, None, request, DELIVERY_TIMEOUT).await {
+    match coordinator
+        .slots
+        .call(slot, None, Route::default(), request, DELIVERY_TIMEOUT)
+        .await
+    {
         Ok(Answer::Ack) => coordinator.hints.forget(slot, &keys),
         _ if lost => {
             coordinator.hints.note_lost(slot);

@@ -31,6 +31,9 @@ pub(crate) struct Prefetched {
 impl Healer {
     /// Asks the others for a key, and heals it. `replaces`: the drive's own bytes of it are damaged.
     pub async fn heal_asking(&self, key: &Key, replaces: bool) -> Result<(), HealError> {
+        if self.has_left(key) {
+            return Ok(());
+        }
         let drive_min_ballot = self.drive.min_ballot();
         let answers = self.pace.step(self.ask(key)).await?;
         self.heal_key(key, answers, drive_min_ballot, replaces).await
@@ -103,6 +106,9 @@ impl Healer {
         mut prefetched: Option<Prefetched>,
     ) -> Result<(), HealError> {
         for round in 0..ROUNDS {
+            if self.has_left(key) {
+                return Ok(());
+            }
             let operation = self.operation(key.clone())?;
             if round > 0 {
                 operation.back_off(round).await;

@@ -1,8 +1,10 @@
-//! Accompanies a backfill: collects the latency of clients from the nodes of the set, throttles by it, and estimates what is left.
+//! Accompanies a backfill or a move: collects the latency of clients from the nodes of the set, throttles by it, and estimates what is left.
 
 use crate::heal::healer::Healer;
+use crate::heal::pace::Pace;
 use crate::heal::throttle::{Histogram, Throttle};
 use crate::set::client_latency::BUCKETS;
+use crate::set::coordinator::Coordinator;
 use futures_util::future::join_all;
 use openlake_peer::{NodeAnswer, NodeRequest};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,25 +29,7 @@ impl Healer {
         let runtime = &self.coordinator.runtime;
         let (began, mut objects_before) = (runtime.now(), 0);
         self.report(|status| objects_before = status.objects);
-        let (mut throttle, mut totals, mut paused_intervals) = (Throttle::default(), Totals::new(), 0);
-        self.client_requests(&mut totals).await;
-        loop {
-            let in_cycle_ms = self.coordinator.wall_ms() % (CYCLE_INTERVALS * INTERVAL_MS);
-            let pause_ms = (PAUSE_INTERVALS * INTERVAL_MS).saturating_sub(in_cycle_ms);
-            if pause_ms > 0 && throttle.level().is_some() {
-                self.pace.pause(Duration::from_millis(pause_ms));
-                paused_intervals += 1;
-            } else {
-                paused_intervals = 0;
-            }
-            runtime.sleep(Duration::from_millis(INTERVAL_MS - in_cycle_ms % INTERVAL_MS)).await;
-            let requests = self.client_requests(&mut totals).await;
-            match paused_intervals {
-                0 => throttle.note_healing(&requests),
-                PAUSE_INTERVALS => throttle.note_paused(&requests),
-                _ => {}
-            }
-            self.pace.set_level(throttle.level());
+        let estimate = || {
             let seconds = runtime.now().since(began).as_secs_f64();
             self.report(|status| {
                 status.throttled = self.pace.is_throttled();
@@ -55,27 +39,54 @@ impl Healer {
                     status.seconds_left = (status.objects_left as f64 * seconds / healed as f64).ceil() as u64;
                 }
             });
-        }
+        };
+        follow_latency(&self.coordinator, self.slot.set, &self.pace, &estimate).await
     }
+}
 
-    /// The client requests that the nodes of the set have served since `totals`, which are updated.
-    async fn client_requests(&self, totals: &mut Totals) -> Histogram {
-        let slots = &self.coordinator.slots;
-        let layout = slots.layout();
-        let sets = layout.sets.iter().filter(|set| set.id == self.slot.set);
-        let nodes: BTreeSet<u32> = sets.flat_map(|set| set.slots.iter().map(|place| place.node)).collect();
-        let answers = join_all(nodes.iter().map(|node| slots.call_node(*node, NodeRequest::Latency, NODE_TIMEOUT))).await;
-        let before = std::mem::take(totals);
-        let mut requests: Histogram = [0; BUCKETS];
-        for (node, answer) in nodes.into_iter().zip(answers) {
-            let Ok(NodeAnswer::Latency(counts)) = answer else { continue };
-            let earlier = before.get(&node).into_iter().flatten();
-            for ((sum, count), earlier) in requests.iter_mut().zip(&counts).zip(earlier) {
-                // The counts of a node that has restarted are lower.
-                *sum += count.saturating_sub(*earlier);
-            }
-            totals.insert(node, counts);
+/// Adjusts `pace` to the latency of clients on the nodes of a set, and calls `on_interval` each time. Runs until it is dropped.
+pub(crate) async fn follow_latency(coordinator: &Coordinator, set: u32, pace: &Pace, on_interval: &dyn Fn()) -> Infallible {
+    let runtime = &coordinator.runtime;
+    let (mut throttle, mut totals, mut paused_intervals) = (Throttle::default(), Totals::new(), 0);
+    client_requests(coordinator, set, &mut totals).await;
+    loop {
+        let in_cycle_ms = coordinator.wall_ms() % (CYCLE_INTERVALS * INTERVAL_MS);
+        let pause_ms = (PAUSE_INTERVALS * INTERVAL_MS).saturating_sub(in_cycle_ms);
+        if pause_ms > 0 && throttle.level().is_some() {
+            pace.pause(Duration::from_millis(pause_ms));
+            paused_intervals += 1;
+        } else {
+            paused_intervals = 0;
         }
-        requests
+        runtime.sleep(Duration::from_millis(INTERVAL_MS - in_cycle_ms % INTERVAL_MS)).await;
+        let requests = client_requests(coordinator, set, &mut totals).await;
+        match paused_intervals {
+            0 => throttle.note_healing(&requests),
+            PAUSE_INTERVALS => throttle.note_paused(&requests),
+            _ => {}
+        }
+        pace.set_level(throttle.level());
+        on_interval();
     }
+}
+
+/// The client requests that the nodes of the set have served since `totals`, which are updated.
+async fn client_requests(coordinator: &Coordinator, set: u32, totals: &mut Totals) -> Histogram {
+    let slots = &coordinator.slots;
+    let layout = slots.layout();
+    let sets = layout.sets.iter().filter(|candidate| candidate.id == set);
+    let nodes: BTreeSet<u32> = sets.flat_map(|set| set.slots.iter().map(|place| place.node)).collect();
+    let answers = join_all(nodes.iter().map(|node| slots.call_node(*node, NodeRequest::Latency, NODE_TIMEOUT))).await;
+    let before = std::mem::take(totals);
+    let mut requests: Histogram = [0; BUCKETS];
+    for (node, answer) in nodes.into_iter().zip(answers) {
+        let Ok(NodeAnswer::Latency(counts)) = answer else { continue };
+        let earlier = before.get(&node).into_iter().flatten();
+        for ((sum, count), earlier) in requests.iter_mut().zip(&counts).zip(earlier) {
+            // The counts of a node that has restarted are lower.
+            *sum += count.saturating_sub(*earlier);
+        }
+        totals.insert(node, counts);
+    }
+    requests
 }

@@ -20,6 +20,9 @@ const PARALLEL: usize = 16;
 /// Most rounds that a key is left alone (about a minute).
 const LONGEST_REST: u32 = 128;
 
+/// The set of the drive that holds a version, its key and its ballot. During a move, two sets may hold the key.
+type Unmarked = (u32, Key, Ballot);
+
 /// How often a key was tried, and for how many rounds it is left alone.
 struct Rest {
     visits: u32,
@@ -29,21 +32,24 @@ struct Rest {
 /// Runs as long as its node.
 pub(crate) async fn resolve_loop(healing: &Healing) {
     let coordinator = &healing.coordinator;
-    let mut resting: BTreeMap<(Key, Ballot), Rest> = BTreeMap::new();
+    let mut resting: BTreeMap<Unmarked, Rest> = BTreeMap::new();
     loop {
         coordinator.runtime.sleep(PAUSE).await;
-        let unresolved: Vec<(Key, Ballot)> = healing
+        let unresolved: Vec<Unmarked> = healing
             .drives
             .borrow()
             .iter()
-            .flat_map(|drive| drive.unresolved(UNMARKED_FOR, BATCH + resting.len()))
+            .flat_map(|drive| {
+                let (set, versions) = (drive.identity().set, drive.unresolved(UNMARKED_FOR, BATCH + resting.len()));
+                versions.into_iter().map(move |(key, newest)| (set, key, newest))
+            })
             .collect();
-        let known: BTreeSet<&(Key, Ballot)> = unresolved.iter().collect();
+        let known: BTreeSet<&Unmarked> = unresolved.iter().collect();
         resting.retain(|key, rest| {
             rest.passes = rest.passes.saturating_sub(1);
             known.contains(key)
         });
-        let due: Vec<(Key, Ballot)> = unresolved
+        let due: Vec<Unmarked> = unresolved
             .into_iter()
             .filter(|key| resting.get(key).is_none_or(|rest| rest.passes == 0))
             .take(BATCH * 4)
@@ -56,7 +62,7 @@ pub(crate) async fn resolve_loop(healing: &Healing) {
         // If drives do not answer, a key takes a whole deadline. The others must not wait for it.
         stream::iter(due)
             // Resolved keys vanish from the drive's list. The others are tried less and less often.
-            .for_each_concurrent(PARALLEL, |(key, newest)| resolve_one(coordinator, key, newest))
+            .for_each_concurrent(PARALLEL, |unmarked| resolve_one(coordinator, unmarked))
             .await;
     }
 }
@@ -65,8 +71,8 @@ pub(crate) async fn resolve_loop(healing: &Healing) {
 ///
 /// If that version proves not to be committed, whatever the key holds is re-proposed on top of it, as soon as its writer must have given
 /// up. The version is ruled out only while the drives that lack it are available; without them it could return.
-async fn resolve_one(coordinator: &Rc<Coordinator>, key: Key, newest: Ballot) {
-    let Ok(operation) = Operation::new(coordinator, key, None) else {
+async fn resolve_one(coordinator: &Rc<Coordinator>, (set, key, newest): Unmarked) {
+    let Ok(operation) = Operation::of_set(coordinator, key, None, set) else {
         return;
     };
     let Ok(found) = resolve(&operation).await else { return };

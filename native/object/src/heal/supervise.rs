@@ -1,6 +1,7 @@
 //! Runs the healers of one core's drives for the lifetime of the node.
 
 use crate::heal::deliver_hints::deliver_hints;
+use crate::heal::handoff;
 use crate::heal::healer::Healer;
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
@@ -9,7 +10,8 @@ use openlake_drive::{Drive, DriveState};
 use std::rc::Rc;
 
 /// Heals the drives of this core, reconstructs shards for those of other cores, and sends hints to other nodes.
-pub(crate) async fn run(healing: &Rc<Healing>, options: HealOptions) {
+/// Calls `on_tick` after each pause.
+pub(crate) async fn run(healing: &Rc<Healing>, options: HealOptions, on_tick: impl Fn()) {
     healing.span_workers.join(&healing.coordinator);
     for drive in healing.drives.borrow().iter() {
         let healer = Healer::new(healing, drive.clone(), options.clone());
@@ -17,6 +19,7 @@ pub(crate) async fn run(healing: &Rc<Healing>, options: HealOptions) {
     }
     loop {
         healing.coordinator.runtime.sleep(options.pause).await;
+        on_tick();
         deliver_hints(&healing.coordinator).await;
     }
 }
@@ -34,6 +37,11 @@ fn begin(healing: &Rc<Healing>, healer: Healer) {
         healing.clone(),
         healer.drive.clone(),
         healer.options.parts_grace,
+    ));
+    runtime.spawn(handoff::run(
+        healing.coordinator.clone(),
+        healer.drive.clone(),
+        healer.options.clone(),
     ));
     runtime.spawn(supervise(healer));
 }

@@ -3,6 +3,7 @@
 use crate::bucket::buckets::Buckets;
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::{deleted, settings};
+use crate::cluster::handoff_record::refreshed_routing;
 use crate::heal::healing::Healing;
 use crate::heal::options::PARTS_GRACE;
 use crate::heal::replaced_parts::{leads, may_go};
@@ -34,9 +35,11 @@ async fn sweep_all(healing: &Healing, buckets: &Rc<Buckets>, replaced: &Replaced
     if led.is_empty() {
         return;
     }
+    let routing = refreshed_routing(coordinator).await;
     let sweep = Sweep {
         coordinator,
         replaced,
+        routing: &routing,
         is_ours: &|set| led.contains_key(&set),
         least_age: SWEEP_AGE,
         may_go: &|set, upload, replaced_for| {

@@ -37,11 +37,11 @@ impl Healer {
     }
 
     /// Of keys that could not be healed, notes the unrecoverable ones. The drive's knowledge of these stays incomplete up to `unknown`.
-    /// Returns the others, with their reasons.
+    /// Returns the others with their reasons, except those that have moved to another set.
     pub async fn set_apart(&self, failed: Vec<(Key, HealError)>, unknown: Ballot) -> Vec<(Key, HealError)> {
         let (mut found, mut waiting) = (Vec::new(), Vec::new());
         let mut all_answer = true;
-        for (key, reason) in failed {
+        for (key, reason) in failed.into_iter().filter(|(key, _)| !self.has_left(key)) {
             let newest = match all_answer && !matches!(reason, HealError::Own(_)) {
                 true => self.unrecoverable_keys(&key).await,
                 false => Ok(None),
@@ -65,12 +65,12 @@ impl Healer {
         waiting
     }
 
-    /// Forgets unrecoverable keys that were deleted or written again. `tries`: also tries to heal the others.
+    /// Forgets unrecoverable keys that were deleted, written again or moved. `tries`: also tries to heal the others.
     pub async fn review_unrecoverable(&self, tries: bool) -> Result<(), HealError> {
         let mut repaired = Vec::new();
         for (key, unknown) in self.drive.unrecoverable() {
             let is_newer = self.own_state(&key).await.is_ok_and(|own| own.committed > Some(unknown));
-            if is_newer || tries && self.is_repaired(&key, unknown).await {
+            if is_newer || self.has_left(&key) || tries && self.is_repaired(&key, unknown).await {
                 repaired.push(key);
             }
             if tries {

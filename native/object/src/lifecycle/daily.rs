@@ -5,6 +5,7 @@
 use crate::bucket::buckets::{Buckets, MOST_RACES};
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::settings_cache::SettingsCache;
+use crate::cluster::handoff_record::refreshed_routing;
 use crate::error::StoreError;
 use crate::heal::healing::Healing;
 use crate::heal::pace::Pace;
@@ -77,7 +78,10 @@ impl Lifecycle {
             coordinator.runtime.sleep(PAUSE).await;
             let day = day_of(coordinator.wall_ms().saturating_sub(AFTER_MIDNIGHT_MS));
             let drives = self.healing.drives.borrow().clone();
-            let led: Vec<Drive> = drives.into_iter().filter(|drive| leads(coordinator, drive)).collect();
+            let layout = coordinator.slots.layout();
+            let has_keys = |set: u32| layout.sets_with_keys().any(|position| layout.sets[position].id == set);
+            let is_led = |drive: &Drive| has_keys(drive.identity().set) && leads(coordinator, drive);
+            let led: Vec<Drive> = drives.into_iter().filter(is_led).collect();
             let sets: Vec<u32> = led.iter().map(|drive| drive.identity().set).collect();
             let now = Some((self.buckets.table.changes(), day, sets));
             if led.is_empty() || seen == now && coordinator.runtime.now() < look_at {
@@ -214,10 +218,8 @@ pub(crate) fn ruled_bucket(buckets: &Rc<Buckets>, name: &str, view: BucketView) 
 
 /// An operation on a bucket in one set.
 pub(crate) fn operation_in(buckets: &Rc<Buckets>, set: u32, view: BucketView) -> Result<Rc<Operation>, StoreError> {
-    let layout = buckets.coordinator.slots.layout();
-    let position = layout.sets.iter().position(|known| known.id == set).unwrap_or(usize::MAX);
     let key = Key::new(view.id, Space::Object, bytes::Bytes::new());
-    let operation = Operation::in_set(&buckets.coordinator, key, Some(view.terms()), layout, position)?;
+    let operation = Operation::of_set(&buckets.coordinator, key, Some(view.terms()), set)?;
     operation.note_healing();
     Ok(operation)
 }
@@ -235,6 +237,7 @@ pub(crate) async fn run_pass(
     let pass = Pass {
         bucket: bucket.clone(),
         rules,
+        routing: refreshed_routing(&set.coordinator).await,
         now_ms,
         pace,
         note,

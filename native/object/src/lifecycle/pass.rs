@@ -13,6 +13,7 @@ use crate::multipart::part::upload_of;
 use crate::multipart::record::{Upload, UploadState};
 use crate::set::bucket_view::Versioning;
 use crate::set::operation::Operation;
+use crate::set::routing::Routing;
 use crate::versions::noncurrent::NoncurrentVersions;
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -35,6 +36,8 @@ const REQUESTS_EACH: u64 = 4;
 pub(crate) struct Pass<'pass> {
     pub bucket: RuledBucket,
     pub rules: &'pass Rules,
+    /// Fixed for the whole pass: a family that arrives meanwhile waits for the next one.
+    pub routing: Routing,
     /// The time by which things are due.
     pub now_ms: u64,
     /// `None`: as fast as it goes.
@@ -70,7 +73,8 @@ impl Pass<'_> {
         let mut cursor = if keeps_versions { cursor.with_markers() } else { cursor };
         // Otherwise only whether an expired delete marker is alone.
         let looks_at_all = keeps_versions && self.rules.are_about_older_versions();
-        let mut noncurrent = NoncurrentVersions::new(set, if looks_at_all { PAGE } else { FEW_ROWS })?;
+        let versions = set.sibling(self.key(Space::Version, Bytes::new()))?;
+        let mut noncurrent = NoncurrentVersions::of_set(versions, if looks_at_all { PAGE } else { FEW_ROWS }, &self.routing);
         while self.fill(&mut cursor).await? {
             let mut page = Vec::new();
             while let Some((key, head)) = cursor.pop() {
@@ -86,6 +90,7 @@ impl Pass<'_> {
                 match doomed {
                     Ok(doomed) if doomed.is_empty() => {}
                     Ok(doomed) => page.push(Found { object, doomed }),
+                    Err(StoreError::Moved) => {}
                     Err(error) => self.note_failure(error)?,
                 }
             }
@@ -169,7 +174,7 @@ impl Pass<'_> {
     }
     fn cursor(&self, set: &Rc<Operation>, space: Space, prefix: &Bytes) -> Result<SetCursor, StoreError> {
         let operation = set.sibling(self.key(space, prefix.clone()))?;
-        Ok(SetCursor::new(operation, prefix.clone(), prefix.clone()))
+        Ok(SetCursor::new(operation, prefix.clone(), prefix.clone()).of_home(&self.routing))
     }
 
     /// Reads the next keys. False: there are no more. A key that cannot be resolved is passed.
@@ -209,6 +214,8 @@ impl Pass<'_> {
             match self.bucket.remove(&found.object, doomed).await {
                 Ok(true) => self.count(expired_by(doomed)),
                 Ok(false) => {}
+                // The pass of the family's new set takes over.
+                Err(StoreError::Moved) => break,
                 Err(error) => self.note_failure(error)?,
             }
         }

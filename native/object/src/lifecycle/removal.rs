@@ -115,6 +115,7 @@ impl RuledBucket {
         let name = Bytes::copy_from_slice(object.key.placement_name());
         let id = UploadId {
             coordinator: &self.buckets.coordinator,
+            destination: object.destination(),
             bucket: self.view.id,
             terms: Some(self.view.terms()),
             object: &name,

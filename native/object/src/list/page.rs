@@ -5,6 +5,7 @@
 
 use crate::body::checksum_kind::ChecksumKind;
 use crate::error::StoreError;
+use crate::list::merge::Merge;
 use crate::list::set_cursor::{MOST_ROWS, SetCursor, after};
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::{STORAGE_CLASS, value_of};
@@ -121,7 +122,6 @@ pub(crate) async fn walk(
     if listing.limit == 0 {
         return Ok(page);
     }
-    let layout = coordinator.slots.layout();
     // Each common prefix needs a key that is wanted, and records outside the object space have longer names.
     let one_of_each = of.wanted.is_none() && of.space == Space::Object && !of.shows_markers;
     let delimiter = if one_of_each {
@@ -129,38 +129,30 @@ pub(crate) async fn walk(
     } else {
         Bytes::new()
     };
-    let mut cursors = Vec::with_capacity(layout.sets.len());
-    for position in layout.sets_with_keys() {
+    let mut merge = Merge::new(coordinator, &start, |layout, position| {
         let key = Key::new(bucket.id, of.space, listing.prefix.clone());
         let operation = Operation::in_set(coordinator, key, Some(bucket.terms()), layout.clone(), position)?;
-        let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone());
-        let cursor = if of.shows_markers { cursor.with_markers() } else { cursor };
-        cursors.push(cursor.by(delimiter.clone()));
-    }
+        let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone()).by(delimiter.clone());
+        Ok(if of.shows_markers { cursor.with_markers() } else { cursor })
+    })?;
     let mut last: Option<Bytes> = None;
     let mut passed = 0;
     loop {
         let count = page.rows.len() + page.prefixes.len();
         let missing = listing.limit.saturating_sub(count) + 1;
-        let share = (missing / cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
+        let share = (missing / merge.cursors.len().max(1) * 5 / 4 + LEAST_ROWS)
             .min(missing.max(LEAST_ROWS))
             .min(MOST_ROWS);
-        let hungry: Vec<_> = cursors
-            .iter_mut()
-            .filter(|cursor| cursor.is_hungry())
-            .map(|cursor| cursor.fill_or_rest(share, MOST_PASSED))
-            .collect();
-        for result in futures_util::future::join_all(hungry).await {
-            match result {
-                Ok(()) => {}
-                // A set does not answer, but what comes before is known: the page ends there.
-                Err(StoreError::Unavailable(_) | StoreError::Unknown(_)) if last.is_some() => {
-                    page.next = last;
-                    return Ok(page);
-                }
-                Err(error) => return Err(error),
+        match merge.fill(share, MOST_PASSED).await {
+            Ok(()) => {}
+            // A set does not answer, but what comes before is known: the page ends there.
+            Err(error) if error.is_outage() && last.is_some() => {
+                page.next = last;
+                return Ok(page);
             }
+            Err(error) => return Err(error),
         }
+        let cursors = &mut merge.cursors;
         // A key that cannot be resolved ends the page before it. Only a page that would begin with it fails.
         let blocked = cursors.iter().filter_map(|cursor| cursor.blocked_at()).min().cloned();
         let smallest = cursors.iter().filter_map(|cursor| cursor.peek()).min();
@@ -192,6 +184,7 @@ pub(crate) async fn walk(
             return Ok(page);
         }
         let Some((name, head)) = cursor.pop() else { return Ok(page) };
+        merge.note_taken(&name);
         if of.wanted.is_some_and(|is_wanted| !is_wanted(&head)) {
             passed += 1;
             last = Some(name);
@@ -208,10 +201,7 @@ pub(crate) async fn walk(
                 page.rows.push((name, head));
             }
             Some(prefix) => {
-                let behind = behind_prefix(&prefix);
-                for cursor in &mut cursors {
-                    cursor.skip_to(behind.as_ref());
-                }
+                merge.skip_to(behind_prefix(&prefix));
                 last = Some(prefix.clone());
                 page.prefixes.push(prefix);
             }

@@ -7,7 +7,7 @@ use crate::list::set_cursor;
 use crate::set::coordinator::Coordinator;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use openlake_drive::{Answer, Head, Kind, Request, ScanRow, Space};
+use openlake_drive::{Answer, Head, Kind, Request, Route, ScanRow, Space};
 use openlake_peer::SlotId;
 use std::collections::BTreeMap;
 
@@ -24,6 +24,10 @@ pub(crate) async fn list_remains(
         .iter()
         .find(|known| known.id == set)
         .map_or(0, |known| known.slots.len());
+    let route = Route {
+        epoch: layout.placements.epoch,
+        seal: 0,
+    };
     let calls = (0..slots as u8).map(|slot| {
         let request = Request::Scan {
             bucket,
@@ -32,13 +36,12 @@ pub(crate) async fn list_remains(
             from: set_cursor::after(after),
             limit,
         };
-        coordinator.slots.call(SlotId { set, slot }, None, request, coordinator.deadline)
+        coordinator
+            .slots
+            .call(SlotId { set, slot }, None, route, request, coordinator.deadline)
     });
-    let rows_of = |answer| match answer {
-        Ok(Answer::Page { rows, .. }) => Some(rows.to_rows()),
-        _ => None,
-    };
-    let pages: Vec<Vec<ScanRow>> = join_all(calls).await.into_iter().filter_map(rows_of).collect();
+    let answers = join_all(calls).await.into_iter().flatten();
+    let pages: Vec<Vec<ScanRow>> = answers.filter_map(rows_of).collect();
     if pages.is_empty() {
         return Err(StoreError::Unavailable(format!("no drive of set {set} answers")));
     }
@@ -58,4 +61,12 @@ pub(crate) async fn list_remains(
         prefixes: Vec::new(),
         next,
     })
+}
+
+fn rows_of(answer: Answer) -> Option<Vec<ScanRow>> {
+    match answer {
+        Answer::Page { rows, .. } => Some(rows.to_rows()),
+        Answer::RoutedPage { page, .. } => rows_of(*page),
+        _ => None,
+    }
 }

@@ -6,12 +6,14 @@
 
 use crate::error::StoreError;
 use crate::list::drive_pages::{DriveRow, Page, clean_pages, common_cover, merged, scan, shown, to_states};
+use crate::list::homes::Homes;
 use crate::list::open_keys;
 use crate::metadata::version_id::is_delete_marker;
 use crate::protocol::evaluate::{Finding, Shown, evaluate, evaluate_shown, newest_known};
 use crate::set::operation::Operation;
+use crate::set::routing::Routing;
 use bytes::{BufMut, Bytes, BytesMut};
-use openlake_drive::{Head, KeyState, Kind, behind_prefix, common_prefix_bytes};
+use openlake_drive::{Cursors, Head, KeyState, Kind, behind_prefix, common_prefix_bytes};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
@@ -46,6 +48,8 @@ pub(crate) struct SetCursor {
     /// How far it came when it rested among deleted keys.
     rested: Option<Bytes>,
     ended: bool,
+    /// `None`: all rows count, as in a scan of one family.
+    homes: Option<Homes>,
 }
 
 impl SetCursor {
@@ -64,6 +68,7 @@ impl SetCursor {
             blocked: None,
             rested: None,
             ended: false,
+            homes: None,
         }
     }
     /// The same for a list with a delimiter, which needs one key of each common prefix.
@@ -76,6 +81,31 @@ impl SetCursor {
             shows_markers: true,
             ..self
         }
+    }
+    /// The same without the rows of families whose home is another set.
+    pub fn of_home(self, routing: &Routing) -> SetCursor {
+        let homes = Some(Homes::new(&self.operation, routing));
+        SetCursor { homes, ..self }
+    }
+    /// Discards all that was read, and begins again at `from`.
+    pub fn restart(&mut self, from: Bytes, routing: &Routing) {
+        *self = SetCursor {
+            delimiter: self.delimiter.clone(),
+            shows_markers: self.shows_markers,
+            ..SetCursor::new(self.operation.clone(), self.prefix.clone(), from).of_home(routing)
+        };
+    }
+    /// The id of its set.
+    pub fn set(&self) -> u32 {
+        self.operation.set().id
+    }
+    /// Whether the set was the home of a name's family for all pages read so far.
+    pub fn is_home(&self, name: &[u8]) -> bool {
+        self.homes.as_ref().is_none_or(|homes| homes.has(&self.operation, name))
+    }
+    /// The handoff cursors that the set has reported since the last call.
+    pub fn take_reported(&mut self) -> Option<Cursors> {
+        self.homes.as_mut()?.reported.take()
     }
     /// The next live key, if one is at hand.
     pub fn peek(&self) -> Option<&Bytes> {
@@ -169,10 +199,17 @@ impl SetCursor {
         }
     }
 
+    fn learn_homes(&mut self) {
+        if let Some(homes) = &mut self.homes {
+            homes.learn(&self.operation);
+        }
+    }
+
     /// Takes what drives know a list to show, up to the first key that this leaves in doubt.
     async fn take_shown(&mut self, limit: usize) -> Result<(), StoreError> {
         let request = shown(&self.operation, &self.prefix, &self.delimiter, self.from.clone(), limit);
         let pages = clean_pages(&self.operation, &request).await?;
+        self.learn_homes();
         let cover = common_cover(&self.operation, &pages, &self.from)?;
         let mut rows = merged(&pages);
         let mut answers: Vec<DriveRow<'_>> = Vec::with_capacity(pages.len());
@@ -186,7 +223,13 @@ impl SetCursor {
             if name < &self.from[..] || name < &behind[..] || !name.starts_with(&self.prefix) {
                 continue;
             }
-            match evaluate_shown(self.operation.quorum, &answers) {
+            let shown = match self.is_home(name) {
+                true => evaluate_shown(self.operation.quorum, &answers),
+                // The row may stand for others of its common prefix that count.
+                false if common_prefix_bytes(name, &self.prefix, &self.delimiter).is_some() => Shown::InDoubt,
+                false => Shown::Nothing,
+            };
+            match shown {
                 Shown::Nothing => {}
                 Shown::Object(place) => {
                     let (page, row) = (pages.get(place), answers.get(place).and_then(|(_, row)| *row));
@@ -223,6 +266,7 @@ impl SetCursor {
     /// Takes the next keys from all that drives know of them.
     async fn evaluate_all(&mut self, limit: usize) -> Result<(), StoreError> {
         let pages = clean_pages(&self.operation, &scan(&self.operation, &self.prefix, self.from.clone(), limit)).await?;
+        self.learn_homes();
         let cover = common_cover(&self.operation, &pages, &self.from)?;
         let mut rows = merged(&pages);
         let mut answers: Vec<DriveRow<'_>> = Vec::with_capacity(pages.len());
@@ -234,7 +278,7 @@ impl SetCursor {
             if cover.as_ref().is_some_and(|cover| name > &cover[..]) {
                 break;
             }
-            if name < &self.from[..] || !name.starts_with(&self.prefix) {
+            if name < &self.from[..] || !name.starts_with(&self.prefix) || !self.is_home(name) {
                 continue;
             }
             if let Some((page, row, head)) = newest_known(self.operation.quorum, &answers) {
@@ -259,11 +303,19 @@ impl SetCursor {
         if !open.is_empty() {
             self.blocked = open_keys::settle((&self.operation, &self.prefix), &pages, open, &is_shown, &mut evaluated).await?;
             evaluated.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+            // The other drives may have omitted a key that has just moved.
+            self.learn_homes();
+            evaluated.retain(|(name, _)| self.is_home(name));
         }
-        if let Some((name, _)) = &self.blocked {
-            self.from = name.clone();
+        if let Some((name, error)) = &self.blocked {
+            let (name, has_moved) = (name.clone(), *error == StoreError::Moved);
             self.ready
-                .extend(evaluated.into_iter().take_while(|(evaluated, _)| evaluated < name));
+                .extend(evaluated.into_iter().take_while(|(evaluated, _)| *evaluated < name));
+            if has_moved && self.homes.as_mut().is_some_and(|homes| homes.scans_again(&name)) {
+                self.blocked = None;
+                self.is_in_doubt = true;
+            }
+            self.from = name;
             return Ok(());
         }
         if self.ready.is_empty() {

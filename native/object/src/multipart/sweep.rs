@@ -5,6 +5,8 @@
 //! on a few drives, and a later reader could commit it. So whatever the key holds is re-proposed on top first.
 //!
 //! Parts that came after an Abort have no record. They are found by a walk over all parts.
+//!
+//! A sweep reads and changes only the set that it walks, and skips families whose home is elsewhere.
 
 use crate::error::StoreError;
 use crate::list::set_cursor::SetCursor;
@@ -14,7 +16,9 @@ use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::Versioning;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::set::routing::Routing;
 use bytes::Bytes;
+use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Ballot, Head, Key, Space, WriteId, behind_prefix};
 use openlake_io::Instant;
 use std::cell::RefCell;
@@ -34,6 +38,8 @@ pub(crate) type ReplacedUploads = RefCell<HashMap<[u8; 16], Instant>>;
 pub(crate) struct Sweep<'sweep> {
     pub coordinator: &'sweep Rc<Coordinator>,
     pub replaced: &'sweep ReplacedUploads,
+    /// Fixed for the whole sweep.
+    pub routing: &'sweep Routing,
     /// Whether this core sweeps a set.
     pub is_ours: &'sweep dyn Fn(u32) -> bool,
     /// Age at which a record counts as left behind.
@@ -48,11 +54,11 @@ impl Sweep<'_> {
         let layout = self.coordinator.slots.layout();
         let mut removed = 0;
         let mut result = Ok(());
-        for (position, set) in layout.sets.iter().enumerate().filter(|(_, set)| (self.is_ours)(set.id)) {
-            let cursor = |space| {
+        let sets = layout.sets_with_keys().map(|position| (position, &layout.sets[position]));
+        for (position, set) in sets.filter(|(_, set)| (self.is_ours)(set.id)) {
+            let operation = |space| {
                 let name = Bytes::new();
-                let operation = Operation::in_set(self.coordinator, Key { bucket, space, name }, None, layout.clone(), position)?;
-                Ok::<_, StoreError>(SetCursor::new(operation, Bytes::new(), Bytes::new()))
+                Operation::in_set(self.coordinator, Key { bucket, space, name }, None, layout.clone(), position)
             };
             let sweeper = Sweeper {
                 sweep: self,
@@ -64,8 +70,8 @@ impl Sweep<'_> {
             };
             // If one upload or set cannot be swept, continue with the others.
             for swept in [
-                sweeper.records(cursor(Space::Upload)?, &mut removed).await,
-                sweeper.orphans(cursor(Space::Part)?, &mut removed).await,
+                sweeper.records(operation(Space::Upload)?, &mut removed).await,
+                sweeper.orphans(operation(Space::Part)?, &mut removed).await,
             ] {
                 result = result.and(swept);
             }
@@ -88,9 +94,10 @@ impl Sweeper<'_> {
         self.coordinator.wall_ms().saturating_sub(head.origin.time_ms())
     }
 
-    fn upload<'name>(&'name self, object: &'name Bytes, upload: [u8; 16]) -> UploadId<'name> {
+    fn upload<'name>(&'name self, set: &Operation, object: &'name Bytes, upload: [u8; 16]) -> UploadId<'name> {
         UploadId {
             coordinator: self.coordinator,
+            destination: set.destination(),
             bucket: self.bucket,
             terms: None,
             object,
@@ -99,8 +106,17 @@ impl Sweeper<'_> {
         }
     }
 
+    fn cursor(&self, set: &Rc<Operation>) -> SetCursor {
+        let cursor = SetCursor::new(set.clone(), Bytes::new(), Bytes::new());
+        match is_on(Mutation::SweepUnfiltered) {
+            true => cursor,
+            false => cursor.of_home(self.sweep.routing),
+        }
+    }
+
     /// Looks at all records. Returns the first error, after all were looked at.
-    async fn records(&self, mut cursor: SetCursor, removed: &mut usize) -> Result<(), StoreError> {
+    async fn records(&self, set: Rc<Operation>, removed: &mut usize) -> Result<(), StoreError> {
+        let mut cursor = self.cursor(&set);
         let mut result = Ok(());
         loop {
             cursor.fill(PAGE).await?;
@@ -110,9 +126,9 @@ impl Sweeper<'_> {
             let Some((object, upload)) = upload_of(&name, Space::Upload) else {
                 continue;
             };
-            match self.record(&self.upload(&object, upload), &head).await {
+            match self.record(&self.upload(&set, &object, upload), &head).await {
                 Ok(true) => *removed += 1,
-                Ok(false) => {}
+                Ok(false) | Err(StoreError::Moved) => {}
                 Err(error) => result = result.and(Err(error)),
             }
         }
@@ -171,7 +187,8 @@ impl Sweeper<'_> {
     }
 
     /// Removes parts without a record. One of each upload is looked at, then all its parts go.
-    async fn orphans(&self, mut cursor: SetCursor, removed: &mut usize) -> Result<(), StoreError> {
+    async fn orphans(&self, set: Rc<Operation>, removed: &mut usize) -> Result<(), StoreError> {
+        let mut cursor = self.cursor(&set);
         let mut result = Ok(());
         loop {
             cursor.fill(PAGE).await?;
@@ -185,7 +202,7 @@ impl Sweeper<'_> {
             if self.age_ms(&head) < self.least_ms {
                 continue;
             }
-            let id = self.upload(&object, upload);
+            let id = self.upload(&set, &object, upload);
             let outcome = match Upload::read(&id.record()?).await {
                 Err(StoreError::NoSuchUpload) => {
                     *removed += 1;
@@ -193,7 +210,9 @@ impl Sweeper<'_> {
                 }
                 other => other.map(drop),
             };
-            result = result.and(outcome);
+            if outcome != Err(StoreError::Moved) {
+                result = result.and(outcome);
+            }
         }
     }
 }

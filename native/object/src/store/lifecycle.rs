@@ -29,8 +29,8 @@ impl Store {
             };
             let rules = Rules::parse(&text);
             let layout = self.coordinator.slots.layout();
-            for set in &layout.sets {
-                let set = operation_in(&self.buckets, set.id, view)?;
+            for position in layout.sets_with_keys() {
+                let set = operation_in(&self.buckets, layout.sets[position].id, view)?;
                 let now_ms = earliest_clock(&set, set.quorum.write()).await;
                 let now_ms = now_ms.ok_or_else(|| set.unavailable("expire: too few nodes reported their time"))?;
                 let ruled = ruled_bucket(&self.buckets, bucket, view);

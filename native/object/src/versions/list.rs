@@ -11,6 +11,7 @@ use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
 use crate::set::noncurrent_key::noncurrent_key;
 use crate::set::operation::Operation;
+use crate::set::redirect::following;
 use crate::versions::noncurrent::NoncurrentVersions;
 use bytes::Bytes;
 use openlake_drive::{Ballot, Head, Key, Kind, Space};
@@ -65,7 +66,7 @@ pub(crate) async fn list(
         return Ok(pages.page);
     }
     if let Some(behind) = behind
-        && pages.rest_of(listing.after, behind).await?
+        && pages.at_home(async |pages| pages.rest_of(listing.after, behind).await).await?
     {
         return Ok(pages.page);
     }
@@ -91,7 +92,7 @@ pub(crate) async fn list(
         let is_full = match prefix_is_next {
             true => prefixes.next().is_some_and(|prefix| pages.push_prefix(prefix)),
             false => match rows.next() {
-                Some((name, head)) => pages.push_object(&name, &head).await?,
+                Some((name, head)) => pages.at_home(async |pages| pages.push_object(&name, &head).await).await?,
                 None => false,
             },
         };
@@ -160,6 +161,17 @@ impl Pages<'_> {
             .map(|(key, version)| VersionMarker { key: key.clone(), version });
     }
 
+    /// Adds versions of one object. If its family moves meanwhile, discards them and begins again in the new home.
+    async fn at_home(&mut self, push: impl AsyncFn(&mut Self) -> Result<bool, StoreError>) -> Result<bool, StoreError> {
+        let (rows, last_order) = (self.page.rows.len(), self.last_order);
+        following(async || {
+            self.page.rows.truncate(rows);
+            (self.page.next, self.last_order) = (None, last_order);
+            push(&mut *self).await
+        })
+        .await
+    }
+
     /// Adds all versions of an object.
     async fn push_object(&mut self, key: &Bytes, head: &Head) -> Result<bool, StoreError> {
         let Some(newest) = VersionPlace::of(head) else { return Ok(false) };
@@ -206,17 +218,30 @@ impl Pages<'_> {
         let set = operation.set().id;
         // Noncurrent versions of a key with a zero byte may sort among those of another key.
         let is_odd = key.contains(&0);
-        let mut walk = match self.walks.remove(&set).filter(|_| !is_odd) {
+        let mut walk = match self.walks.remove(&set).filter(|walk| !is_odd && walk.is_home(operation)) {
             Some(walk) => walk,
-            None => NoncurrentVersions::new(operation, (self.limit + 1).min(MOST_ROWS))?,
+            None => self.walk_in_set_of(operation)?,
         };
         let mut is_full = false;
         let mut noncurrent = walk.of_object(operation, newest, behind).await?;
         while !is_full && let Some((place, head)) = noncurrent.next().await? {
             is_full = self.push(&key, &head, place, false);
         }
+        if !walk.is_home(operation) {
+            return Err(StoreError::Moved);
+        }
         self.walks.insert(set, walk);
         Ok(is_full)
+    }
+
+    /// Not a sibling of `object`, because the walk serves other families too.
+    fn walk_in_set_of(&self, object: &Operation) -> Result<NoncurrentVersions, StoreError> {
+        let layout = object.layout().clone();
+        let position = layout.sets.iter().position(|set| set.id == object.set().id).unwrap_or(usize::MAX);
+        let key = Key::new(self.bucket.id, Space::Version, Bytes::new());
+        let noncurrent = Operation::in_set(self.coordinator, key, Some(self.bucket.terms()), layout, position)?;
+        let rows = (self.limit + 1).min(MOST_ROWS);
+        Ok(NoncurrentVersions::of_set(noncurrent, rows, &self.coordinator.routing.borrow()))
     }
 
     fn operation(&self, key: &Bytes) -> Result<Rc<Operation>, StoreError> {

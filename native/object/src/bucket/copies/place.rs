@@ -1,25 +1,35 @@
 //! Which erasure sets hold the copies of a record, and under which keys.
 //!
 //! Key of a copy: `copy/HOME/NAME SALT`. HOME is the id of the record's home set. SALT is the smallest number with which the ordinary
-//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off changes
-//! where records and copies belong, so the copies start again under `copy/HOME@EPOCH/`, with the epoch of the latest write-off.
+//! placement puts the key into the wanted set, so healing and older releases treat a copy like any other key. A write-off or a move
+//! changes where records and copies belong, so the copies start again under `copy/HOME@EPOCH/`, with the epoch of the latest such change.
+//! HOME, the sets and the salts follow the layout's last placement, which is the weights of its sets.
 
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, reserved_key};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::set::placement::place;
-use openlake_peer::{ClusterLayout, SetLayout, WriteOff};
+use openlake_peer::{ClusterLayout, SetLayout};
 use std::rc::Rc;
+use std::sync::Arc;
 
+/// How the keys of all copies begin.
+pub(crate) const COPIES_PREFIX: &str = "copy/";
 /// With two copies, a change does not depend on either of their sets.
 const COPIES: usize = 2;
 /// Enough for a set with a 50,000th of the total weight.
 const MOST_SALTS: u32 = 1 << 20;
 
-/// Position of a record's home set in the layout.
+/// Position of the set that is a record's home once all moves are complete.
 pub(crate) fn home_of(layout: &ClusterLayout, name: &str) -> usize {
     place(RESERVED_BUCKET, name.as_bytes(), &layout.sets).unwrap_or(0)
+}
+
+/// Positions of the sets that have keys once all moves are complete.
+pub(crate) fn lasting_sets(layout: &ClusterLayout) -> impl Iterator<Item = usize> + '_ {
+    let sets = layout.sets_with_keys();
+    sets.filter(|position| layout.placements.moves.is_empty() || layout.sets[*position].weight > 0)
 }
 
 /// Positions of the sets with copies of the records of `home`: those that share the fewest nodes with it, and of these the next ones.
@@ -29,23 +39,35 @@ pub(crate) fn copy_sets(layout: &ClusterLayout, home: usize) -> Vec<usize> {
         let is_shared = |node: u32| sets[home].slots.iter().any(|slot| slot.node == node);
         set.slots.iter().filter(|slot| is_shared(slot.node)).count()
     };
-    let mut others: Vec<usize> = layout.sets_with_keys().filter(|position| *position != home).collect();
+    let mut others: Vec<usize> = lasting_sets(layout).filter(|position| *position != home).collect();
     others.sort_by_cached_key(|position| (shared_slots(&sets[*position]), *position < home, *position));
     others.truncate(COPIES);
     others
 }
 
-/// How the keys of all copies of the records of `home` begin.
-pub(super) fn copy_prefix(layout: &ClusterLayout, home: usize) -> String {
-    prefix_since(layout.sets.get(home).map_or(0, |set| set.id), layout.write_offs.last())
+/// The epoch of the layout's copies; 0 if records have never changed their sets.
+pub(crate) fn copy_epoch(layout: &ClusterLayout) -> u32 {
+    let written_off = layout.write_offs.last().map_or(0, |write_off| write_off.epoch);
+    written_off.max(layout.placements.epoch)
 }
 
-/// The same for the set with this id, from a write-off until the next.
-pub(super) fn prefix_since(set: u32, write_off: Option<&WriteOff>) -> String {
-    match write_off {
-        None => format!("copy/{set}/"),
-        Some(write_off) => format!("copy/{set}@{}/", write_off.epoch),
+/// How the keys of all copies of the records of `home` begin.
+pub(super) fn copy_prefix(layout: &ClusterLayout, home: usize) -> String {
+    prefix_in(layout.sets.get(home).map_or(0, |set| set.id), copy_epoch(layout))
+}
+
+/// The same for the set with this id, in any epoch.
+pub(super) fn prefix_in(set: u32, epoch: u32) -> String {
+    match epoch {
+        0 => format!("{COPIES_PREFIX}{set}/"),
+        _ => format!("{COPIES_PREFIX}{set}@{epoch}/"),
     }
+}
+
+/// The epoch in the key of a copy.
+pub(super) fn epoch_of(key: &str) -> Option<u32> {
+    let (home, _) = key.strip_prefix(COPIES_PREFIX)?.split_once('/')?;
+    home.split_once('@').map_or(Some(0), |(_, epoch)| epoch.parse().ok())
 }
 
 /// The record's name in what follows that prefix.
@@ -54,21 +76,25 @@ pub(super) fn without_salt(rest: &str) -> &str {
 }
 
 /// One operation for each copy of a record. None in a cluster of one set.
-pub(super) fn copies_of(coordinator: &Rc<Coordinator>, home: usize, name: &str) -> Result<Vec<Rc<Operation>>, StoreError> {
-    let layout = coordinator.slots.layout();
-    let prefix = copy_prefix(&layout, home);
+pub(super) fn copies_of(
+    coordinator: &Rc<Coordinator>,
+    (layout, home): (&Arc<ClusterLayout>, usize),
+    name: &str,
+) -> Result<Vec<Rc<Operation>>, StoreError> {
+    let prefix = copy_prefix(layout, home);
     let copy_in = |position: usize| {
         let mut keys = (0..MOST_SALTS).map(|salt| format!("{prefix}{name} {salt}"));
-        let key = keys.find(|key| home_of(&layout, key) == position);
+        let key = keys.find(|key| home_of(layout, key) == position);
         let key = key.ok_or_else(|| StoreError::Unavailable(format!("no copy of {name} can be placed in set number {position}")))?;
-        Operation::new(coordinator, reserved_key(key), None)
+        Operation::in_set(coordinator, reserved_key(key), None, layout.clone(), position)
     };
-    copy_sets(&layout, home).into_iter().map(copy_in).collect()
+    copy_sets(layout, home).into_iter().map(copy_in).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use openlake_drive::{Move, Placement, Placements};
     use openlake_peer::SlotPlace;
 
     fn layout(first_nodes: &[u32]) -> ClusterLayout {
@@ -85,6 +111,7 @@ mod tests {
             write_offs: Vec::new(),
             sets: (0..).zip(first_nodes).map(set).collect(),
             nodes: Vec::new(),
+            placements: Placements::default(),
         }
     }
 
@@ -94,6 +121,22 @@ mod tests {
         assert_eq!(copy_sets(&layout(&[0, 0]), 1), [0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 0, 0]), 2), [3, 0]);
         assert_eq!(copy_sets(&layout(&[0, 0, 2, 4, 0, 4]), 0), [3, 5]);
+    }
+
+    #[test]
+    fn a_move_starts_new_copies_outside_the_decommissioned_set() {
+        let mut shrinking = layout(&[0, 4, 8]);
+        assert_eq!(epoch_of(&copy_prefix(&shrinking, 0)), Some(0));
+        shrinking.sets[1].weight = 0;
+        let from = Placement(vec![(0, 100), (1, 100), (2, 100)]);
+        shrinking.placements = Placements {
+            epoch: 7,
+            moves: vec![Move { epoch: 7, from }],
+            last: Placement(vec![(0, 100), (2, 100)]),
+        };
+        assert_eq!(copy_sets(&shrinking, 0), [2]);
+        assert_eq!(copy_prefix(&shrinking, 2), "copy/2@7/");
+        assert_eq!(epoch_of("copy/2@7/bucket/a@9/b 3"), Some(7));
     }
 
     #[test]

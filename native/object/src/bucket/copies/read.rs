@@ -1,21 +1,21 @@
 //! Reads and lists records, from their copies where the home set is unavailable.
 
 use crate::bucket::copies::copy::{COMPLETE, Source, original_head};
-use crate::bucket::copies::place::{copies_of, copy_prefix, copy_sets, home_of, without_salt};
-use crate::bucket::reserved::{PAGE_ROWS, RecordPage, StoredRecord, list_page, list_page_in_set, read_stored};
+use crate::bucket::copies::place::{copies_of, copy_prefix, copy_sets, home_of, lasting_sets, without_salt};
+use crate::bucket::reserved::{PAGE_ROWS, RecordPage, StoredRecord, at_home, list_page, list_page_in_set, read_stored};
 use crate::error::StoreError;
 use crate::read::locate::head;
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
-use crate::set::operation::Operation;
 use futures_util::future::{join, join_all, try_join_all};
 use openlake_drive::Head;
+use openlake_peer::ClusterLayout;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// The head of a record; `NoSuchKey` if there is none.
 pub(crate) async fn read_head(coordinator: &Rc<Coordinator>, name: &str) -> Result<Head, StoreError> {
-    match head(&Operation::new(coordinator, reserved_key(name.to_owned()), None)?).await {
+    match at_home(coordinator, name, head).await {
         Err(error) => {
             let copy = read_after_failure(coordinator, name, error).await?;
             copy.map(|record| record.head).ok_or(StoreError::NoSuchKey)
@@ -30,32 +30,54 @@ pub(crate) async fn read_after_failure(
     name: &str,
     error: StoreError,
 ) -> Result<Option<StoredRecord>, StoreError> {
-    let home = home_of(&coordinator.slots.layout(), name);
+    let layout = coordinator.slots.layout();
+    let home = (&layout, home_of(&layout, name));
     if !error.is_outage() || !are_complete(coordinator, home).await {
         return Err(error);
     }
     // A change is acknowledged once one copy has it, so all of them must answer.
     let copies = copies_of(coordinator, home, name)?;
-    let found = try_join_all(copies.iter().map(read_stored)).await.map_err(|_| error)?;
+    let found = try_join_all(copies.iter().map(read_stored)).await;
+    // Under a later layout, changes no longer reach these copies.
+    let is_current = coordinator.slots.layout().placements.epoch == layout.placements.epoch;
+    let found = found.ok().filter(|_| is_current).ok_or(error)?;
     let live = found.into_iter().flatten().filter(StoredRecord::is_live);
     let newest = live.max_by_key(|copy| Source::of(&copy.head));
     Ok(newest.and_then(|StoredRecord { head, payload }| original_head(head).map(|head| StoredRecord { head, payload })))
 }
 
 /// Whether every record of a set was copied. Until then a release that writes no copies may have changed any of them.
-pub(super) async fn are_complete(coordinator: &Rc<Coordinator>, home: usize) -> bool {
+pub(crate) async fn are_complete(coordinator: &Rc<Coordinator>, home: (&Arc<ClusterLayout>, usize)) -> bool {
     let marks = copies_of(coordinator, home, COMPLETE).unwrap_or_default();
     join_all(marks.iter().map(head)).await.iter().any(Result::is_ok)
 }
 
 /// A page of the records whose names begin with `prefix` and follow `after`. It may have more or fewer rows than `limit`.
 pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
-    let sets: Vec<usize> = coordinator.slots.layout().sets_with_keys().collect();
-    match list_page(coordinator, prefix, after, limit).await {
-        Err(error) if error.is_outage() && sets.len() > 1 => {}
+    let layout = coordinator.slots.layout();
+    let error = match list_page(coordinator, prefix, after, limit).await {
+        Err(error) if error.is_outage() && lasting_sets(&layout).count() > 1 => error,
         listed => return listed,
+    };
+    let homes = || lasting_sets(&layout).map(|position| (&layout, position));
+    // Sets can be listed one by one only when no record moves any more, which any complete copies prove.
+    if !layout.placements.moves.is_empty() && !join_all(homes().map(|home| are_complete(coordinator, home))).await.contains(&true) {
+        return Err(error);
     }
-    let page_of = async |home| match list_page_in_set(coordinator, home, prefix, after, limit).await {
+    let pages = homes().map(|home| page_of_home(coordinator, home, prefix, after, limit));
+    let mut page = joined(try_join_all(pages).await?);
+    page.rows.sort_by(|one, other| one.0.cmp(&other.0));
+    Ok(page)
+}
+
+async fn page_of_home(
+    coordinator: &Rc<Coordinator>,
+    home: (&Arc<ClusterLayout>, usize),
+    prefix: &str,
+    after: &str,
+    limit: usize,
+) -> Result<RecordPage, StoreError> {
+    match list_page_in_set(coordinator, home, prefix, after, limit).await {
         Err(error) if error.is_outage() => match join(
             are_complete(coordinator, home),
             copied_page(coordinator, home, prefix, after, limit),
@@ -66,10 +88,7 @@ pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after
             _ => Err(error),
         },
         listed => listed,
-    };
-    let mut page = joined(try_join_all(sets.into_iter().map(page_of)).await?);
-    page.rows.sort_by(|one, other| one.0.cmp(&other.0));
-    Ok(page)
+    }
 }
 
 /// All records whose names begin with `prefix`.
@@ -80,15 +99,15 @@ pub(crate) async fn read_all(coordinator: &Rc<Coordinator>, prefix: &str) -> Res
 /// A page of the records of one set, by the newest copy of each.
 async fn copied_page(
     coordinator: &Rc<Coordinator>,
-    home: usize,
+    (layout, home): (&Arc<ClusterLayout>, usize),
     prefix: &str,
     after: &str,
     limit: usize,
 ) -> Result<RecordPage, StoreError> {
-    let sets = copy_sets(&coordinator.slots.layout(), home);
+    let sets = copy_sets(layout, home);
     let pages = sets
         .into_iter()
-        .map(|set| list_copies(coordinator, home, set, prefix, after, limit));
+        .map(|set| list_copies(coordinator, (layout, home), set, prefix, after, limit));
     let RecordPage { mut rows, next } = joined(try_join_all(pages).await?);
     rows.sort_by_cached_key(|(_, copy)| Source::of(copy));
     let newest: BTreeMap<String, Head> = rows.into_iter().collect();
@@ -102,16 +121,16 @@ async fn copied_page(
 /// A page of the copies that `set` holds for `home`, under the names of their records.
 pub(super) async fn list_copies(
     coordinator: &Rc<Coordinator>,
-    home: usize,
+    (layout, home): (&Arc<ClusterLayout>, usize),
     set: usize,
     prefix: &str,
     after: &str,
     limit: usize,
 ) -> Result<RecordPage, StoreError> {
-    let base = copy_prefix(&coordinator.slots.layout(), home);
+    let base = copy_prefix(layout, home);
     // `!` sorts behind the blank before the salt, and before all characters of names.
     let range = (format!("{base}{prefix}"), format!("{base}{after}!"));
-    let page = list_page_in_set(coordinator, set, &range.0, &range.1, limit).await?;
+    let page = list_page_in_set(coordinator, (layout, set), &range.0, &range.1, limit).await?;
     let name_of = |key: String| without_salt(key.strip_prefix(&base).unwrap_or(&key)).to_owned();
     Ok(RecordPage {
         rows: page.rows.into_iter().map(|(key, head)| (name_of(key), head)).collect(),

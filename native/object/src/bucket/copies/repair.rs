@@ -2,6 +2,7 @@
 //! unavailable, and what a writer left half done.
 
 use crate::bucket::copies::copy::{COMPLETE, Source};
+use crate::bucket::copies::epochs::delete_earlier;
 use crate::bucket::copies::place::{copies_of, copy_sets};
 use crate::bucket::copies::read::{are_complete, list_copies};
 use crate::bucket::copies::write::update_each_copy;
@@ -13,8 +14,10 @@ use crate::write::put::{Label, put_payload, put_tombstone};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use openlake_drive::Head;
+use openlake_peer::ClusterLayout;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// How the names of all records that have copies begin.
 const COPIED: [&str; 5] = ["bucket/", "cluster", "departed/", "setting/", "slot/"];
@@ -25,12 +28,13 @@ const RECORDS_AT_ONCE: usize = 8;
 type Heads = BTreeMap<String, Head>;
 
 /// Repairs the copies of the records of the set at `home`, then marks them as complete. Only for clusters in which every node writes
-/// copies.
-pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: usize) -> Result<(), StoreError> {
+/// copies, and only once no record moves any more.
+pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: (&Arc<ClusterLayout>, usize)) -> Result<(), StoreError> {
+    let (layout, position) = home;
     let mut result = Ok(());
     for prefix in COPIED {
         let mut copies: Vec<Heads> = Vec::new();
-        for set in copy_sets(&coordinator.slots.layout(), home) {
+        for set in copy_sets(layout, position) {
             let page = async |after: String| list_copies(coordinator, home, set, prefix, &after, PAGE_ROWS).await;
             copies.push(RecordPage::all(page).await?.into_iter().collect());
         }
@@ -58,12 +62,15 @@ pub(crate) async fn repair_copies(coordinator: &Rc<Coordinator>, home: usize) ->
             .await?;
         }
     }
+    if layout.placements.epoch != 0 {
+        delete_earlier(coordinator, layout, position).await?;
+    }
     Ok(())
 }
 
 async fn repair_record(
     coordinator: &Rc<Coordinator>,
-    home: usize,
+    home: (&Arc<ClusterLayout>, usize),
     name: String,
     record: Option<&Head>,
     copies: Vec<Option<&Head>>,

@@ -3,11 +3,10 @@
 //! The record `cluster-write-off/EPOCH` of the reserved bucket, without payload, marks that this is complete.
 
 use crate::bucket::copies::copy::{COMPLETE, Source, original_label};
-use crate::bucket::copies::place::{prefix_since, without_salt};
+use crate::bucket::copies::place::{COPIES_PREFIX, epoch_of, prefix_in, without_salt};
 use crate::bucket::copies::read::read_head;
-use crate::bucket::reserved::{list_all, read_stored};
+use crate::bucket::reserved::{at_home, list_all, read_stored};
 use crate::error::StoreError;
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
@@ -33,12 +32,22 @@ pub(crate) async fn restore_records(coordinator: &Rc<Coordinator>) -> Result<(),
         return Ok(());
     }
     for set in &latest.sets {
-        let prefix = prefix_since(*set, earlier.last());
+        let mut epoch = earlier.last().map_or(0, |write_off| write_off.epoch);
+        if layout.placements.epoch != 0 {
+            // The layout no longer names the placement epoch before the write-off.
+            let copies = list_all(coordinator, &format!("{COPIES_PREFIX}{set}@")).await?;
+            epoch = copies.iter().filter_map(|(key, _)| epoch_of(key)).fold(epoch, u32::max);
+        }
+        let prefix = prefix_in(*set, epoch);
         let mut copies = list_all(coordinator, &prefix).await?;
         copies.sort_by_cached_key(|(_, copy)| Source::of(copy));
         let name_of = |key: &str| without_salt(key.strip_prefix(&prefix).unwrap_or(key)).to_owned();
         let mut newest: BTreeMap<String, String> = copies.into_iter().map(|(key, _)| (name_of(&key), key)).collect();
         if newest.remove(COMPLETE).is_none() {
+            // The copies are deleted once another node has finished.
+            if is_marked(coordinator, &mark).await? {
+                return Ok(());
+            }
             let text = format!("set {set} cannot be written off: no other set has complete copies of its records");
             return Err(StoreError::Invalid(text));
         }
@@ -47,8 +56,10 @@ pub(crate) async fn restore_records(coordinator: &Rc<Coordinator>) -> Result<(),
             try_join_all(batch.iter().map(|(name, copy)| restore(coordinator, name, copy, &mark))).await?;
         }
     }
-    let operation = Operation::new(coordinator, reserved_key(mark), None)?;
-    create(&operation, &Bytes::new(), &Label::default()).await
+    at_home(coordinator, &mark, async |operation| {
+        create(operation, &Bytes::new(), &Label::default()).await
+    })
+    .await
 }
 
 async fn is_marked(coordinator: &Rc<Coordinator>, mark: &str) -> Result<bool, StoreError> {
@@ -59,13 +70,20 @@ async fn is_marked(coordinator: &Rc<Coordinator>, mark: &str) -> Result<bool, St
 }
 
 async fn restore(coordinator: &Rc<Coordinator>, name: &str, copy: &str, mark: &str) -> Result<(), StoreError> {
-    let found = read_stored(&Operation::new(coordinator, reserved_key(copy.to_owned()), None)?).await?;
+    let found = at_home(coordinator, copy, read_stored).await?;
     let Some(copy) = found.filter(|copy| copy.is_live() && !Source::of(&copy.head).is_removed) else {
         return Ok(());
     };
-    let operation = Operation::new(coordinator, reserved_key(name.to_owned()), None)?;
-    let (coordinator, mark) = (coordinator.clone(), mark.to_owned());
-    // Once a faster node has finished, its clients may remove the record. A slower one must not bring it back.
+    at_home(coordinator, name, async |operation| {
+        permit_until_marked(operation, mark);
+        create(operation, &copy.payload, &original_label(&copy.head)).await
+    })
+    .await
+}
+
+/// Once a faster node has finished, its clients may remove the record. A slower one must not bring it back.
+fn permit_until_marked(operation: &Operation, mark: &str) {
+    let (coordinator, mark) = (operation.coordinator.clone(), mark.to_owned());
     operation.set_permit(Box::new(move |_| {
         let (coordinator, mark) = (coordinator.clone(), mark.clone());
         async move {
@@ -76,7 +94,6 @@ async fn restore(coordinator: &Rc<Coordinator>, name: &str, copy: &str, mark: &s
         }
         .boxed_local()
     }));
-    create(&operation, &copy.payload, &original_label(&copy.head)).await
 }
 
 /// Writes a record unless it exists.

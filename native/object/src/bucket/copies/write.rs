@@ -2,10 +2,9 @@
 
 use crate::bucket::copies::copy::Source;
 use crate::bucket::copies::place::{copies_of, home_of};
-use crate::bucket::reserved::{StoredRecord, read_stored};
+use crate::bucket::reserved::{StoredRecord, at_home, read_stored};
 use crate::error::StoreError;
 use crate::read::locate::head;
-use crate::set::bucket_view::reserved_key;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
@@ -28,13 +27,14 @@ pub(crate) async fn update_copies(coordinator: &Rc<Coordinator>, name: &str) -> 
 
 /// The same, with the result for each copy.
 pub(super) async fn update_each_copy(coordinator: &Rc<Coordinator>, name: &str) -> Result<Vec<Result<(), StoreError>>, StoreError> {
-    let copies = copies_of(coordinator, home_of(&coordinator.slots.layout(), name), name)?;
+    let layout = coordinator.slots.layout();
+    let copies = copies_of(coordinator, (&layout, home_of(&layout, name)), name)?;
     if copies.is_empty() {
         return Ok(Vec::new());
     }
     // Read before the record: if that has not even a tombstone, then what these copies hold was removed long ago.
     let found = join_all(copies.iter().map(find)).await;
-    let record = read_stored(&Operation::new(coordinator, reserved_key(name.to_owned()), None)?).await?;
+    let record = at_home(coordinator, name, read_stored).await?;
     let updates = copies
         .iter()
         .zip(found)
