@@ -18,8 +18,8 @@
 //! set         operation.rs: asks each slot of the key's erasure set, within the deadline
 //! ```
 //!
-//! `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, and `lifecycle` applies lifecycle
-//! rules.
+//! `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, `rebalance` moves objects between
+//! sets, and `lifecycle` applies lifecycle rules.
 
 #![forbid(unsafe_code)]
 
@@ -34,6 +34,7 @@ mod metadata;
 mod multipart;
 mod protocol;
 mod read;
+mod rebalance;
 mod set;
 mod store;
 mod versions;
@@ -73,6 +74,7 @@ pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::Signer;
 pub use openlake_peer::{AddressCredits, CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
 pub use read::rdma::Piece;
+pub use rebalance::status::{RebalanceOptions, RebalanceStatus};
 pub use set::bucket_view::{Access, BucketView, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;

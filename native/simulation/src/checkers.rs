@@ -150,7 +150,7 @@ pub fn wait_until_healed(cluster: &mut Cluster, values: &Rc<Values>) {
     let until = cluster.now().0 + HEALING.as_nanos() as u64;
     loop {
         cluster.run_for(Duration::from_millis(500));
-        let backfilling = (0..cluster.nodes()).find(|node| !cluster.is_filled(*node));
+        let backfilling = cluster.members().find(|node| !cluster.is_filled(*node));
         let problem = match backfilling {
             Some(node) => Some(format!("node {node} is not filled: {}", cluster.healing(node))),
             None => not_redundant(cluster, values),
@@ -170,7 +170,10 @@ pub fn wait_until_healed(cluster: &mut Cluster, values: &Rc<Values>) {
 /// The first key that is not fully redundant, and why.
 fn not_redundant(cluster: &mut Cluster, values: &Rc<Values>) -> Option<String> {
     for key in 0..values.keys.len() {
-        let (client, serving) = (Client::at(cluster, values, 0)?, cluster.serving(0)?);
+        let (client, serving) = (
+            Client::at(cluster, values, cluster.first_member())?,
+            cluster.serving(cluster.first_member())?,
+        );
         let runtime = client.runtime.clone();
         let missing = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move {
             redundancy::missing(&client, &serving, key).await
@@ -189,8 +192,12 @@ fn not_redundant(cluster: &mut Cluster, values: &Rc<Values>) -> Option<String> {
 pub fn fully_redundant_keys(cluster: &mut Cluster, values: &Rc<Values>) -> Vec<usize> {
     let mut whole = Vec::new();
     for key in 0..values.keys.len() {
-        let Some(client) = Client::at(cluster, values, 0) else { continue };
-        let Some(serving) = cluster.serving(0) else { continue };
+        let Some(client) = Client::at(cluster, values, cluster.first_member()) else {
+            continue;
+        };
+        let Some(serving) = cluster.serving(cluster.first_member()) else {
+            continue;
+        };
         let runtime = client.runtime.clone();
         let is_whole = cluster.run_on(&runtime, RECOVERY_TIMEOUT, async move { is_whole(&client, &serving, key).await });
         if is_whole == Some(true) {

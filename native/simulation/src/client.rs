@@ -62,7 +62,7 @@ impl Client {
     pub(crate) async fn bucket(&self) -> Option<BucketView> {
         match self.store.bucket(BUCKET).await {
             Ok(view) => Some(view),
-            Err(StoreError::Unavailable(_) | StoreError::Unknown(_)) => {
+            Err(StoreError::Unavailable(_) | StoreError::Moved | StoreError::Unknown(_)) => {
                 self.history.count("bucket unavailable");
                 None
             }
@@ -177,7 +177,7 @@ impl Client {
                 None
             }
             // A drive that fails while it grows says that it is full.
-            Some(StoreError::Unavailable(_) | StoreError::Busy | StoreError::Full) => {
+            Some(StoreError::Unavailable(_) | StoreError::Moved | StoreError::Busy | StoreError::Full) => {
                 self.history.count("write unavailable");
                 None
             }
@@ -304,7 +304,7 @@ impl Client {
     fn outcome_of_failed_read(&self, key: usize, error: &StoreError) -> (Option<Outcome>, String) {
         match error {
             StoreError::NoSuchKey | StoreError::Deleted(_) => (Some(Outcome::Found(None)), String::new()),
-            StoreError::Unavailable(_) | StoreError::Busy | StoreError::Unknown(_) => {
+            StoreError::Unavailable(_) | StoreError::Moved | StoreError::Busy | StoreError::Unknown(_) => {
                 self.history.count("read unavailable");
                 (None, format!("{error:?}"))
             }

@@ -2,6 +2,7 @@
 
 mod drives;
 mod lost_index;
+mod pools;
 mod replacement;
 
 use crate::certificates::shared_certificate;
@@ -12,8 +13,9 @@ use crate::shape::Shape;
 use openlake_drive::Drive;
 use openlake_fabric::{SimMemory, SimTransferFaults};
 use openlake_io::{Instant, Runtime, SimOptions, SimWorld};
-use openlake_object::{HealOptions, NodeState};
+use openlake_object::{HealOptions, NodeState, RebalanceOptions};
 use openlake_peer::{ClusterLayout, SlotId, TlsOptions};
+pub use pools::Pool;
 use std::cell::{Cell, RefCell};
 use std::future::Future;
 use std::rc::Rc;
@@ -44,6 +46,10 @@ struct Machine {
     incarnation: u32,
     /// The configuration that has reached it.
     membership: Rc<RefCell<Option<Membership>>>,
+    /// It formats blank drives, because its pool is new.
+    is_joining: bool,
+    /// Its pool was decommissioned. It never starts again.
+    is_removed: bool,
 }
 
 /// A cluster and its world.
@@ -56,6 +62,8 @@ pub struct Cluster {
     /// A machine whose member was given to another one, and which still runs.
     replaced: Option<Machine>,
     hosts: u32,
+    pools: Vec<Pool>,
+    rebalance: Rc<Cell<RebalanceOptions>>,
     history: History,
     bootstrap: bool,
     disks_err: bool,
@@ -94,6 +102,8 @@ impl Cluster {
             machines: (0..hosts).map(machine).collect(),
             replaced: None,
             hosts,
+            pools: vec![Pool::first(shape)],
+            rebalance: Rc::default(),
             history,
             bootstrap: true,
             disks_err: false,
@@ -166,7 +176,7 @@ impl Cluster {
     }
     /// Starts a node that does not run.
     pub fn start(&mut self, node: usize) {
-        if self.machines[node].runtime.is_some() {
+        if self.machines[node].runtime.is_some() || self.machines[node].is_removed {
             return;
         }
         self.event(&format!("node {node} starts"));
@@ -180,6 +190,8 @@ impl Cluster {
             slots: self.slots_of(node),
             cores: self.cores,
             bootstrap: self.bootstrap,
+            joining: self.machines[node].is_joining,
+            rebalance: self.rebalance.clone(),
             deadline: DEADLINE,
             capacity_bytes: self.capacity_bytes,
             drives_fail: self.machines[node].drives_fail.clone(),

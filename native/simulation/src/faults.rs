@@ -206,6 +206,8 @@ impl Faults {
     }
 
     fn break_something(&mut self, cluster: &mut Cluster, now_ms: u64) {
+        // A pool may have been added.
+        self.unavailable.resize(cluster.nodes(), false);
         let Some(&fault) = self.random.pick(&self.plan.kinds) else { return };
         let node = self.random.below(cluster.nodes() as u64) as usize;
         let other = (node + self.random.between(1, cluster.nodes() as u64 - 1) as usize) % cluster.nodes();
@@ -312,7 +314,8 @@ impl Faults {
     /// Data that no node may lose is not removed.
     fn may_not_wipe(&mut self, cluster: &Cluster, node: usize) -> bool {
         self.blank.retain(|blank| !cluster.is_filled(*blank));
-        self.blank.contains(&node) || self.blank.len() >= self.plan.nodes_blank
+        // A joining node would format a blank drive instead of having it adopted.
+        cluster.is_joining(node) || self.blank.contains(&node) || self.blank.len() >= self.plan.nodes_blank
     }
 
     fn disconnect(&mut self, cluster: &mut Cluster, from: usize, to: usize, repaired_ms: u64) {

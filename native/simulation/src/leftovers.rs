@@ -95,7 +95,7 @@ async fn is_readable(client: &Client, key: usize) -> bool {
 
 /// The slots that hold parts of the upload, and how many; `None`: none does.
 fn parts_left(cluster: &mut Cluster, upload: [u8; 16]) -> Option<String> {
-    let serving = cluster.serving(0)?;
+    let serving = cluster.serving(cluster.first_member())?;
     let runtime = serving.runtime.clone();
     let left = cluster.run_on(&runtime, LIMIT, async move { slots_with_parts(&serving, upload).await })?;
     (!left.is_empty()).then(|| left.join(", "))

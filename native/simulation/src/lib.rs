@@ -6,6 +6,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod archive;
 mod certificates;
 pub mod checkers;
 pub mod client;
@@ -19,6 +20,7 @@ mod leftovers;
 pub mod linearizability;
 pub mod mutants;
 pub mod node;
+pub mod operator;
 mod places;
 pub mod plan;
 pub mod random;

@@ -3,10 +3,10 @@
 //! The same steps as the real node's: open the drives, learn the boot number, start mesh and coordinator, join, serve clients.
 
 use crate::history::History;
-use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck};
+use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck, Tuning};
 use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
-use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, Store, StoreOptions};
+use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, RebalanceOptions, Store, StoreOptions};
 use openlake_peer::{
     Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId,
     TlsOptions, Versions,
@@ -23,9 +23,11 @@ pub const BODY_BYTES: usize = 1 << 20;
 
 /// How often a node rereads its membership.
 const RELOAD_EVERY: Duration = Duration::from_millis(50);
+/// Shorter than on real drives, so that purging meets load and faults.
+const PURGE_DELAY: Duration = Duration::from_secs(1);
 const SECRET: &[u8] = b"the secret of a simulated cluster";
 
-/// The part of a node's configuration that changes when a machine is replaced.
+/// The part of a node's configuration that changes when a machine is replaced or a layout is published.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Membership {
     pub layout: Arc<ClusterLayout>,
@@ -48,6 +50,9 @@ pub struct NodeOptions {
     pub cores: usize,
     /// Blank drives may be formatted.
     pub bootstrap: bool,
+    /// The same for a node whose pool joins a running cluster.
+    pub joining: bool,
+    pub rebalance: Rc<Cell<RebalanceOptions>>,
     pub deadline: Duration,
     /// Of each drive.
     pub capacity_bytes: u64,
@@ -200,6 +205,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
     let others: Vec<Store> = others.collect();
     let store = Store::new(&runtime, &mesh, options_of_store);
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
+    store.set_rebalance(options.rebalance.get());
     let settling = store.clone();
     runtime.spawn(async move { settling.resolve_loop().await });
     for store in stores.clone() {
@@ -210,6 +216,8 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         history.problem(runtime.now(), format!("node {} cannot join: {error:?}", options.node));
         return None;
     }
+    // They may have changed while it joined.
+    store.set_rebalance(options.rebalance.get());
     history.event(runtime.now(), &format!("node {} serves with boot number {boot}", options.node));
     Some(Serving {
         store,
@@ -266,7 +274,7 @@ async fn open(runtime: &Runtime, options: &NodeOptions, slot: SlotId, boot_at_le
         slot: u32::from(slot.slot),
         set_epoch: options.layout.epoch,
         mount_check: MountCheck::Strict,
-        adoption: if options.bootstrap {
+        adoption: if options.bootstrap || options.joining {
             Adoption::FormatNew
         } else {
             Adoption::Replace
@@ -277,5 +285,11 @@ async fn open(runtime: &Runtime, options: &NodeOptions, slot: SlotId, boot_at_le
         index_bytes: 256 << 10,
         boot_at_least,
     };
-    Drive::open_early(runtime, drive).await.map_err(|error| format!("{error:?}"))
+    let tuning = Tuning {
+        purge_delay: PURGE_DELAY,
+        ..Tuning::default()
+    };
+    Drive::open_early_tuned(runtime, drive, tuning)
+        .await
+        .map_err(|error| format!("{error:?}"))
 }

@@ -1,6 +1,7 @@
 //! Where everything is: addresses of simulated nodes, and which of their drives fill which slots.
 
 use crate::shape::Shape;
+use openlake_drive::Placements;
 use openlake_peer::{ClusterLayout, NodeAddress, SetLayout, SlotPlace};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -43,6 +44,7 @@ pub fn layout(shape: Shape) -> ClusterLayout {
         hash: [7; 16],
         write_offs: Vec::new(),
         sets: sets.collect(),
+        placements: Placements::default(),
         nodes: nodes.collect(),
     }
 }

@@ -1,8 +1,10 @@
 //! What a seed determines: shape of the cluster, load, faults.
 
+mod pools;
 mod themed;
 
 use crate::faults::{Fault, FaultPlan};
+use crate::operator::Script;
 use crate::random::Random;
 use crate::shape::{SHAPES, Shape};
 use crate::theme::Theme;
@@ -36,6 +38,8 @@ pub struct Plan {
     pub versioned: bool,
     /// Faults of bulk transfers by RDMA; none: they use the links.
     pub transfers: Option<SimTransferFaults>,
+    /// The pools that are added and decommissioned.
+    pub script: Option<Script>,
     /// A bug to be found.
     pub mutation: Option<Mutation>,
 }
@@ -84,6 +88,7 @@ impl Plan {
             encrypted: false,
             versioned: Random::new(seed ^ 0x7e75_1015).percent(30),
             transfers: transfers(seed),
+            script: None,
             mutation: None,
         }
     }

@@ -1,5 +1,7 @@
 //! One run: a cluster starts, works under faults, is repaired, and must then meet every guarantee.
 
+mod pools;
+
 use crate::checkers;
 use crate::client::Client;
 use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
@@ -46,7 +48,10 @@ pub fn run(plan: &Plan, verbose: bool) -> Report {
     if plan.encrypted {
         cluster.encrypt();
     }
-    if plan.faults.kinds.contains(&Fault::Replace) {
+    if let Some((shape, weight)) = plan.script.as_ref().and_then(|script| script.second_pool) {
+        cluster.add_initial_pool(shape, weight);
+    }
+    if plan.faults.kinds.contains(&Fault::Replace) || plan.script.is_some() {
         cluster.allow_replacements();
     }
     let memory = SimMemory::default();
@@ -92,23 +97,16 @@ impl Run<'_> {
     fn live(&self, cluster: &mut Cluster, random: &mut Random) -> Option<()> {
         self.history.event(cluster.now(), &format!("{:?}", self.plan));
         self.come_up(cluster)?;
+        if let Some(script) = &self.plan.script {
+            return self.change_pools(cluster, random, script);
+        }
         self.employ_clients(cluster, random.bits());
         let until_ms = cluster.now_ms() + self.plan.load_ms;
         let mut faults = Faults::new(self.plan.faults.clone(), random.split(), cluster, self.plan.world.reset_probability);
         cluster.set_disk_error_probability(self.plan.disk_error_probability);
         faults.run(cluster, until_ms);
         self.shift.end();
-        faults.repair_all(cluster);
-        cluster.repair_nics();
-        cluster.set_reset_probability(0.0);
-        cluster.set_disk_error_probability(0.0);
-        self.all_serve(cluster, "after all faults were repaired")?;
-        (0..cluster.nodes())
-            .filter(|&node| cluster.lacks_drives(node))
-            .collect::<Vec<_>>()
-            .into_iter()
-            .for_each(|node| cluster.restart(node));
-        self.all_serve(cluster, "after all faults were repaired")?;
+        self.repair(cluster, &mut faults)?;
         self.clients_end(cluster)?;
         cluster.run_for(CALM);
         checkers::read_everything(cluster, &self.values, "after all faults were repaired");
@@ -147,6 +145,20 @@ impl Run<'_> {
             checkers::read_everything(cluster, &self.values, "after a power cut of all nodes");
         }
         Some(())
+    }
+
+    fn repair(&self, cluster: &mut Cluster, faults: &mut Faults) -> Option<()> {
+        faults.repair_all(cluster);
+        cluster.repair_nics();
+        cluster.set_reset_probability(0.0);
+        cluster.set_disk_error_probability(0.0);
+        self.all_serve(cluster, "after all faults were repaired")?;
+        (0..cluster.nodes())
+            .filter(|&node| cluster.lacks_drives(node))
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|node| cluster.restart(node));
+        self.all_serve(cluster, "after all faults were repaired")
     }
 
     /// Bits rot on as many nodes as may be lost: no wrong byte is served, and everything stays readable, also after restarts.

@@ -23,6 +23,16 @@ pub enum Theme {
     PowerCuts,
     /// As `Replacing`, with whole machines, whose predecessors keep serving their clients. No seed draws it, so seeds keep their runs.
     Machines,
+    /// A pool is added, and sometimes a second one before the first is filled. No seed draws this or the following themes either.
+    Grow,
+    /// One of two pools is decommissioned.
+    Shrink,
+    /// A pool is added, and then one is decommissioned. Mostly it is the new one, so that keys return.
+    GrowThenShrink,
+    /// A pool is added in the middle of a decommission.
+    Interrupted,
+    /// One of the previous five, by the seed.
+    Lifetime,
 }
 
 const THEMES: [(u64, Theme); 6] = [
@@ -34,9 +44,17 @@ const THEMES: [(u64, Theme); 6] = [
     (8, Theme::PowerCuts),
 ];
 
+const LIFETIME: [(u64, Theme); 5] = [
+    (25, Theme::Grow),
+    (20, Theme::Shrink),
+    (25, Theme::GrowThenShrink),
+    (20, Theme::Interrupted),
+    (10, Theme::Machines),
+];
+
 impl Theme {
     /// All of them.
-    pub const ALL: [Theme; 7] = [
+    pub const ALL: [Theme; 12] = [
         Theme::Mixed,
         Theme::Rivals,
         Theme::Restless,
@@ -44,7 +62,20 @@ impl Theme {
         Theme::Uploads,
         Theme::PowerCuts,
         Theme::Machines,
+        Theme::Grow,
+        Theme::Shrink,
+        Theme::GrowThenShrink,
+        Theme::Interrupted,
+        Theme::Lifetime,
     ];
+    /// What `Lifetime` stands for in a seed. Other themes stand for themselves.
+    pub fn resolved(self, seed: u64) -> Theme {
+        let drawn = Random::new(seed ^ 0x11fe_713e).weighted(&LIFETIME);
+        drawn.filter(|_| self == Theme::Lifetime).unwrap_or(self)
+    }
+    pub fn changes_pools(self) -> bool {
+        matches!(self, Theme::Grow | Theme::Shrink | Theme::GrowThenShrink | Theme::Interrupted)
+    }
     /// The theme of a seed.
     pub fn of_seed(seed: u64) -> Theme {
         let theme = Random::new(seed ^ 0x7_4e_3e).weighted(&THEMES);

@@ -44,7 +44,9 @@ async fn read(client: &Client, key: usize, version: VersionId, value: Value) -> 
     let until = client.runtime.now().0 + RECOVERY_TIMEOUT.as_nanos() as u64;
     loop {
         match read_once(client, key, version, value).await {
-            Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy) if client.runtime.now().0 < until => {
+            Err(StoreError::Unavailable(_) | StoreError::Moved | StoreError::Unknown(_) | StoreError::Busy)
+                if client.runtime.now().0 < until =>
+            {
                 client.runtime.sleep(PAUSE).await;
             }
             result => return result.map_err(|error| format!("{error:?}")),

@@ -33,7 +33,13 @@ impl Client {
                 let _ = self.create_bucket().await;
             }
             Ok(false) => self.history.count("bucket not empty"),
-            Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::ConditionalConflict | StoreError::NoSuchBucket) => {
+            Err(
+                StoreError::Unavailable(_)
+                | StoreError::Moved
+                | StoreError::Unknown(_)
+                | StoreError::ConditionalConflict
+                | StoreError::NoSuchBucket,
+            ) => {
                 self.history.count("bucket deletion failed");
             }
             Err(error) => self.problem(format!("deleting the bucket ended with {error:?}")),
@@ -47,9 +53,13 @@ impl Client {
             .event(self.runtime.now(), &format!("{} creates the bucket: {created:?}", self.name));
         match created {
             Ok(view) => return Some(view),
-            Err(StoreError::PreconditionFailed | StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::ConditionalConflict) => {
-                self.history.count("bucket unavailable")
-            }
+            Err(
+                StoreError::PreconditionFailed
+                | StoreError::Unavailable(_)
+                | StoreError::Moved
+                | StoreError::Unknown(_)
+                | StoreError::ConditionalConflict,
+            ) => self.history.count("bucket unavailable"),
             Err(error) => self.problem(format!("creating the bucket ended with {error:?}")),
         }
         None

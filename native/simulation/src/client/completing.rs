@@ -82,7 +82,13 @@ impl Client {
                 self.history.count("complete aborted");
             }
             Err(StoreError::NoSuchUpload) => self.history.count("complete not to be aborted"),
-            Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::ConditionalConflict | StoreError::Full) => {}
+            Err(
+                StoreError::Unavailable(_)
+                | StoreError::Moved
+                | StoreError::Unknown(_)
+                | StoreError::ConditionalConflict
+                | StoreError::Full,
+            ) => {}
             Err(StoreError::NoSuchBucket) if self.values.is_bucket_deleted() => {}
             Err(error) => self.problem(format!("aborting an upload that is being completed ended with {error:?}")),
         }

@@ -105,7 +105,7 @@ impl Client {
         let aborted = self.store.abort_upload(bucket, &name, id).await;
         if self.expect(aborted, "aborting an upload").is_some() {
             match self.store.list_parts(bucket, &name, id, PartRange::ALL).await {
-                Err(StoreError::NoSuchUpload | StoreError::Unavailable(_) | StoreError::Unknown(_)) => {}
+                Err(StoreError::NoSuchUpload | StoreError::Unavailable(_) | StoreError::Moved | StoreError::Unknown(_)) => {}
                 Err(StoreError::NoSuchBucket) if self.values.is_bucket_deleted() => {}
                 other => self.problem(format!("the parts of an aborted upload: {other:?}")),
             }
@@ -117,7 +117,12 @@ impl Client {
         match result {
             Ok(result) => Some(result),
             Err(
-                StoreError::Unavailable(_) | StoreError::Busy | StoreError::Unknown(_) | StoreError::ConditionalConflict | StoreError::Full,
+                StoreError::Unavailable(_)
+                | StoreError::Moved
+                | StoreError::Busy
+                | StoreError::Unknown(_)
+                | StoreError::ConditionalConflict
+                | StoreError::Full,
             ) => {
                 self.history.count("upload unavailable");
                 None

@@ -41,7 +41,7 @@ impl Client {
                     None
                 }
             },
-            Err(StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::Busy) => None,
+            Err(StoreError::Unavailable(_) | StoreError::Moved | StoreError::Unknown(_) | StoreError::Busy) => None,
             Err(StoreError::NoSuchBucket) if self.values.is_bucket_deleted() => None,
             Err(error) => {
                 self.problem(format!("reading the setting ended with {error:?}"));

@@ -26,7 +26,12 @@ impl Client {
             },
             Err(StoreError::NoSuchKey | StoreError::Deleted(_)) => Some(None),
             Err(
-                StoreError::Unavailable(_) | StoreError::Unknown(_) | StoreError::ConditionalConflict | StoreError::Busy | StoreError::Full,
+                StoreError::Unavailable(_)
+                | StoreError::Moved
+                | StoreError::Unknown(_)
+                | StoreError::ConditionalConflict
+                | StoreError::Busy
+                | StoreError::Full,
             ) => None,
             Err(StoreError::NoSuchBucket) if self.values.is_bucket_deleted() => None,
             Err(error) => {

@@ -46,13 +46,14 @@ impl Cluster {
         self.deliver_configuration(node);
         self.start(node);
     }
-    /// Gives a node's machine the newest addresses and incarnations.
+    /// Gives a node's machine the newest layout, addresses and incarnations.
     pub fn deliver_configuration(&mut self, node: usize) {
         let mut layout = ClusterLayout::clone(&self.layout);
         for member in &mut layout.nodes {
             member.address = endpoint(self.host(member.id as usize) as usize);
         }
-        let incarnations = self.machines.iter().zip(0..).map(|(machine, id)| (id, machine.incarnation));
+        let members = self.machines.iter().zip(0..).filter(|(machine, _)| !machine.is_removed);
+        let incarnations = members.map(|(machine, id)| (id, machine.incarnation));
         let membership = Membership {
             layout: Arc::new(layout),
             incarnations: incarnations.collect(),

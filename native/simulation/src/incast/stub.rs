@@ -2,7 +2,7 @@
 //! with each other.
 
 use bytes::Bytes;
-use openlake_drive::{Answer, Ballot, Block, KeyState, Request, ShardBytes};
+use openlake_drive::{Answer, Ballot, Block, KeyState, Placements, Request, Route, ShardBytes};
 use openlake_fabric::{Regions, SimMemory};
 use openlake_io::{Runtime, SimWorld};
 use openlake_peer::{
@@ -24,7 +24,7 @@ struct Stub {
 }
 
 impl SlotServer for Stub {
-    fn handle(&self, request: Request) -> Answering {
+    fn handle(&self, _: Route, request: Request) -> Answering {
         let (runtime, bytes) = (self.runtime.clone(), self.block.clone());
         Box::pin(async move {
             let delay = DRIVE_MICROSECONDS + runtime.random_u64() % DRIVE_MICROSECONDS;
@@ -76,6 +76,7 @@ fn layout(nodes: impl Iterator<Item = u32> + Clone) -> Arc<ClusterLayout> {
         address: address(node),
     };
     Arc::new(ClusterLayout {
+        placements: Placements::default(),
         epoch: 1,
         hash: [1; 16],
         write_offs: Vec::new(),

@@ -16,6 +16,10 @@ impl Plan {
     }
     /// The same about something given.
     pub fn of_theme(theme: Theme, seed: u64, shape: Option<Shape>) -> Plan {
+        let theme = theme.resolved(seed);
+        if theme.changes_pools() {
+            return Plan::of_pools(theme, seed, shape);
+        }
         let mut plan = Plan::mixed(seed, shape);
         apply(theme, &mut plan);
         plan
@@ -33,7 +37,7 @@ fn apply(theme: Theme, plan: &mut Plan) {
     plan.mix.changes_setting = false;
     plan.disk_error_probability = 0.0;
     match theme {
-        Theme::Mixed => {}
+        Theme::Mixed | Theme::Grow | Theme::Shrink | Theme::GrowThenShrink | Theme::Interrupted | Theme::Lifetime => {}
         Theme::Rivals => rivals(plan, &mut random),
         Theme::Restless => restless(plan, &mut random),
         Theme::Replacing => replacing(plan, &mut random),

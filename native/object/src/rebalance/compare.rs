@@ -1,0 +1,284 @@
+//! One pass over a range: copies each leaving key that its target lacks or holds in another version (rebalancing.md, "Moving a range").
+
+use crate::error::StoreError;
+use crate::heal::pace::MOST_AT_ONCE;
+use crate::list::set_cursor::after;
+use crate::protocol::evaluate::Finding;
+use crate::read::locate::{Need, locate};
+use crate::read::version::ReadError;
+use crate::rebalance::enter::RunningMove;
+use crate::rebalance::mover::Mover;
+use crate::rebalance::range::{MOST_KEYS, PAGE_ROWS, Range, SPACES, next_bucket, read_page, size_of};
+use crate::rebalance::status::{Halt, MOST_STUCK, TARGET_DEGRADED, TARGET_FULL};
+use crate::set::operation::Operation;
+use crate::write::transfer::transfer;
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::future::try_join_all;
+use futures_util::stream::FuturesUnordered;
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{Head, Key, Kind, Position, Space};
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+/// While it waits for the rate limit, a mover rereads its options this often.
+const OPTIONS_INTERVAL: Duration = Duration::from_millis(200);
+/// The requests that a copy sends to one drive of its source, about.
+const REQUESTS_PER_COPY: u64 = 3;
+
+/// What a pass has found.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Tally {
+    /// All leaving keys of the range, whether or not they had to be copied.
+    pub keys: u64,
+    pub bytes: u64,
+    /// Copied by this pass.
+    pub copied_bytes: u64,
+}
+
+/// A key that its target is not known to hold in the source's version.
+struct Difference {
+    key: Key,
+    target: u32,
+    size: u64,
+    in_target: Finding,
+}
+
+pub(super) struct Pass<'run> {
+    mover: &'run Mover,
+    running: &'run RunningMove,
+    range: &'run Range,
+    /// The sequence of the seal. Under it, clients wait, so the pass neither rests nor checks its targets.
+    seal: Option<u64>,
+    tally: Cell<Tally>,
+    failed: RefCell<Vec<(Key, String)>>,
+}
+
+fn is_same_version(one: &Head, other: &Head) -> bool {
+    (one.origin, one.write_id) == (other.origin, other.write_id)
+}
+
+impl<'run> Pass<'run> {
+    pub fn new(mover: &'run Mover, running: &'run RunningMove, range: &'run Range, seal: Option<u64>) -> Pass<'run> {
+        Pass {
+            mover,
+            running,
+            range,
+            seal,
+            tally: Cell::default(),
+            failed: RefCell::default(),
+        }
+    }
+
+    /// Under a seal, success means that the targets hold all that leaves in the range.
+    pub async fn run(self) -> Result<Tally, Halt> {
+        let Range { start, end, .. } = self.range;
+        let mut next = Some(start.clone());
+        while let Some(Position { bucket, name }) = next.filter(|next| next < end) {
+            let spaces = SPACES.map(|space| self.copy_space(Key::new(bucket, space, name.clone())));
+            if self.seal.is_some() {
+                try_join_all(spaces).await?;
+            } else {
+                for space in spaces {
+                    space.await?;
+                }
+            }
+            if bucket == end.bucket {
+                break;
+            }
+            // Buckets may have received their first key since the range was chosen.
+            let bucket = next_bucket(&self.in_source(Key::new(bucket, Space::Object, Bytes::new()))?).await?;
+            next = bucket.map(|bucket| Position { bucket, ..Position::START });
+        }
+        let failed = self.failed.take();
+        if failed.is_empty() {
+            Ok(self.tally.get())
+        } else {
+            Err(Halt::Failed(failed))
+        }
+    }
+
+    fn in_source(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
+        let operation = self.mover.operation(&self.running.layout, self.running.source, key)?;
+        if let Some(sequence) = self.seal {
+            operation.under_seal(sequence);
+        }
+        Ok(operation)
+    }
+
+    fn count(&self, change: impl FnOnce(&mut Tally)) {
+        let mut tally = self.tally.get();
+        change(&mut tally);
+        self.tally.set(tally);
+    }
+
+    /// Copies the keys of one space, from `from` to the end of the range. One family may fill many pages.
+    async fn copy_space(&self, mut from: Key) -> Result<(), Halt> {
+        let end = &self.range.end;
+        let mut limit = (self.range.rows + 1).min(PAGE_ROWS);
+        loop {
+            let page = read_page(&self.in_source(from.clone())?, limit).await?;
+            self.mover.pace.note_own(1);
+            let mut leaving: BTreeMap<u32, Vec<(Key, Finding)>> = BTreeMap::new();
+            for (key, finding) in page.rows {
+                let exists = finding != Finding::Absent && end.is_after(key.bucket, &key.name);
+                if let Some(target) = self.running.target_of(&key).filter(|_| exists) {
+                    self.count(|tally| (tally.keys, tally.bytes) = (tally.keys + 1, tally.bytes + size_of(&finding)));
+                    leaving.entry(target).or_default().push((key, finding));
+                }
+            }
+            let compared = try_join_all(leaving.into_iter().map(|(target, rows)| self.differences(target, rows))).await?;
+            let differences: Vec<Difference> = compared.into_iter().flatten().collect();
+            for batch in differences.chunks(MOST_KEYS) {
+                self.copy_batch(batch).await?;
+            }
+            match page.cover.map(|cover| after(&cover)) {
+                Some(name) if end.is_after(from.bucket, &name) => from.name = name,
+                _ => return Ok(()),
+            }
+            limit = PAGE_ROWS;
+        }
+    }
+
+    /// Compares rows of the source, which are in order, with their target.
+    async fn differences(&self, target: u32, rows: Vec<(Key, Finding)>) -> Result<Vec<Difference>, Halt> {
+        let (mut differences, mut rows) = (Vec::new(), rows.into_iter().peekable());
+        // The target also has keys from other sets in between, so each page begins at the next key in question.
+        while let Some(first) = rows.peek().map(|(key, _)| key.clone()) {
+            let operation = self.mover.operation(&self.running.layout, target, first)?;
+            let page = read_page(&operation, (rows.len() * 4).min(PAGE_ROWS)).await;
+            let page = page.map_err(|error| Halt::Waiting(TARGET_DEGRADED, error.to_string()))?;
+            let mut held: BTreeMap<Key, Finding> = page.rows.into_iter().collect();
+            while let Some((key, in_source)) = rows.next_if(|(key, _)| page.cover.as_ref().is_none_or(|cover| key.name <= *cover)) {
+                let in_target = held.remove(&key).unwrap_or(Finding::Absent);
+                match (&in_source, &in_target) {
+                    (Finding::Committed(one), Finding::Committed(other)) if is_same_version(&one.head, &other.head) => {}
+                    _ => differences.push(Difference {
+                        key,
+                        target,
+                        size: size_of(&in_source),
+                        in_target,
+                    }),
+                }
+            }
+        }
+        Ok(differences)
+    }
+
+    async fn copy_batch(&self, batch: &[Difference]) -> Result<(), Halt> {
+        let (mover, running) = (self.mover, self.running);
+        if self.seal.is_none() {
+            let mut sizes: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
+            for difference in batch {
+                sizes.entry(difference.target).or_default().push(difference.size);
+            }
+            try_join_all(sizes.iter().map(|(target, sizes)| mover.check_target(running, *target, sizes))).await?;
+        }
+        let (mut waiting, mut copies, mut result) = (batch.iter(), FuturesUnordered::new(), Ok(()));
+        // After an error, the copies in flight are still finished, so that they leave no staged bytes.
+        loop {
+            let at_once = match self.seal {
+                Some(_) => MOST_AT_ONCE,
+                None if mover.is_any_backfilling(running) => 1,
+                None => mover.pace.at_once(MOST_AT_ONCE),
+            };
+            while result.is_ok()
+                && copies.len() < at_once
+                && let Some(difference) = waiting.next()
+            {
+                copies.push(self.copy_paced(difference));
+            }
+            match copies.next().await {
+                Some(copied) => result = result.and(copied),
+                None => return result,
+            }
+        }
+    }
+
+    /// A key that cannot be copied does not stop the pass, so that the status can name all such keys of the range.
+    async fn copy_paced(&self, difference: &Difference) -> Result<(), Halt> {
+        let mover = self.mover;
+        let copied = if self.seal.is_some() {
+            mover.rate.charge(difference.size);
+            self.copy(difference).await
+        } else {
+            self.wait_for_rate().await?;
+            mover.rate.charge(difference.size);
+            mover.pace.resumed().await;
+            mover.pace.step(self.copy(difference)).await
+        };
+        mover.pace.note_own(REQUESTS_PER_COPY);
+        let reason = match copied {
+            Ok(bytes) => {
+                self.count(|tally| tally.copied_bytes += bytes);
+                mover.rate.note_copied(bytes);
+                mover.report(|status| status.copied_bytes += bytes);
+                mover.note_resumed();
+                return Ok(());
+            }
+            // A client has overwritten it. The pass under the seal copies its last version.
+            Err(ReadError::Vanished) if self.seal.is_none() => return Ok(()),
+            Err(ReadError::Vanished) => "its version is no longer stored".to_owned(),
+            Err(ReadError::Failed(StoreError::Full)) => {
+                return Err(Halt::Waiting(TARGET_FULL, format!("drives of set {} are full", difference.target)));
+            }
+            Err(ReadError::Failed(error @ StoreError::Moved)) => return Err(error.into()),
+            Err(ReadError::Failed(error)) => error.to_string(),
+        };
+        let mut failed = self.failed.borrow_mut();
+        if failed.len() >= MOST_STUCK {
+            return Err(Halt::Failed(failed.clone()));
+        }
+        failed.push((difference.key.clone(), reason));
+        Ok(())
+    }
+
+    async fn wait_for_rate(&self) -> Result<(), Halt> {
+        let mover = self.mover;
+        loop {
+            mover.check_not_paused()?;
+            if mover.coordinator.slots.layout().placements.epoch != self.running.layout.placements.epoch {
+                return Err(Halt::Preempted("the layout has changed".to_owned()));
+            }
+            let limit = mover.options().rate_bytes_per_second;
+            match mover.rate.delay(limit.map(|limit| limit as f64 / self.running.sources as f64)) {
+                Some(delay) => mover.coordinator.runtime.sleep(delay.min(OPTIONS_INTERVAL)).await,
+                None => return Ok(()),
+            }
+        }
+    }
+
+    /// Returns the payload bytes copied.
+    async fn copy(&self, difference: &Difference) -> Result<u64, ReadError> {
+        let Difference {
+            key, target, in_target, ..
+        } = difference;
+        let source = self.in_source(key.clone()).map_err(ReadError::Failed)?;
+        let located = locate(&source, Need::Data { first: 0, count: 0 }).await;
+        let Some(located) = located.map_err(ReadError::Failed)? else {
+            return Ok(0);
+        };
+        if located.head.kind == Kind::Tombstone && is_on(Mutation::TombstonesStay) {
+            return Ok(0);
+        }
+        let target = self.mover.operation(&self.running.layout, *target, key.clone());
+        let target = target.map_err(ReadError::Failed)?;
+        let is_same = |head: &Head| is_same_version(head, &located.head);
+        let is_held = match in_target {
+            Finding::Committed(found) => is_same(&found.head),
+            // Usually only its commit mark is missing. If it cannot be resolved, a new copy replaces it.
+            Finding::InDoubt(found) if is_same(&found.head) => {
+                matches!(locate(&target, Need::Head).await, Ok(Some(held)) if is_same(&held.head))
+            }
+            Finding::InDoubt(_) | Finding::Absent | Finding::TooFew => false,
+        };
+        if is_held {
+            return Ok(0);
+        }
+        source.restart_clock();
+        target.restart_clock();
+        Box::pin(transfer(&source, located, &target)).await
+    }
+}

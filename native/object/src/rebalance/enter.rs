@@ -1,0 +1,286 @@
+//! Brings a set's handoff record up to the layout, and finds the move to run (rebalancing.md, "Entering a layout").
+
+use crate::cluster::handoff_record::{StoredHandoff, read_handoff, write_handoff};
+use crate::rebalance::mover::{Mover, has_finished};
+use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, WAITING_FOR_NODES};
+use crate::rebalance::targets::ask_drives;
+use crate::set::routing::Routing;
+use futures_util::future::{join_all, try_join_all};
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{HandoffState, HandoffStatus, Key, Placement, Placements, Position, Space, is_pinned};
+use openlake_peer::{ClusterLayout, NodeAnswer, NodeRequest};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// Nodes of earlier cluster versions would serve families that have moved.
+const MOVES_FROM_VERSION: u8 = 3;
+
+/// The move that a source works on.
+pub(super) struct RunningMove {
+    pub layout: Arc<ClusterLayout>,
+    pub index: usize,
+    pub source: u32,
+    /// The number of its sources.
+    pub sources: usize,
+    pub targets: Vec<u32>,
+    /// The cursors of other moves cannot change before this source has finished.
+    routing: Routing,
+}
+
+impl RunningMove {
+    /// Where a key goes, if it leaves and the source is its home. The source may also hold copies from an interrupted move.
+    pub fn target_of(&self, key: &Key) -> Option<u32> {
+        if is_pinned(key) || key.space != Space::Object && is_on(Mutation::RelativesStay) {
+            return None;
+        }
+        let target = self.layout.placements.reassigns(self.index, key)?;
+        (self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
+    }
+}
+
+fn waiting(message: String) -> Halt {
+    Halt::Waiting(WAITING_FOR_NODES, message)
+}
+
+impl Mover {
+    /// Steps 1 and 2. Returns the record, which is in the layout and has no seal. `None`: the set takes no part in the layout.
+    pub async fn enter(&self, layout: &Arc<ClusterLayout>) -> Result<Option<StoredHandoff>, Halt> {
+        let (set, placements) = (self.slot.set, &layout.placements);
+        let mut record = read_handoff(&self.coordinator, set).await?;
+        self.note_record(record.as_ref().map(|record| &record.state));
+        if let Some(record) = &mut record {
+            let epoch = record.state.placements.epoch;
+            if epoch > placements.epoch {
+                return Err(waiting(format!("this node has not received placement epoch {epoch} yet")));
+            }
+            if record.state.seal.is_some() {
+                self.lift_seal(layout, record).await?;
+            }
+        }
+        if !placements.has_weight(set) {
+            return Ok(None);
+        }
+        let mut record = match record {
+            Some(record) if record.state.placements.epoch == placements.epoch => record,
+            mut earlier => {
+                self.check_nodes_have(layout).await?;
+                if let Some(earlier) = &mut earlier {
+                    self.purge_before_receiving(layout, earlier).await?;
+                }
+                let state = self.state_in(layout, placements, earlier.as_ref().map(|earlier| &earlier.state));
+                let entered = write_handoff(&self.coordinator, set, earlier.as_ref(), state).await?;
+                self.note_record(Some(&entered.state));
+                entered
+            }
+        };
+        if placements.moves.is_empty() && record.state.needs_purge {
+            self.finish_purge(layout, &mut record).await?;
+        } else {
+            self.publish(layout, &record.state).await?;
+        }
+        Ok(Some(record))
+    }
+
+    /// Replaces the record, on the condition that no other mover has.
+    pub async fn commit(&self, record: &mut StoredHandoff, state: HandoffState) -> Result<(), Halt> {
+        *record = write_handoff(&self.coordinator, self.slot.set, Some(&*record), state).await?;
+        self.note_record(Some(&record.state));
+        Ok(())
+    }
+
+    /// Sends a committed state to all drives, and waits until W of them have it.
+    pub async fn publish(&self, layout: &Arc<ClusterLayout>, state: &HandoffState) -> Result<(), Halt> {
+        let set = self.set_operation(layout, self.slot.set)?;
+        let needed = set.quorum.write();
+        let statuses = ask_drives(&set, Some(state), needed, |status| status.sequence >= state.sequence).await;
+        if statuses.len() < needed {
+            let (id, had) = (self.slot.set, statuses.len());
+            let message = format!("set {id} has {had} available slots, {needed} needed");
+            return Err(Halt::Waiting(SOURCE_UNAVAILABLE, message));
+        }
+        Ok(())
+    }
+
+    async fn check_nodes_have(&self, layout: &ClusterLayout) -> Result<(), Halt> {
+        let (version, epoch) = (self.coordinator.cluster_version(), layout.placements.epoch);
+        if version < MOVES_FROM_VERSION && !layout.placements.moves.is_empty() {
+            return Err(waiting(format!("the cluster version is {version}, {MOVES_FROM_VERSION} needed")));
+        }
+        let answers = self.ask_nodes(layout.nodes.iter().map(|node| node.id).collect(), 0).await;
+        match answers.iter().find(|(_, placement_epoch, _)| *placement_epoch < epoch) {
+            Some((node, ..)) => Err(waiting(format!("node {node} has not received placement epoch {epoch} yet"))),
+            None => Ok(()),
+        }
+    }
+
+    /// The nodes that respond, each with its placement epoch and the epoch for which it has reloaded.
+    async fn ask_nodes(&self, nodes: BTreeSet<u32>, reload_for: u32) -> Vec<(u32, u32, u32)> {
+        let coordinator = &self.coordinator;
+        let calls = nodes.into_iter().map(|node| async move {
+            let request = NodeRequest::Layout { reload_for };
+            match coordinator.slots.call_node(node, request, coordinator.deadline / 4).await {
+                Ok(NodeAnswer::Layout {
+                    placement_epoch,
+                    reloaded_for,
+                }) => Some((node, placement_epoch, reloaded_for)),
+                _ => None,
+            }
+        });
+        join_all(calls).await.into_iter().flatten().collect()
+    }
+
+    /// A set must not receive families while a drive may hold them from before an earlier series of moves.
+    async fn purge_before_receiving(&self, layout: &Arc<ClusterLayout>, record: &mut StoredHandoff) -> Result<(), Halt> {
+        let (set, placements) = (self.slot.set, &layout.placements);
+        let is_target = (0..placements.moves.len()).any(|index| placements.is_target(index, set));
+        let is_new_series = record.state.placements.series() != placements.series();
+        let Some(first) = placements.moves.first() else { return Ok(()) };
+        if !(is_target && is_new_series && record.state.needs_purge) || is_on(Mutation::ReturnBeforePurge) {
+            return Ok(());
+        }
+        if !record.state.placements.moves.is_empty() {
+            // The set has missed the layout between the two series, and drives finish purging only in a layout without moves.
+            let between = Placements {
+                epoch: first.epoch.saturating_sub(1).max(record.state.placements.epoch),
+                moves: Vec::new(),
+                last: first.from.clone(),
+            };
+            let state = self.state_in(layout, &between, Some(&record.state));
+            self.commit(record, state).await?;
+        }
+        self.finish_purge(layout, record).await?;
+        match record.state.needs_purge {
+            true => Err(waiting(format!(
+                "set {set} has not purged the keys of an earlier move from all its drives"
+            ))),
+            false => Ok(()),
+        }
+    }
+
+    /// Clears "needs purge" if all drives have finished.
+    async fn finish_purge(&self, layout: &Arc<ClusterLayout>, record: &mut StoredHandoff) -> Result<(), Halt> {
+        self.publish(layout, &record.state).await?;
+        let set = self.set_operation(layout, self.slot.set)?;
+        let (slots, sequence) = (set.quorum.slots(), record.state.sequence);
+        let is_purged = |status: &HandoffStatus| status.sequence == sequence && status.is_purged;
+        if ask_drives(&set, None, slots, is_purged).await.len() == slots {
+            let mut state = record.state.clone();
+            state.needs_purge = false;
+            self.commit(record, state).await?;
+            self.publish(layout, &record.state).await?;
+        }
+        Ok(())
+    }
+
+    /// The state with which the set enters `placements`.
+    fn state_in(&self, layout: &ClusterLayout, placements: &Placements, earlier: Option<&HandoffState>) -> HandoffState {
+        let set = self.slot.set;
+        // The counters outlast their moves, for the status of the purge.
+        let continued = earlier.filter(|earlier| placements.moves.is_empty() || earlier.placements.series() == placements.series());
+        let mut state = continued.cloned().unwrap_or_default();
+        let known_moves = state.positions.len();
+        state.positions.resize(placements.moves.len(), Position::START);
+        (state.placements, state.seal) = (placements.clone(), None);
+        state.needs_purge = earlier.is_some_and(|earlier| earlier.needs_purge);
+        let data = layout.sets.iter().find(|found| found.id == set).map_or(1, |found| found.data);
+        let held_bytes = self.drive.status().used_bytes.saturating_mul(u64::from(data));
+        for (index, step) in placements.moves.iter().enumerate().skip(known_moves) {
+            if placements.is_source(index, set) {
+                let leaving_bytes = (held_bytes as f64 * leaving_share(&step.from, placements.to(index))) as u64;
+                state.planned_bytes = (state.planned_bytes + leaving_bytes).min(state.moved_bytes + held_bytes);
+                state.needs_purge = true;
+            }
+        }
+        state
+    }
+
+    /// Steps 3 and 4. `None`: the set has finished the running move, and waits for the other sources.
+    pub async fn running_move(&self, layout: &Arc<ClusterLayout>, own: &StoredHandoff) -> Result<Option<RunningMove>, Halt> {
+        let (source, placements) = (self.slot.set, &layout.placements);
+        let sets: Vec<u32> = layout
+            .sets
+            .iter()
+            .map(|set| set.id)
+            .filter(|set| placements.has_weight(*set))
+            .collect();
+        if self.ready_epoch.get() != placements.epoch {
+            try_join_all(sets.iter().map(|set| self.check_entered(layout, *set))).await?;
+            if !is_on(Mutation::TargetsNotReloaded) {
+                self.reload_targets(layout).await?;
+            }
+            self.ready_epoch.set(placements.epoch);
+        }
+        let states = try_join_all(sets.iter().map(|set| self.state_of(layout, *set))).await?;
+        let is_open = |index: &usize| sets.iter().zip(&states).any(|(set, state)| !has_finished(state, *set, *index));
+        let running = (0..placements.moves.len()).rev().find(is_open);
+        let Some(index) = running.filter(|index| !has_finished(&own.state, source, *index)) else {
+            return Ok(None);
+        };
+        let mut routing = Routing::default();
+        for (set, state) in sets.iter().zip(&states) {
+            routing.learn(*set, &state.cursors());
+        }
+        Ok(Some(RunningMove {
+            layout: layout.clone(),
+            index,
+            source,
+            sources: sets.iter().filter(|set| placements.is_source(index, **set)).count(),
+            targets: sets.iter().copied().filter(|set| placements.is_target(index, *set)).collect(),
+            routing,
+        }))
+    }
+
+    async fn check_entered(&self, layout: &Arc<ClusterLayout>, set: u32) -> Result<(), Halt> {
+        let operation = self.set_operation(layout, set)?;
+        let (needed, epoch) = (operation.quorum.write(), layout.placements.epoch);
+        let had = ask_drives(&operation, None, needed, |status| status.epoch >= epoch).await.len();
+        if had < needed {
+            return Err(waiting(format!(
+                "{had} drives of set {set} have entered placement epoch {epoch}, {needed} needed"
+            )));
+        }
+        Ok(())
+    }
+
+    /// A set's committed state, which must be in the layout.
+    async fn state_of(&self, layout: &ClusterLayout, set: u32) -> Result<HandoffState, Halt> {
+        let epoch = layout.placements.epoch;
+        match read_handoff(&self.coordinator, set).await {
+            Ok(Some(record)) if record.state.placements.epoch == epoch => Ok(record.state),
+            Ok(_) => Err(waiting(format!("set {set} is not in placement epoch {epoch}"))),
+            Err(error) => Err(waiting(error.to_string())),
+        }
+    }
+
+    async fn reload_targets(&self, layout: &Arc<ClusterLayout>) -> Result<(), Halt> {
+        let placements = &layout.placements;
+        let is_target = |set: u32| (0..placements.moves.len()).any(|index| placements.is_target(index, set));
+        let targets = || layout.sets.iter().filter(|set| is_target(set.id));
+        let nodes = targets().flat_map(|set| set.slots.iter().map(|place| place.node)).collect();
+        let mut answers = self.ask_nodes(nodes, placements.epoch).await;
+        answers.retain(|(.., reloaded_for)| *reloaded_for >= placements.epoch);
+        for set in targets() {
+            let reloaded = set
+                .slots
+                .iter()
+                .filter(|place| answers.iter().any(|(node, ..)| *node == place.node));
+            let (id, had, needed) = (set.id, reloaded.count(), self.set_operation(layout, set.id)?.quorum.write());
+            if had < needed {
+                return Err(waiting(format!(
+                    "the nodes of {had} slots of set {id} have reloaded the bucket records, {needed} needed"
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The share of a source's families that a move reassigns.
+fn leaving_share(from: &Placement, to: &Placement) -> f64 {
+    let total = |placement: &Placement| placement.0.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>();
+    if total(to) > total(from) {
+        1.0 - total(from) / total(to)
+    } else {
+        1.0
+    }
+}

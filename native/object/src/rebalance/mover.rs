@@ -1,0 +1,239 @@
+//! The task of one drive: finds out whether it leads its set, works while it does, and keeps the status.
+
+use crate::error::StoreError;
+use crate::heal::monitor::follow_latency;
+use crate::heal::options::HealOptions;
+use crate::heal::pace::Pace;
+use crate::rebalance::handoff::SealBudget;
+use crate::rebalance::rate::Rate;
+use crate::rebalance::status::{Halt, PAUSED, RebalanceOptions, RebalanceStatus, STUCK};
+use crate::rebalance::{Rebalancing, slot_of};
+use crate::set::coordinator::Coordinator;
+use crate::set::operation::Operation;
+use futures_util::future::{Either, select};
+use openlake_drive::{Answer, Drive, HandoffState, Key, Position, Request, handoff_key};
+use openlake_peer::{ClusterLayout, SlotId};
+use std::cell::{Cell, RefCell};
+use std::pin::pin;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A slot that takes longer to respond does not lead.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
+/// Pauses between two looks while nothing is due, and between two attempts at stuck keys.
+const IDLE_PAUSES: u32 = 20;
+/// The first retry is quick, because a failure may have left a seal.
+const FIRST_RETRY: Duration = Duration::from_millis(20);
+
+pub(super) struct Mover {
+    pub coordinator: Rc<Coordinator>,
+    pub drive: Drive,
+    pub slot: SlotId,
+    pub pace: Pace,
+    pub rate: Rate,
+    pub budget: Cell<SealBudget>,
+    /// The placement epoch that all sets are known to have entered, and for which the targets have reloaded.
+    pub ready_epoch: Cell<u32>,
+    /// Attempts that failed since the last progress.
+    failures: Cell<u32>,
+    /// The keys that the last attempt could not copy.
+    failed_keys: RefCell<Vec<Key>>,
+    /// It leads, and has read the record since.
+    is_reporting: Cell<bool>,
+    status: RefCell<RebalanceStatus>,
+    rebalancing: Weak<Rebalancing>,
+    pause: Duration,
+}
+
+/// Whether a set has handed off all that leaves it in one move.
+pub(super) fn has_finished(state: &HandoffState, set: u32, index: usize) -> bool {
+    !state.placements.is_source(index, set) || state.positions.get(index) == Some(&Position::END)
+}
+
+/// The same for all moves.
+pub(super) fn is_complete(state: &HandoffState, set: u32) -> bool {
+    (0..state.placements.moves.len()).all(|index| has_finished(state, set, index))
+}
+
+impl Mover {
+    pub fn new(coordinator: &Rc<Coordinator>, rebalancing: &Rc<Rebalancing>, drive: &Drive, options: &HealOptions) -> Mover {
+        let slot = slot_of(drive);
+        Mover {
+            coordinator: coordinator.clone(),
+            drive: drive.clone(),
+            slot,
+            pace: Pace::new(coordinator, drive, options.busy_share),
+            rate: Rate::new(&coordinator.runtime),
+            budget: Cell::default(),
+            ready_epoch: Cell::default(),
+            failures: Cell::default(),
+            failed_keys: RefCell::default(),
+            is_reporting: Cell::default(),
+            status: RefCell::new(RebalanceStatus {
+                set: slot.set,
+                ..RebalanceStatus::default()
+            }),
+            rebalancing: Rc::downgrade(rebalancing),
+            pause: options.pause,
+        }
+    }
+
+    /// Runs until the drive is closed.
+    pub async fn run(self: Rc<Self>) {
+        let runtime = &self.coordinator.runtime;
+        while !self.drive.is_closed() {
+            let layout = self.coordinator.slots.layout();
+            if !self.leads(&layout).await {
+                self.is_reporting.set(false);
+            } else if let Err(halt) = Box::pin(self.work(&layout)).await {
+                let delay = self.note_halt(halt);
+                runtime.sleep(delay).await;
+                continue;
+            } else {
+                self.note_progress();
+            }
+            for _ in 0..IDLE_PAUSES {
+                runtime.sleep(self.pause).await;
+                if !self.is_idle() || self.coordinator.slots.layout().epoch != layout.epoch {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Does what the layout asks of the set, as far as that is possible now.
+    async fn work(&self, layout: &Arc<ClusterLayout>) -> Result<(), Halt> {
+        let Some(mut record) = self.enter(layout).await? else {
+            return Ok(());
+        };
+        while !is_complete(&record.state, self.slot.set) {
+            self.check_not_paused()?;
+            let Some(running) = self.running_move(layout, &record).await? else {
+                break;
+            };
+            let has_finished = {
+                let moving = pin!(self.move_ranges(&running, &mut record));
+                let watching = pin!(follow_latency(&self.coordinator, self.slot.set, &self.pace, &|| ()));
+                match select(moving, watching).await {
+                    Either::Left((result, _)) => result?,
+                    Either::Right((never, _)) => match never {},
+                }
+            };
+            if !has_finished {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether its drive is the first of the set that responds. A reachable node is not enough: its drive may be missing, and so its mover.
+    pub async fn leads(&self, layout: &Arc<ClusterLayout>) -> bool {
+        let Ok(set) = self.set_operation(layout, self.slot.set) else {
+            return false;
+        };
+        for slot in (0..=self.slot.slot).filter(|slot| *slot == self.slot.slot || self.coordinator.slots.is_reachable(set.slot_id(*slot))) {
+            set.restart_clock();
+            let asking = set.call(slot, Request::Handoff { state: None });
+            if let Ok(Ok(Answer::Handoff(_))) = self.coordinator.runtime.timeout(LEADER_TIMEOUT, asking).await {
+                return slot == self.slot.slot;
+            }
+        }
+        false
+    }
+
+    /// Whether the drive's own state shows that nothing is due.
+    fn is_idle(&self) -> bool {
+        let layout = self.coordinator.slots.layout();
+        let placements = &layout.placements;
+        let is_current = |state: Rc<HandoffState>| state.placements.epoch == placements.epoch && !state.needs_purge;
+        !placements.has_weight(self.slot.set) || placements.moves.is_empty() && self.drive.handoff().is_some_and(is_current)
+    }
+
+    /// An operation on a key in a given set. It follows no redirect.
+    pub fn operation(&self, layout: &Arc<ClusterLayout>, set: u32, key: Key) -> Result<Rc<Operation>, StoreError> {
+        let position = layout.sets.iter().position(|candidate| candidate.id == set);
+        let position = position.ok_or_else(|| StoreError::Unavailable(format!("the layout has no set {set}")))?;
+        let operation = Operation::in_set(&self.coordinator, key, None, layout.clone(), position)?;
+        operation.note_healing();
+        Ok(operation)
+    }
+    /// For requests about no key.
+    pub fn set_operation(&self, layout: &Arc<ClusterLayout>, set: u32) -> Result<Rc<Operation>, StoreError> {
+        self.operation(layout, set, handoff_key(set))
+    }
+
+    pub fn options(&self) -> RebalanceOptions {
+        self.rebalancing.upgrade().map(|shared| shared.options.get()).unwrap_or_default()
+    }
+    pub fn check_not_paused(&self) -> Result<(), Halt> {
+        match self.options().paused {
+            true => Err(Halt::Waiting(PAUSED, "the configuration pauses rebalancing".to_owned())),
+            false => Ok(()),
+        }
+    }
+
+    /// `None`: it does not lead its set.
+    pub fn status(&self) -> Option<RebalanceStatus> {
+        (self.is_reporting.get() && !self.drive.is_closed()).then(|| RebalanceStatus {
+            bytes_per_second: self.rate.measured(),
+            ..self.status.borrow().clone()
+        })
+    }
+    pub fn report(&self, change: impl FnOnce(&mut RebalanceStatus)) {
+        change(&mut self.status.borrow_mut());
+    }
+    /// Reports a committed state, or that the set has no record.
+    pub fn note_record(&self, state: Option<&HandoffState>) {
+        self.is_reporting.set(true);
+        self.report(|status| {
+            status.is_complete = state.is_none_or(|state| is_complete(state, status.set));
+            if let Some(state) = state {
+                (status.sequence, status.placement_epoch) = (state.sequence, state.placements.epoch);
+                (status.moved_keys, status.moved_bytes) = (state.moved_keys, state.moved_bytes);
+                (status.planned_bytes, status.needs_purge) = (state.planned_bytes, state.needs_purge);
+            }
+        });
+    }
+    /// It waits for nothing.
+    pub fn note_progress(&self) {
+        self.failures.set(0);
+        self.failed_keys.borrow_mut().clear();
+        self.note_resumed();
+    }
+    /// It has copied a key. Stuck keys are reported until their range has moved.
+    pub fn note_resumed(&self) {
+        if self.failed_keys.borrow().is_empty() {
+            self.report(|status| (status.waiting, status.message, status.stuck) = (None, String::new(), Vec::new()));
+        }
+    }
+    /// Returns the time until the next attempt.
+    fn note_halt(&self, halt: Halt) -> Duration {
+        // Also if the record cannot be read, which is worth reporting.
+        self.is_reporting.set(true);
+        let failures = self.failures.replace(self.failures.get().saturating_add(1));
+        let backoff = FIRST_RETRY * (1 << failures.min(16));
+        let mut longest = self.pause;
+        let (waiting, message, stuck) = match halt {
+            Halt::Waiting(reason, message) => (Some(reason), message, Vec::new()),
+            Halt::Preempted(message) => {
+                self.report(|status| (status.waiting, status.message) = (None, message));
+                // Leaves the other mover time to finish its range.
+                return self.pause;
+            }
+            Halt::Failed(mut keys) => {
+                let before = self.failed_keys.replace(keys.iter().map(|(key, _)| key.clone()).collect());
+                keys.retain(|(key, _)| before.contains(key));
+                match keys.first() {
+                    None => (None, "a copy failed and is retried".to_owned(), keys),
+                    Some((_, reason)) => {
+                        longest *= IDLE_PAUSES;
+                        (Some(STUCK), format!("keys that cannot be copied: {}; {reason}", keys.len()), keys)
+                    }
+                }
+            }
+        };
+        self.report(|status| (status.waiting, status.message, status.stuck) = (waiting, message, stuck));
+        backoff.min(longest)
+    }
+}

@@ -1,0 +1,91 @@
+//! Asks the drives of a set for their handoff status, and checks that targets can take more.
+
+use crate::rebalance::enter::RunningMove;
+use crate::rebalance::mover::Mover;
+use crate::rebalance::status::{Halt, TARGET_DEGRADED, TARGET_FULL};
+use crate::set::operation::Operation;
+use futures_channel::oneshot;
+use futures_util::StreamExt;
+use futures_util::future::try_join_all;
+use futures_util::stream::FuturesUnordered;
+use openlake_drive::{Answer, HandoffState, HandoffStatus, Request};
+use openlake_peer::SlotId;
+use std::rc::Rc;
+
+/// The rest of a drive is left to clients.
+const FULL_PERCENT: u128 = 90;
+/// An estimate of what a key takes on a drive besides its payload.
+const RECORD_BYTES: u64 = 512;
+
+/// Sends `Handoff` to all slots, and returns the statuses that `counts` accepts. Once it has `enough`, it waits only briefly for the others.
+pub(super) async fn ask_drives(
+    set: &Rc<Operation>,
+    state: Option<&HandoffState>,
+    enough: usize,
+    counts: impl Fn(&HandoffStatus) -> bool,
+) -> Vec<(u8, HandoffStatus)> {
+    let runtime = &set.coordinator.runtime;
+    let mut pending = FuturesUnordered::new();
+    for slot in set.slots() {
+        let state = state.map(|state| Box::new(state.clone()));
+        let (call, (sender, receiver)) = (set.call(slot, Request::Handoff { state }), oneshot::channel());
+        // A slow drive still gets the state after the caller has gone on.
+        runtime.spawn(async move {
+            let _ = sender.send((slot, call.await));
+        });
+        pending.push(receiver);
+    }
+    let mut statuses = Vec::new();
+    loop {
+        let reply = match statuses.len() < enough {
+            true => pending.next().await,
+            false => runtime.timeout(set.hedge_delay(), pending.next()).await.ok().flatten(),
+        };
+        match reply {
+            Some(Ok((slot, Ok(Answer::Handoff(status))))) if counts(&status) => statuses.push((slot, status)),
+            Some(_) => {}
+            None => return statuses,
+        }
+    }
+}
+
+impl Mover {
+    /// Checks that no target is down to its last reserve.
+    pub async fn check_targets(&self, running: &RunningMove) -> Result<(), Halt> {
+        let checks = running.targets.iter().map(|target| self.check_target(running, *target, &[]));
+        try_join_all(checks).await.map(drop)
+    }
+
+    /// The same for one target, which must also have room for payloads of these sizes.
+    pub async fn check_target(&self, running: &RunningMove, target: u32, sizes: &[u64]) -> Result<(), Halt> {
+        let set = self.set_operation(&running.layout, target)?;
+        let needed = set.quorum.slots().min(set.quorum.write() + 1);
+        let statuses = ask_drives(&set, None, needed, |_| true).await;
+        if statuses.len() < needed {
+            let message = format!("set {target} has {} available slots, {needed} needed", statuses.len());
+            return Err(Halt::Waiting(TARGET_DEGRADED, message));
+        }
+        let shard_bytes = |size: &u64| match set.coding(*size, false).replicated {
+            true => RECORD_BYTES + size,
+            false => RECORD_BYTES + size.div_ceil(set.quorum.data() as u64),
+        };
+        let added_bytes: u64 = sizes.iter().map(shard_bytes).sum();
+        for (slot, status) in statuses.iter().filter(|_| !sizes.is_empty()) {
+            let percent = (u128::from(status.used_bytes + added_bytes) * 100).div_ceil(u128::from(status.capacity_bytes.max(1)));
+            if percent > FULL_PERCENT {
+                let message = format!("set {target} slot {slot} would be {percent}% full, at most {FULL_PERCENT}% allowed");
+                return Err(Halt::Waiting(TARGET_FULL, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the source or a target is being backfilled, which is more urgent than a move.
+    pub fn is_any_backfilling(&self, running: &RunningMove) -> bool {
+        let mut sets = running.layout.sets.iter();
+        sets.any(|set| {
+            let is_backfilling = |slot: u8| self.coordinator.slot_health.lateness(SlotId { set: set.id, slot }) == 1;
+            (set.id == running.source || running.targets.contains(&set.id)) && (0..set.slots.len() as u8).any(is_backfilling)
+        })
+    }
+}

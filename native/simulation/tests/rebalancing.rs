@@ -1,0 +1,304 @@
+//! Pools are added and decommissioned: keys move once and unchanged, and the mover waits, names its reason and resumes.
+
+use bytes::Bytes;
+use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want};
+use openlake_io::SimOptions;
+use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus};
+use openlake_peer::SlotId;
+use openlake_simulation::archive::Archive;
+use openlake_simulation::cluster::Cluster;
+use openlake_simulation::history::History;
+use openlake_simulation::operator::{Operator, PASS, Step};
+use openlake_simulation::plan::Plan;
+use openlake_simulation::random::Random;
+use openlake_simulation::shape::Shape;
+use openlake_simulation::simulation::run;
+use openlake_simulation::theme::Theme;
+use openlake_simulation::value::ValueBody;
+use std::time::Duration;
+
+const fn shape(data: u8, parity: u8) -> Shape {
+    Shape {
+        data,
+        parity,
+        nodes: (data + parity) as usize,
+        sets: 1,
+    }
+}
+
+const FIRST: Shape = shape(2, 2);
+const LIMIT: Duration = Duration::from_secs(120);
+/// With this weight, a pool takes practically all keys from one of weight 1.
+const ALL: u32 = 100_000;
+const PAUSED: RebalanceOptions = RebalanceOptions {
+    paused: true,
+    rate_bytes_per_second: None,
+};
+
+/// Empty, replicated, inline, bulk, and several stripes.
+fn mixed_size(number: u64) -> u64 {
+    [0, 100, 5_000, 60_000, 700, 600_000, 2_000][number as usize % 7]
+}
+
+struct Scene {
+    cluster: Cluster,
+    operator: Operator,
+    archive: Archive,
+}
+
+impl Scene {
+    /// With `VERBOSE` in the environment, it prints every event.
+    fn new(second_pool: Option<Shape>, keys: u64, size_of: fn(u64) -> u64) -> Scene {
+        let history = History::new(std::env::var_os("VERBOSE").is_some());
+        let mut cluster = Cluster::new(7, (FIRST, 1), SimOptions::default(), history);
+        if let Some(shape) = second_pool {
+            cluster.add_initial_pool(shape, 1);
+        }
+        cluster.allow_replacements();
+        cluster.start_all();
+        assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
+        cluster.end_bootstrap();
+        let archive = Archive::write(&mut cluster, keys, size_of).expect("the archive is written");
+        let operator = Operator::new(200, Random::new(7));
+        Scene {
+            cluster,
+            operator,
+            archive,
+        }
+    }
+    #[track_caller]
+    fn check(&self, holds: bool, what: &str) {
+        let (problems, next) = (self.cluster.history().problems(), self.operator.next_step());
+        assert!(
+            holds && problems.is_empty(),
+            "expected: {what}\nproblems: {problems:?}\nnext step: {next:?}\n{}",
+            self.cluster.describe_rebalancing()
+        );
+    }
+    #[track_caller]
+    fn expect<T>(&self, result: Result<T, String>) -> T {
+        result.unwrap_or_else(|problem| panic!("{problem}\n{}", self.cluster.describe_rebalancing()))
+    }
+    #[track_caller]
+    fn run_until(&mut self, what: &str, holds: impl Fn(&Scene) -> bool) {
+        let until = self.cluster.now().after(LIMIT);
+        while !holds(self) && self.cluster.now() < until {
+            self.operator.pass(&mut self.cluster);
+            self.archive.watch(&self.cluster);
+            self.cluster.run_for(PASS);
+        }
+        self.check(holds(self), what);
+    }
+    #[track_caller]
+    fn take(&mut self, steps: &[Step]) {
+        self.operator.order(steps);
+        self.run_until("the operator takes all steps", |scene| scene.operator.is_done());
+    }
+    #[track_caller]
+    fn wait_for_reason(&mut self, reason: &'static str) {
+        self.run_until(reason, |scene| scene.status(0).waiting == Some(reason));
+    }
+    #[track_caller]
+    fn verify(&mut self) {
+        let verified = self.archive.verify(&mut self.cluster);
+        self.expect(verified);
+    }
+    /// Ends the moves, and checks that every key is unchanged and in one set only.
+    #[track_caller]
+    fn finish(&mut self, then: &[Step]) {
+        self.take(&[Step::EndMoves, Step::AwaitPurge]);
+        self.take(then);
+        self.cluster.run_for(Duration::from_secs(2));
+        self.verify();
+        let purged = self.archive.check_purged(&mut self.cluster);
+        self.expect(purged);
+    }
+    fn status(&self, set: u32) -> RebalanceStatus {
+        let statuses = self.cluster.rebalance_statuses().into_iter().map(|(_, status)| status);
+        let newest = statuses.filter(|status| status.set == set).max_by_key(|status| status.sequence);
+        newest.unwrap_or_default()
+    }
+    #[track_caller]
+    fn check_least_movement(&self) {
+        let copies = self.expect(self.archive.check_movement(true));
+        let status = self.status(0);
+        self.check(copies > 5 && status.moved_bytes > 0, "keys have moved");
+        self.check(status.copied_bytes * 10 <= status.moved_bytes * 11, "each byte is copied once");
+    }
+}
+
+#[test]
+fn an_added_pool_with_another_code_receives_its_share_once() {
+    let mut scene = Scene::new(None, 40, mixed_size);
+    let pool = Shape { sets: 2, ..shape(3, 1) };
+    scene.take(&[Step::Join(pool), Step::Grow { pool: 1, weight: 1 }]);
+    scene.finish(&[]);
+    scene.check_least_movement();
+}
+
+#[test]
+fn a_decommissioned_pool_can_be_wiped() {
+    let mut scene = Scene::new(Some(shape(1, 2)), 40, mixed_size);
+    scene.take(&[Step::Decommission { pool: 0 }]);
+    scene.run_until("set 0 is drained", |scene| {
+        let status = scene.status(0);
+        status.sequence > 0 && status.is_complete
+    });
+    scene.check_least_movement();
+    scene.finish(&[Step::Remove { pool: 0 }]);
+    // The records of the cluster and its buckets have moved too.
+    for node in scene.cluster.pools()[1].nodes.clone() {
+        scene.cluster.cut_power(node);
+    }
+    scene.cluster.start_all();
+    let serves = scene.cluster.wait_until_serving(LIMIT);
+    scene.check(serves, "the remaining pool starts alone");
+    scene.verify();
+}
+
+#[test]
+fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
+    let mut scene = Scene::new(None, 26, |_| 2 << 20);
+    scene.cluster.set_capacity_bytes(64 << 20);
+    scene.take(&[Step::Join(shape(1, 1)), Step::Grow { pool: 1, weight: 1_000 }]);
+    scene.wait_for_reason("TargetFull");
+    for node in scene.cluster.pools()[1].nodes.clone() {
+        let has_room = scene.cluster.open_drives(node).iter().all(|drive| !drive.status().full);
+        scene.check(has_room, "the target keeps room for clients");
+    }
+    scene.verify();
+    scene.cluster.set_capacity_bytes(1 << 30);
+    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 3_000 }]);
+    scene.finish(&[]);
+}
+
+#[test]
+fn a_move_waits_while_its_target_lacks_a_slot() {
+    let mut scene = Scene::new(None, 10, mixed_size);
+    scene.take(&[Step::Configure(PAUSED), Step::Join(FIRST), Step::Grow { pool: 1, weight: 1 }]);
+    scene.cluster.kill(7);
+    scene.take(&[Step::Configure(RebalanceOptions::default())]);
+    scene.wait_for_reason("TargetDegraded");
+    scene.check(scene.status(0).moved_keys == 0, "nothing moves");
+    scene.cluster.start(7);
+    scene.finish(&[]);
+}
+
+/// Commits a version of which only slot 0 has a shard.
+async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
+    let ask = async |request| mesh.call(SlotId { set: 0, slot: 0 }, None, request, LIMIT).await;
+    let (key, want) = (key.clone(), Want::Heads);
+    let Ok(Answer::State { state, .. }) = ask(Request::Read { key: key.clone(), want }).await else {
+        panic!("slot 0 returns no state")
+    };
+    let before = &state.records[0];
+    let ballot = Ballot {
+        clock: (wall_ms + 1) << 16,
+        node: 9,
+        boot: 1,
+    };
+    let record = Record {
+        ballot,
+        write_id: before.write_id,
+        origin: ballot,
+        base: None,
+        kind: before.kind,
+        unconditional: true,
+        size: before.size,
+        etag: before.etag,
+        etag_parts: 0,
+        metadata: before.metadata.clone(),
+        coding: before.coding,
+        slot: 0,
+        payload_size: before.payload_size,
+        shard: Shard::Held,
+    };
+    assert_eq!(ask(Request::Accept { key: key.clone(), record }).await, Ok(Answer::Ack));
+    ask(Request::MarkCommitted { key, ballot }).await.expect("slot 0 responds");
+}
+
+#[test]
+fn an_unreadable_object_is_named_and_the_move_ends_once_it_is_deleted() {
+    let mut scene = Scene::new(None, 10, mixed_size);
+    let serving = scene.cluster.serving(0).expect("node 0 serves");
+    let (runtime, store) = (serving.runtime.clone(), serving.store.clone());
+    let broken = scene.cluster.run_on(&runtime, LIMIT, async move {
+        let target = PutTarget {
+            bucket: serving.store.create_bucket("broken").await.expect("a bucket"),
+            key: Bytes::from_static(b"lost"),
+            condition: Condition::None,
+        };
+        let mut body = ValueBody::new(1, 300_000, 1 << 16);
+        serving.store.put(target.clone(), &mut body).await.expect("an object");
+        serving.runtime.sleep(Duration::from_secs(2)).await;
+        let key = Key::new(target.bucket.id, Space::Object, target.key.clone());
+        make_unreadable(&serving.mesh, &key, serving.runtime.wall_ms()).await;
+        (target, key)
+    });
+    let (target, key) = broken.expect("written in time");
+    scene.take(&[Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
+    scene.wait_for_reason("Stuck");
+    let stuck: Vec<Key> = scene.status(0).stuck.into_iter().map(|(key, _)| key).collect();
+    scene.check(stuck == [key], "the status names the object");
+    scene.verify();
+    let deleted = scene.cluster.run_on(&runtime, LIMIT, async move { store.delete(target).await });
+    scene.check(matches!(deleted, Some(Ok(_))), &format!("the object is deleted: {deleted:?}"));
+    scene.finish(&[]);
+    scene.check(scene.status(0).stuck.is_empty(), "nothing is stuck");
+}
+
+#[test]
+fn a_paused_move_copies_nothing_and_a_limited_one_keeps_its_rate() {
+    const RATE: u64 = 200_000;
+    const OBJECT_BYTES: u64 = 100_000;
+    let mut scene = Scene::new(None, 24, |_| OBJECT_BYTES);
+    scene.take(&[Step::Configure(PAUSED), Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
+    scene.wait_for_reason("Paused");
+    scene.cluster.run_for(Duration::from_secs(5));
+    let status = scene.status(0);
+    scene.check(status.copied_bytes == 0 && status.planned_bytes > 0, "the move is planned only");
+    let began_ms = scene.cluster.now_ms();
+    scene.cluster.set_rebalance(RebalanceOptions {
+        paused: false,
+        rate_bytes_per_second: Some(RATE),
+    });
+    scene.run_until("the move ends", |scene| scene.status(0).is_complete);
+    let (allowed, copied) = ((scene.cluster.now_ms() - began_ms) * RATE / 1000, scene.status(0).copied_bytes);
+    scene.check(copied <= allowed + OBJECT_BYTES, &format!("at most {allowed} bytes and one object"));
+    scene.check(copied >= allowed * 2 / 3, &format!("about {allowed} bytes"));
+    scene.finish(&[]);
+}
+
+#[test]
+fn the_next_drive_lifts_the_seal_of_a_crashed_mover_and_ends_the_move() {
+    let mut scene = Scene::new(None, 24, mixed_size);
+    scene.take(&[Step::Configure(PAUSED), Step::Join(FIRST), Step::Grow { pool: 1, weight: 3 }]);
+    scene.cluster.set_rebalance(RebalanceOptions::default());
+    let drive = scene.cluster.open_drives(1).remove(0);
+    let is_sealed = || drive.handoff().is_some_and(|state| state.seal.is_some() && state.moved_bytes > 0);
+    let until = scene.cluster.now().after(LIMIT);
+    while !is_sealed() && scene.cluster.now() < until {
+        scene.cluster.run_for(Duration::from_micros(20));
+    }
+    scene.check(is_sealed(), "a range is sealed");
+    scene.cluster.cut_power(0);
+    scene.run_until("the move ends without node 0", |scene| scene.status(0).is_complete);
+    scene.check(scene.status(0).lifted_seals > 0, "the seal was lifted");
+    scene.verify();
+    scene.cluster.start(0);
+    scene.finish(&[]);
+}
+
+#[test]
+fn the_first_seeds_of_each_theme_pass_and_can_be_replayed() {
+    for theme in Theme::ALL.into_iter().filter(|theme| theme.changes_pools()) {
+        for seed in 1..=3 {
+            let plan = Plan::of_theme(theme, seed, None);
+            let report = run(&plan, false);
+            let replay = format!("npm run simulate -- --theme {theme:?} --seed {seed} --seeds 1 --verbose");
+            assert!(report.problems.is_empty(), "{replay}\n{}", report.problems.join("\n"));
+            assert!(report.counts.get("keys moved").is_some_and(|keys| *keys > 0), "{replay}");
+            assert!(seed > 1 || run(&plan, false).hash == report.hash, "{replay}");
+        }
+    }
+}
