@@ -110,6 +110,10 @@ pub fn describe(error: StoreError) -> (&'static str, String) {
             code::SlowDown,
             no_effect("The server's memory for request and response bodies is exhausted"),
         ),
+        StoreError::Moved => (
+            code::SlowDown,
+            no_effect("The object moved to another erasure set during the request"),
+        ),
         StoreError::Full => plain(code::InsufficientStorage),
         StoreError::QuotaExceeded(text) => (code::QuotaExceeded, text),
         StoreError::Body(error) => (error.code, error.message),

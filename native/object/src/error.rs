@@ -32,6 +32,8 @@ pub enum StoreError {
     Unknown(String),
     /// 503, nothing was changed: too many bodies are on their way.
     Busy,
+    /// 503, nothing was changed: the object has moved to another erasure set, and the request could not follow it.
+    Moved,
     /// 507: drives are full.
     Full,
     /// 403, nothing was changed: the bucket's quota would be exceeded. The text reports quota and usage.
@@ -91,6 +93,7 @@ impl StoreError {
     pub(crate) fn after_a_write(self) -> StoreError {
         match self {
             StoreError::Unavailable(text) => StoreError::Unknown(text),
+            StoreError::Moved => StoreError::Unknown(self.to_string()),
             other => other,
         }
     }
@@ -106,6 +109,7 @@ impl fmt::Display for StoreError {
             | StoreError::InvalidPart(text)
             | StoreError::Invalid(text) => out.write_str(text),
             StoreError::Body(error) => out.write_str(&error.message),
+            StoreError::Moved => out.write_str("the object moved to another erasure set during the request"),
             other => write!(out, "{other:?}"),
         }
     }

@@ -13,11 +13,12 @@ pub(crate) mod object_body;
 mod object_lock;
 mod object_parts;
 mod reads;
+mod rebalance;
 pub(crate) mod usage;
 mod versions;
+mod writes;
 
 use crate::body::held_memory::HeldMemory;
-use crate::body::stream::Body;
 use crate::bucket::buckets::{self, Buckets};
 use crate::bucket::delete;
 use crate::bucket::listing::{BucketQuery, list_live};
@@ -25,6 +26,7 @@ use crate::bucket::quota_check::Quotas;
 use crate::bucket::settings_cache::SettingsCache;
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
+use crate::cluster::reload::reload_loop;
 use crate::cluster::version_record::follow_upgrade;
 use crate::error::StoreError;
 use crate::heal::copy_loop::copy_loop;
@@ -43,20 +45,20 @@ use crate::metadata::version_id::VersionId;
 use crate::multipart::sweep::ReplacedUploads;
 use crate::multipart::upload::UploadId;
 use crate::read::find::find;
-use crate::read::locate::{self, Need};
+use crate::read::locate::Need;
 use crate::read::resolve;
-use crate::set::bucket_view::{BucketView, Versioning};
+use crate::rebalance::Rebalancing;
+use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::{Coordinator, CoordinatorOptions};
+use crate::set::destination::Destination;
 use crate::set::operation::Operation;
+use crate::set::redirect::{across_layouts, following};
 use crate::set::slots::Slots;
-use crate::write::call_mark::CallMark;
 use crate::write::condition::Condition;
-use crate::write::preserve::preserve;
-use crate::write::put::{self, Label};
-use crate::write::traces::end_write;
+use crate::write::put::Label;
 use bytes::Bytes;
 use futures_util::future::{self, LocalBoxFuture};
-use openlake_drive::{Ballot, Drive, Key, Space, WriteId};
+use openlake_drive::{Ballot, Drive, Key, Space};
 use openlake_io::Runtime;
 use openlake_peer::{Mesh, SlotId};
 use std::collections::BTreeMap;
@@ -66,8 +68,6 @@ use std::time::Duration;
 
 /// Longest object key, in bytes.
 const MOST_KEY_BYTES: usize = 1024;
-/// The duration of a longer upload depends on the client more than on the store.
-const TIMED_BODY_BYTES: u64 = 64 << 10;
 
 /// What a store needs to begin.
 #[derive(Clone)]
@@ -110,6 +110,7 @@ pub struct Store {
     settings_cache: Rc<SettingsCache>,
     lifecycle: Rc<Lifecycle>,
     quotas: Rc<Quotas>,
+    rebalancing: Rc<Rebalancing>,
 }
 
 impl Store {
@@ -152,6 +153,7 @@ impl Store {
             healing,
             slots: options.slots.into(),
             replaced_uploads: Rc::default(),
+            rebalancing: Rc::default(),
             settings_cache,
             quotas: Quotas::new(&buckets, state.quotas.clone(), usage::count_open_parts),
             state,
@@ -162,15 +164,26 @@ impl Store {
     fn operation(&self, bucket: BucketView, key: &Bytes) -> Result<Rc<Operation>, StoreError> {
         Operation::new(&self.coordinator, object_key(bucket, key), Some(bucket.terms()))
     }
-    /// For a client's write.
-    fn write_operation(&self, target: &PutTarget) -> Result<Rc<Operation>, StoreError> {
-        let operation = self.operation(target.bucket, &target.key)?;
-        operation.preservation.follow(target.bucket.versioning, preserve);
-        Ok(operation)
+    /// An upload in the presumed home of its object.
+    fn upload<'request>(
+        &'request self,
+        bucket: BucketView,
+        object: &'request Bytes,
+        upload: [u8; 16],
+    ) -> Result<UploadId<'request>, StoreError> {
+        let destination = Destination::home_of(&self.coordinator, &object_key(bucket, object))?;
+        Ok(self.upload_at(destination, bucket, object, upload))
     }
-    fn upload<'request>(&'request self, bucket: BucketView, object: &'request Bytes, upload: [u8; 16]) -> UploadId<'request> {
+    fn upload_at<'request>(
+        &'request self,
+        destination: Destination,
+        bucket: BucketView,
+        object: &'request Bytes,
+        upload: [u8; 16],
+    ) -> UploadId<'request> {
         UploadId {
             coordinator: &self.coordinator,
+            destination,
             bucket: bucket.id,
             terms: Some(bucket.terms()),
             object,
@@ -185,7 +198,7 @@ impl Store {
     /// An object without its body.
     pub fn head<'a>(&'a self, bucket: BucketView, key: &'a Bytes, version: Option<VersionId>) -> Pending<'a, ObjectInfo> {
         Box::pin(async move {
-            let (_, located) = find(&self.operation(bucket, key)?, version, Need::Head).await?;
+            let (_, located) = following(async || find(&self.operation(bucket, key)?, version, Need::Head).await).await?;
             Ok(ObjectInfo::of(&located.head))
         })
     }
@@ -199,7 +212,7 @@ impl Store {
         part: (u16, bool),
     ) -> Pending<'a, (ObjectInfo, Option<(u64, u64)>)> {
         Box::pin(async move {
-            let (head, span) = get::part_span(&self.operation(bucket, key)?, version, part).await?;
+            let (head, span) = following(async || get::part_span(&self.operation(bucket, key)?, version, part).await).await?;
             Ok((ObjectInfo::of(&head), span))
         })
     }
@@ -211,61 +224,6 @@ impl Store {
     pub fn has_spare_memory(&self, bytes: usize) -> bool {
         self.coordinator.body_budget.take(bytes).is_some()
     }
-    /// Stores an object. Returns when it is committed.
-    pub fn put<'a>(&'a self, target: PutTarget, body: &'a mut dyn Body) -> Pending<'a, ObjectInfo> {
-        self.put_in_call(target, None, body)
-    }
-    /// The same for a call that the client may retry automatically: if the condition fails because of what an earlier attempt wrote, this
-    /// one succeeds as that would have.
-    pub fn put_in_call<'a>(&'a self, target: PutTarget, call: Option<CallMark>, body: &'a mut dyn Body) -> Pending<'a, ObjectInfo> {
-        Box::pin(async move {
-            check_key(&target.key)?;
-            self.coordinator.note_client();
-            let began = self.coordinator.runtime.now();
-            let _admission = self.admit(&target, body.length()).await?;
-            body.want_checksum(None).map_err(StoreError::Body)?;
-            let operation = self.write_operation(&target)?;
-            let (origin, label) = put::put_body(&operation, self.write_id(&target, call), body, &target.condition).await?;
-            end_write(&operation);
-            if body.length() <= TIMED_BODY_BYTES {
-                self.coordinator.note_served(began);
-            }
-            let version = target.bucket.versioning.id_of_new(origin);
-            Ok(info_of_label(&label, body.length(), origin, version))
-        })
-    }
-    /// Deletes an object; also succeeds if there was none. With a condition: only if that holds. Where versions are kept, returns the id of
-    /// the delete marker that is the newest one now.
-    pub fn delete(&self, target: PutTarget) -> Pending<'_, Option<VersionId>> {
-        self.delete_in_call(target, None)
-    }
-    /// The same for a call that the client may retry automatically; see [`Store::put_in_call`].
-    pub fn delete_in_call(&self, target: PutTarget, call: Option<CallMark>) -> Pending<'_, Option<VersionId>> {
-        Box::pin(async move {
-            check_key(&target.key)?;
-            let operation = self.write_operation(&target)?;
-            let write_id = self.write_id(&target, call);
-            let origin = put::put_tombstone_as(&operation, write_id, &target.condition).await?;
-            end_write(&operation);
-            let versioning = target.bucket.versioning;
-            Ok((versioning != Versioning::Off).then(|| versioning.id_of_new(origin)))
-        })
-    }
-    /// Whether a write of this call wrote what the key holds.
-    pub fn was_written_in<'a>(&'a self, bucket: BucketView, key: &'a Bytes, call: CallMark) -> Pending<'a, bool> {
-        Box::pin(async move {
-            let found = locate::locate(&self.operation(bucket, key)?, Need::Head).await?;
-            Ok(found.is_some_and(|located| call.wrote(&located.head)))
-        })
-    }
-    /// For a new write. Only conditions can fail because of an earlier try.
-    fn write_id(&self, target: &PutTarget, call: Option<CallMark>) -> WriteId {
-        let random = self.coordinator.new_write_id();
-        match call {
-            Some(call) if target.condition != Condition::None => call.apply(random),
-            _ => random,
-        }
-    }
     /// A page of keys. `after` is exclusive; `limit` counts rows and common prefixes together.
     pub fn list<'a>(
         &'a self,
@@ -276,17 +234,13 @@ impl Store {
         limit: usize,
     ) -> Pending<'a, ListPage> {
         Box::pin(async move {
-            list::list(
-                &self.coordinator,
-                bucket,
-                &Listing {
-                    prefix,
-                    delimiter,
-                    after,
-                    limit,
-                },
-            )
-            .await
+            let listing = Listing {
+                prefix,
+                delimiter,
+                after,
+                limit,
+            };
+            across_layouts(&self.coordinator, async || list::list(&self.coordinator, bucket, &listing).await).await
         })
     }
     /// Creates a bucket. `PreconditionFailed`: it exists.
@@ -296,17 +250,24 @@ impl Store {
     /// Live buckets in order: name, view, time of creation in ms.
     pub fn list_buckets<'a>(&'a self, query: &'a BucketQuery) -> Pending<'a, Vec<(String, BucketView, u64)>> {
         Box::pin(async move {
-            let live = list_live(&self.buckets, query).await?.into_iter();
-            Ok(live.map(|(name, record)| (name, record.view, record.created_ms)).collect())
+            let live = across_layouts(&self.coordinator, async || list_live(&self.buckets, query).await).await?;
+            Ok(live
+                .into_iter()
+                .map(|(name, record)| (name, record.view, record.created_ms))
+                .collect())
         })
     }
     /// Deletes a bucket if it is empty, so that no write slips in meanwhile (protocol.md, "Buckets"). `Ok(false)`: not empty.
     pub fn delete_bucket<'a>(&'a self, name: &'a str) -> Pending<'a, bool> {
         Box::pin(async move { delete::delete(&self.buckets, name).await })
     }
-    /// Resolves a key (protocol.md, "Resolving a key").
+    /// Resolves a key in its home (protocol.md, "Resolving a key").
     pub fn resolve(&self, key: Key) -> Pending<'_, ()> {
-        Box::pin(async move { resolve::resolve(&Operation::new(&self.coordinator, key, None)?).await.map(drop) })
+        Box::pin(following(async move || {
+            resolve::resolve(&Operation::new(&self.coordinator, key.clone(), None)?)
+                .await
+                .map(drop)
+        }))
     }
     /// Resolves what local drives hold without a commit mark for over a second (protocol.md, "Commit marks"), and sweeps uploads. Runs as
     /// long as the node.
@@ -314,19 +275,23 @@ impl Store {
         Box::pin(async move {
             // Side by side: keys must be resolved while a sweep takes its time.
             let sweeping = sweep_loop(&self.healing, &self.buckets, &self.replaced_uploads);
-            future::join4(
+            future::join5(
                 resolve_loop(&self.healing),
                 sweeping,
                 copy_loop(&self.healing, &self.state),
                 follow_upgrade(&self.coordinator, &self.state),
+                reload_loop(&self.buckets, &self.state),
             )
             .await;
         })
     }
-    /// Heals the drives of this core, and sends hints to others. Runs as long as the node.
+    /// Heals the drives of this core, runs their movers, and sends hints to others. Runs as long as the node.
     pub fn heal_loop(&self, options: HealOptions) -> LocalBoxFuture<'_, ()> {
         Box::pin(async move {
-            supervise::run(&self.healing, options).await;
+            supervise::run(&self.healing, options.clone(), || {
+                self.rebalancing.start_movers(&self.healing, &options)
+            })
+            .await;
         })
     }
     /// The healing status of each drive of this core.

@@ -15,4 +15,5 @@ mod stage_copy;
 mod stage_share;
 pub(crate) mod stripe_assembler;
 pub(crate) mod traces;
+pub(crate) mod transfer;
 pub(crate) mod unconditional;

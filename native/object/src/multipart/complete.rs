@@ -232,10 +232,13 @@ impl UploadId<'_> {
         let shared_or_not = (!is_on(Mutation::ForgottenComplete)).then_some(shared);
         match put_payload_shared(&object, write_id, &manifest.encode(), label, condition, shared_or_not).await {
             // This try had no effect, but an earlier one may have had one.
-            Err(error @ (StoreError::Unavailable(_) | StoreError::Full | StoreError::ConditionalConflict)) if !shared.alone => Err(object
-                .unknown(&format!(
+            Err(error @ (StoreError::Unavailable(_) | StoreError::Moved | StoreError::Full | StoreError::ConditionalConflict))
+                if !shared.alone =>
+            {
+                Err(object.unknown(&format!(
                     "write: an earlier attempt may have taken effect, and this one ended with {error:?}"
-                ))),
+                )))
+            }
             // Another write may have kept it, and taken its place.
             Err(error @ StoreError::Unknown(_)) if self.versioning != Versioning::Off => {
                 let noncurrent = self.noncurrent_version(None).await.unwrap_or_default();
@@ -256,7 +259,11 @@ impl UploadId<'_> {
 fn is_without_effect(error: &StoreError) -> bool {
     matches!(
         error,
-        StoreError::PreconditionFailed | StoreError::ConditionalConflict | StoreError::Unavailable(_) | StoreError::Full
+        StoreError::PreconditionFailed
+            | StoreError::ConditionalConflict
+            | StoreError::Unavailable(_)
+            | StoreError::Moved
+            | StoreError::Full
     )
 }
 

@@ -6,8 +6,11 @@ use crate::multipart::list_uploads::list_uploads;
 use crate::multipart::upload::UploadId;
 use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
+use crate::set::destination::Destination;
+use crate::set::redirect::following;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use openlake_drive::{Key, Space};
 use std::rc::Rc;
 
 /// A write waits for the count, so counting stops beyond this many pages of upload records, or this many open uploads.
@@ -37,15 +40,20 @@ pub(crate) async fn open_part_bytes(coordinator: &Rc<Coordinator>, bucket: Bucke
         return None;
     }
     let listings = stream::iter(&open).map(|row| async move {
-        let upload = UploadId {
-            coordinator,
-            bucket: bucket.id,
-            terms: None,
-            object: &row.key,
-            upload: row.etag,
-            versioning: bucket.versioning,
-        };
-        let parts = upload.parts().await?;
+        let object = Key::new(bucket.id, Space::Object, row.key.clone());
+        let parts = following(async || {
+            let upload = UploadId {
+                coordinator,
+                destination: Destination::home_of(coordinator, &object)?,
+                bucket: bucket.id,
+                terms: None,
+                object: &row.key,
+                upload: row.etag,
+                versioning: bucket.versioning,
+            };
+            upload.parts().await
+        })
+        .await?;
         let numbers = parts.chunk_by(|(one, _), (other, _)| one.number == other.number);
         let newest = numbers.filter_map(|copies| copies.iter().max_by_key(|(part, _)| part.origin));
         Ok::<u64, StoreError>(newest.map(|(part, _)| part.size).sum())

@@ -11,6 +11,7 @@ use crate::read::rdma::{MIN_DELIVERED_BYTES, Piece};
 use crate::read::version::{ReadError, Version};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
+use crate::set::redirect::following;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use openlake_drive::Kind;
@@ -178,19 +179,22 @@ impl PartReader {
     async fn find_and_open(&self, range: &PartRange) -> Result<PayloadReader, ReadError> {
         let (object, part) = (&self.operation.key, &range.part);
         let key = part_key(object.bucket, object.placement_name(), self.upload, part.number, part.write_id);
-        let operation = self.operation.sibling(key).map_err(ReadError::Failed)?;
         let (first, length) = (range.first + self.taken, range.length - self.taken);
-        let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
         let is_delivered = self.to_region && self.opening.is_none() && length >= MIN_DELIVERED_BYTES;
-        let need = Need::Data {
-            first: u32::try_from(first / stripe).unwrap_or(u32::MAX),
-            count: u32::from(!is_delivered),
-        };
         for _ in 0..4 {
             let opening = self.opening.clone().map(|opening| (opening, Some(range.part.write_id)));
-            operation.restart_clock();
-            let (need, brought) = need.as_memory_allows(&operation);
-            let Some(located) = locate(&operation, need).await.map_err(ReadError::Failed)? else {
+            // Parts never change, so each may be read in another set than the manifest.
+            let found = following(async || {
+                let operation = self.operation.rerouted(key.clone())?;
+                let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
+                let need = Need::Data {
+                    first: u32::try_from(first / stripe).unwrap_or(u32::MAX),
+                    count: u32::from(!is_delivered),
+                };
+                let (need, brought) = need.as_memory_allows(&operation);
+                Ok(locate(&operation, need).await?.map(|located| (operation, located, brought)))
+            });
+            let Some((operation, located, brought)) = found.await.map_err(ReadError::Failed)? else {
                 break;
             };
             let head = &located.head;

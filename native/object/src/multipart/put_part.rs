@@ -10,8 +10,10 @@ use crate::multipart::part::{PartInfo, upload_name};
 use crate::multipart::part_checksum;
 use crate::multipart::record::{Upload, UploadState};
 use crate::multipart::upload::UploadId;
+use crate::set::operation::Operation;
+use crate::set::redirect::following;
 use crate::write::condition::Condition;
-use crate::write::put::{Label, put_tombstone, receive_body};
+use crate::write::put::{Label, ReceivedBody, put_tombstone, receive_body};
 use bytes::BufMut;
 use futures_util::FutureExt;
 use openlake_drive::mutation::{Mutation, is_on};
@@ -25,16 +27,21 @@ const RACES: u32 = 16;
 const LAST_COPY_COUNTS_SINCE: u8 = 2;
 
 impl UploadId<'_> {
-    /// Stores a part while the upload is open.
+    /// Stores a part in the home of its object, while the upload is open.
     pub async fn put_part(&self, number: u16, body: &mut dyn Body) -> Result<(Ballot, Label), StoreError> {
         if number == 0 || number > MOST_PARTS {
             return Err(StoreError::Invalid(format!("part number {number}: must be 1 to {MOST_PARTS}")));
         }
-        let upload = self.open().await?;
+        // This also confirms the home before the body is consumed.
+        let (id, upload) = following(async || {
+            let id = self.rerouted()?;
+            id.open().await.map(|upload| (id, upload))
+        })
+        .await?;
         body.want_checksum(part_checksum::named(&upload.metadata))
             .map_err(StoreError::Body)?;
         let write_id = self.coordinator.new_write_id();
-        let part = self.part(number, write_id)?;
+        let part = id.part(number, write_id)?;
         let mut sealed;
         let opening = self.opening(&upload).await?;
         let body = match key_of_part(opening.clone(), write_id, body.customer_key())? {
@@ -53,33 +60,46 @@ impl UploadId<'_> {
         {
             received.label.etag = key.etag(received.label.etag, number);
         }
-        // If the part was sent before, this copy must be the newer one, regardless of clocks.
-        let older = match self.copies_of(number).await {
-            Ok(older) => older,
-            Err(error) => {
-                received.discard(&part);
-                return Err(error);
-            }
-        };
-        let min_ballot = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
-        let (origin, mut label) = received.propose(&part, &Condition::None, min_ballot).await?;
+        let mut receiver = Some((id, part));
+        let (id, part, (origin, older)) = following(async || {
+            let (id, part) = match receiver.take() {
+                Some(receiver) => receiver,
+                None if received.is_in_memory() => {
+                    let id = self.rerouted()?;
+                    id.part(number, write_id).map(|part| (id, part))?
+                }
+                None => return Err(StoreError::Moved),
+            };
+            let proposed = id.propose_part(number, &part, &received).await?;
+            Ok((id, part, proposed))
+        })
+        .await?;
+        let mut label = received.into_label();
         // The part itself has no headers; its client hears those of the object about encryption.
         let shown = ENCRYPTION_REPLY_HEADERS.map(|name| Some((name, upload.metadata.get(name)?)));
         label.metadata = with_pairs(&label.metadata, shown.into_iter().flatten());
         // The upload may have ended meanwhile. Then this part is not needed.
-        match self.is_lost(number, write_id).await {
+        match id.is_lost(number, write_id).await {
             Ok(true) => {
                 let _ = put_tombstone(&part, &Condition::None).await;
                 return Err(StoreError::NoSuchUpload);
             }
             Ok(false) if !older.is_empty() => {
-                let older = older.into_iter().map(|(_, head)| head.write_id).collect();
-                self.in_background(move |id| async move { id.remove_copies(number, older).await }.boxed_local());
+                id.in_background(move |id| async move { id.remove_copies(number, older).await }.boxed_local());
             }
             // If that is not known, it is the same as a Complete or Abort that comes a moment later.
             Ok(false) | Err(_) => {}
         }
         Ok((origin, label))
+    }
+
+    /// Returns the part's origin, and the write ids of its older copies.
+    async fn propose_part(&self, number: u16, part: &Rc<Operation>, received: &ReceivedBody) -> Result<(Ballot, Vec<WriteId>), StoreError> {
+        // If the part was sent before, this copy must be the newer one, regardless of clocks.
+        let older = self.copies_of(number).await.inspect_err(|_| received.discard(part))?;
+        let min_ballot = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
+        let origin = received.propose(part, &Condition::None, min_ballot).await?;
+        Ok((origin, older.into_iter().map(|(_, head)| head.write_id).collect()))
     }
 
     /// The data key of an upload that is encrypted.

@@ -14,6 +14,7 @@ use crate::set::bucket_view::Versioning;
 use crate::set::coordinator::Coordinator;
 use crate::set::noncurrent_key::twin;
 use crate::set::operation::Operation;
+use crate::set::redirect::following;
 use bytes::{BufMut, BytesMut};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Key, ReplacedManifest, Space};
@@ -26,15 +27,24 @@ pub(crate) async fn remove_replaced(
     manifest: &ReplacedManifest,
     may_go: &dyn Fn([u8; 16]) -> bool,
 ) -> Result<bool, StoreError> {
-    // The records are read before the object: an upload that is done by then is either the object that is found, or was replaced.
     let object = Key {
         space: Space::Object,
         name: manifest.key.name.slice(..manifest.key.placement_name().len()),
         ..manifest.key
     };
+    // The drive that reported the manifest may hold a mere copy of the family. Only the home knows what is still needed.
+    following(async || remove_in_home(&Operation::new(coordinator, object.clone(), None)?, manifest, may_go).await).await
+}
+
+async fn remove_in_home(
+    object: &Rc<Operation>,
+    manifest: &ReplacedManifest,
+    may_go: &dyn Fn([u8; 16]) -> bool,
+) -> Result<bool, StoreError> {
+    // The records are read before the object: an upload that is done by then is either the object that is found, or was replaced.
     let uploads = match value_of(&manifest.head.metadata, PARTS_OF).and_then(unhex) {
-        Some(upload) => upload_named(coordinator, &object, upload).await?,
-        None => uploads_of(coordinator, &object).await?,
+        Some(upload) => upload_named(object, upload).await?,
+        None => uploads_of(object).await?,
     };
     // A noncurrent version has a different write id than the object had.
     let write_id = manifest.head.write_id;
@@ -55,10 +65,11 @@ pub(crate) async fn remove_replaced(
             _ => false,
         };
         let id = UploadId {
-            coordinator,
+            coordinator: &object.coordinator,
+            destination: object.destination(),
             bucket: manifest.key.bucket,
             terms: None,
-            object: &object.name,
+            object: &object.key.name,
             upload,
             versioning: Versioning::Off,
         };
@@ -96,13 +107,13 @@ pub(crate) async fn remove_replaced(
 }
 
 /// The upload whose parts the object has, if it still has a record.
-async fn upload_named(coordinator: &Rc<Coordinator>, object: &Key, upload: [u8; 16]) -> Result<Vec<([u8; 16], Upload)>, StoreError> {
+async fn upload_named(object: &Operation, upload: [u8; 16]) -> Result<Vec<([u8; 16], Upload)>, StoreError> {
     let record = Key {
         space: Space::Upload,
-        name: upload_name(&object.name, upload).freeze(),
-        ..*object
+        name: upload_name(&object.key.name, upload).freeze(),
+        ..object.key
     };
-    match Upload::read(&Operation::new(coordinator, record, None)?).await {
+    match Upload::read(&object.sibling(record)?).await {
         Ok(record) => Ok(vec![(upload, record)]),
         Err(StoreError::NoSuchUpload) => Ok(Vec::new()),
         Err(error) => Err(error),
@@ -110,13 +121,12 @@ async fn upload_named(coordinator: &Rc<Coordinator>, object: &Key, upload: [u8; 
 }
 
 /// All uploads to an object's key that have a record.
-async fn uploads_of(coordinator: &Rc<Coordinator>, object: &Key) -> Result<Vec<([u8; 16], Upload)>, StoreError> {
-    let mut prefix = BytesMut::from(&object.name[..]);
+async fn uploads_of(object: &Operation) -> Result<Vec<([u8; 16], Upload)>, StoreError> {
+    let mut prefix = BytesMut::from(&object.key.name[..]);
     prefix.put_u8(0);
     let prefix = prefix.freeze();
-    let records = Key::new(object.bucket, Space::Upload, prefix.clone());
-    let operation = Operation::new(coordinator, object.clone(), None)?.sibling(records)?;
-    let mut cursor = SetCursor::new(operation, prefix.clone(), prefix);
+    let records = Key::new(object.key.bucket, Space::Upload, prefix.clone());
+    let mut cursor = SetCursor::new(object.sibling(records)?, prefix.clone(), prefix);
     let mut uploads = Vec::new();
     loop {
         cursor.fill(16).await?;
@@ -124,7 +134,7 @@ async fn uploads_of(coordinator: &Rc<Coordinator>, object: &Key) -> Result<Vec<(
             return cursor.end().map(|()| uploads);
         };
         // The name of another object may begin like this one's.
-        if let Some((_, upload)) = upload_of(&name, Space::Upload).filter(|(key, _)| *key == object.name) {
+        if let Some((_, upload)) = upload_of(&name, Space::Upload).filter(|(key, _)| *key == object.key.name) {
             uploads.push((upload, Upload::of_head(&head)?));
         }
     }

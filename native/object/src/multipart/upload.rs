@@ -16,6 +16,7 @@ use crate::read::resolve::repropose_on_top;
 use crate::read::version::ReadError;
 use crate::set::bucket_view::{Terms, Versioning};
 use crate::set::coordinator::Coordinator;
+use crate::set::destination::Destination;
 use crate::set::operation::Operation;
 use crate::write::condition::Condition;
 use crate::write::put::put_tombstone;
@@ -51,6 +52,8 @@ pub struct UploadInfo {
 /// An upload, as a request names it.
 pub(crate) struct UploadId<'request> {
     pub coordinator: &'request Rc<Coordinator>,
+    /// The set of all its operations.
+    pub destination: Destination,
     pub bucket: u64,
     /// `None` for the node's own work.
     pub terms: Option<Terms>,
@@ -63,7 +66,12 @@ pub(crate) struct UploadId<'request> {
 impl UploadId<'_> {
     pub(crate) fn operation(&self, space: Space, name: Bytes) -> Result<Rc<Operation>, StoreError> {
         let key = Key::new(self.bucket, space, name);
-        Operation::new(self.coordinator, key, self.terms)
+        Operation::at(self.coordinator, key, self.terms, self.destination.clone())
+    }
+    /// The same upload in the present home of its object.
+    pub(super) fn rerouted(&self) -> Result<Self, StoreError> {
+        let destination = Destination::home_of(self.coordinator, &Key::new(self.bucket, Space::Object, self.object.clone()))?;
+        Ok(UploadId { destination, ..*self })
     }
     pub(crate) fn record(&self) -> Result<Rc<Operation>, StoreError> {
         self.operation(Space::Upload, upload_name(self.object, self.upload).freeze())
@@ -147,8 +155,6 @@ impl UploadId<'_> {
     }
     async fn scan_parts(&self, prefix: Bytes, range: PartRange, rows: usize) -> Result<Vec<(PartInfo, Head)>, StoreError> {
         let operation = self.operation(Space::Part, prefix.clone())?;
-        // Parts are in the set of their object's key, which `sibling` keeps.
-        let operation = self.record()?.sibling(operation.key.clone())?;
         let first = range.after.saturating_add(1).to_be_bytes();
         let from = [&upload_name(self.object, self.upload)[..], &first].concat();
         let mut cursor = SetCursor::new(operation, prefix, from.into());
@@ -311,10 +317,11 @@ impl UploadId<'_> {
     pub(super) fn in_background(&self, work: impl FnOnce(Rc<UploadId<'_>>) -> LocalBoxFuture<'_, Result<(), StoreError>> + 'static) {
         let (coordinator, bucket, terms) = (self.coordinator.clone(), self.bucket, self.terms);
         let (object, upload, versioning) = (self.object.clone(), self.upload, self.versioning);
-        let runtime = coordinator.runtime.clone();
+        let (runtime, destination) = (coordinator.runtime.clone(), self.destination.clone());
         runtime.spawn(async move {
             let id = Rc::new(UploadId {
                 coordinator: &coordinator,
+                destination,
                 bucket,
                 terms,
                 object: &object,

@@ -239,6 +239,15 @@ impl Proposer {
         self.guard = None;
     }
 
+    /// Waits at most `wait` for the slots that are up and have not answered the last proposal.
+    pub async fn await_stragglers(&mut self, wait: Duration) {
+        let operation = self.operation.clone();
+        let until = operation.coordinator.after(wait);
+        let is_up = |slot: u8| !operation.coordinator.slot_health.is_down(operation.slot_id(slot));
+        let is_awaited = |round: &Round| operation.slots().any(|slot| round.open() & bit(slot) != 0 && is_up(slot));
+        while self.rounds.last().is_some_and(is_awaited) && self.next_reply(Some(until)).await {}
+    }
+
     /// An attempt that W drives accepted, if there is one.
     pub fn own_committed(&self) -> Option<Ballot> {
         let write = self.operation.quorum.write();

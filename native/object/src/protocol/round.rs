@@ -127,7 +127,8 @@ impl Round {
             self.certain |= bit(slot);
         }
     }
-    /// The slot is full, or knows a newer bucket revision, and took nothing. If the ballot was sent once, it was never accepted there.
+    /// The slot is full, knows a newer bucket revision, or does not serve the family, and took nothing. If the ballot was sent once, it was
+    /// never accepted there.
     pub fn note_untaken(&mut self, slot: u8) {
         self.untaken |= bit(slot);
         self.closed |= bit(slot);
@@ -135,7 +136,7 @@ impl Round {
             self.refused |= bit(slot);
         }
     }
-    /// Whether some slot was full, or knew a newer bucket revision.
+    /// Whether some slot took nothing for such a reason.
     pub fn met_no_room(&self) -> bool {
         self.untaken != 0
     }
@@ -145,7 +146,11 @@ impl Round {
     }
     /// Whether some slots took nothing and others have not answered yet. Together they may prove that the write had no effect.
     pub fn awaits_more_untaken(&self) -> bool {
-        self.untaken != 0 && self.targets & !self.closed & !self.accepted != 0
+        self.untaken != 0 && self.open() != 0
+    }
+    /// Slots that may still accept it.
+    pub fn open(&self) -> SlotMask {
+        self.targets & !self.closed & !self.accepted
     }
     /// No answer. Returns whether to send again.
     pub fn note_silence(&mut self, slot: u8, hopeless: bool) -> bool {
@@ -164,7 +169,7 @@ impl Round {
         if count(self.accepted) >= write {
             return RoundState::Committed;
         }
-        let open = self.targets & !self.closed & !self.accepted;
+        let open = self.open();
         let within_reach = |open: SlotMask| count(self.accepted | open) >= write;
         match (within_reach(open), within_reach(open & !self.struggling), self.any_refusal) {
             (false, _, true) => RoundState::Refused,

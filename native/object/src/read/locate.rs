@@ -80,6 +80,7 @@ pub(crate) async fn locate(operation: &Rc<Operation>, need: Need) -> Result<Opti
             }
         }
         match reply {
+            _ if operation.has_moved() => return Err(StoreError::Moved),
             None if all_asked => break gather.evaluate(),
             Some(_) if all_asked && gather.is_idle() => break gather.evaluate(),
             // One more slot for each that is late.

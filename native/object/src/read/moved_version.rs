@@ -1,11 +1,13 @@
 //! Reads a version to its end despite concurrent writes. In a versioned bucket, an overwritten version moves to a noncurrent key.
+//! During a rebalance, any version may move to another set, with another erasure code.
 
 use crate::error::StoreError;
 use crate::metadata::info::last_modified_ms;
 use crate::metadata::version_id::VersionPlace;
 use crate::read::find::find;
-use crate::read::locate::Need;
+use crate::read::locate::{Need, locate};
 use crate::read::version::{ReadError, Version};
+use crate::set::redirect::following;
 use bytes::Bytes;
 use openlake_drive::{Head, Key, Space};
 use std::cell::RefCell;
@@ -24,29 +26,49 @@ pub(crate) async fn read(version: &Version, moved: &FoundAgain, first: u64, leng
         }
         None => version.read(first, length).await,
     };
-    if !matches!(read, Err(ReadError::Vanished)) {
+    let holder = known.as_deref().unwrap_or(version);
+    if !read.as_ref().is_err_and(|error| may_be_elsewhere(holder, error)) {
         return read;
     }
-    let found = Rc::new(find_again(version).await?);
+    let found = Rc::new(Box::pin(find_again(version)).await?);
     *moved.borrow_mut() = Some(found.clone());
     found.read(first, length).await
 }
 
+/// Whether a version that failed with this error is worth looking for. The nodes of a set that it has left may be gone altogether.
+pub(crate) fn may_be_elsewhere(version: &Version, error: &ReadError) -> bool {
+    matches!(error, ReadError::Vanished) || version.operation.has_other_home()
+}
+
+const FIRST_BLOCK: Need = Need::Data { first: 0, count: 1 };
+
 async fn find_again(version: &Version) -> Result<Version, ReadError> {
-    let head = &version.head;
-    let key = &version.operation.key;
-    let Some(place) = VersionPlace::of(head).filter(|_| matches!(key.space, Space::Object | Space::Version)) else {
-        return Err(ReadError::Vanished);
-    };
+    let (head, key) = (&version.head, &version.operation.key);
+    if matches!(key.space, Space::Upload | Space::Part) {
+        return find_in_home(version).await;
+    }
+    let place = VersionPlace::of(head).ok_or(ReadError::Vanished)?;
     // There may be another `null` by now. Time and ETag stay when a version is kept or its metadata changes.
-    let identity = |head: &Head| (last_modified_ms(head), head.etag, head.coding, head.payload_size);
-    let object = version
-        .operation
-        .sibling(Key::new(key.bucket, Space::Object, key.name.slice(..key.placement_name().len())));
-    let object = object.map_err(ReadError::Failed)?;
-    match find(&object, Some(place.id), Need::Data { first: 0, count: 1 }).await {
+    let identity = |head: &Head| (last_modified_ms(head), head.etag, head.coding.manifest, head.payload_size);
+    let object = Key::new(key.bucket, Space::Object, key.name.slice(..key.placement_name().len()));
+    match following(async || find(&version.operation.rerouted(object.clone())?, Some(place.id), FIRST_BLOCK).await).await {
         Ok((operation, located)) if identity(&located.head) == identity(head) => Ok(Version::new(&operation, located)),
         Ok(_) | Err(StoreError::NoSuchVersion | StoreError::IsDeleteMarker(_)) => Err(ReadError::Vanished),
         Err(error) => Err(ReadError::Failed(error)),
     }
+}
+
+/// A part or an upload's record keeps its key and write id in every set.
+async fn find_in_home(version: &Version) -> Result<Version, ReadError> {
+    let former = &version.operation;
+    if former.coordinator.slots.layout().placements.epoch == 0 {
+        return Err(ReadError::Vanished);
+    }
+    let found = following(async || {
+        let operation = former.rerouted(former.key.clone())?;
+        let located = locate(&operation, FIRST_BLOCK).await?;
+        let same = located.filter(|located| located.head.write_id == version.head.write_id);
+        Ok(same.map(|located| Version::new(&operation, located)))
+    });
+    found.await.map_err(ReadError::Failed)?.ok_or(ReadError::Vanished)
 }

@@ -71,7 +71,7 @@ impl Delivery {
     /// Puts the bytes into the client's region. Returns their length, and their checksum as combined from those of the blocks.
     pub async fn run(self) -> Result<DeliveredBlock, ReadError> {
         let mut written = match self.write_blocks().await {
-            Err(ReadError::Vanished) => self.write_moved().await?,
+            Err(error) if moved_version::may_be_elsewhere(&self.version, &error) => self.write_moved().await?,
             written => written?,
         };
         written.sort_unstable_by_key(|(start, _)| *start);
@@ -168,7 +168,8 @@ impl Delivery {
         Ok(written)
     }
 
-    /// Writes the bytes of a version that has become noncurrent since the read began.
+    /// Writes the bytes of a version that has become noncurrent or changed sets since the read began. Every holder has responded or
+    /// timed out by now, and a late one would write the same bytes to the same place.
     async fn write_moved(&self) -> Result<Written, ReadError> {
         let (mut start, length) = (self.bytes.start, self.bytes.end - self.bytes.start);
         self.version.operation.restart_clock();

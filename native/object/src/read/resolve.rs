@@ -105,11 +105,11 @@ async fn prepare_and_repropose(operation: &Rc<Operation>, mut proposer: Proposer
         let enough = |proposer: &Proposer| !always && is_decodable(operation, proposer.answers());
         let ballot = match proposer.prepare(enough).await {
             Prepared::Promised(ballot) => ballot,
-            Prepared::Refused => {
+            Prepared::Refused if !operation.has_moved() => {
                 operation.back_off(round).await;
                 continue;
             }
-            Prepared::TooFew | Prepared::OwnCommitted(_) => return Err(failed(&too_few("resolve", write, slots))),
+            Prepared::Refused | Prepared::TooFew | Prepared::OwnCommitted(_) => return Err(failed(&too_few("resolve", write, slots))),
         };
         let found = match evaluate_promises(operation, proposer.answers()) {
             Finding::Absent if !always => return Ok(None),

@@ -86,10 +86,7 @@ impl SpanWorkers {
 
 /// An operation of healing on a key of the set with this id.
 pub(crate) fn healing_operation(coordinator: &Rc<Coordinator>, set: u32, key: Key) -> Result<Rc<Operation>, StoreError> {
-    let layout = coordinator.slots.layout();
-    let position = layout.sets.iter().position(|candidate| candidate.id == set);
-    let position = position.ok_or_else(|| StoreError::Unavailable(format!("the layout has no set {set}")))?;
-    let operation = Operation::in_set(coordinator, key, None, layout, position)?;
+    let operation = Operation::of_set(coordinator, key, None, set)?;
     operation.note_healing();
     Ok(operation)
 }

@@ -10,6 +10,7 @@ use crate::set::cluster_version::RecordedVersion;
 use crate::set::degraded_reads::DegradedReads;
 use crate::set::hints::Hints;
 use crate::set::key_queue::KeyQueue;
+use crate::set::routing::Routing;
 use crate::set::slot_health::SlotHealth;
 use crate::set::slots::Slots;
 use foldhash::HashMap;
@@ -67,6 +68,7 @@ pub(crate) struct Coordinator {
     pub slots: Rc<dyn Slots>,
     pub deadline: Duration,
     pub slot_health: SlotHealth,
+    pub routing: RefCell<Routing>,
     pub key_queue: KeyQueue,
     pub hints: Hints,
     pub body_budget: Rc<BodyBudget>,
@@ -96,6 +98,7 @@ impl Coordinator {
             slots,
             deadline: options.deadline,
             slot_health: SlotHealth::new(runtime),
+            routing: RefCell::default(),
             key_queue: KeyQueue::default(),
             hints: Hints::default(),
             body_budget: BodyBudget::new(options.body_bytes),

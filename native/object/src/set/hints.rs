@@ -3,7 +3,7 @@
 //! Only the coordinator of a write knows which slots did not answer. It notifies them when they are reachable again.
 
 use openlake_drive::Key;
-use openlake_peer::SlotId;
+use openlake_peer::{ClusterLayout, SlotId};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,6 +42,10 @@ impl Hints {
     /// Slots that there are hints for.
     pub fn slots(&self) -> Vec<SlotId> {
         self.slots.borrow().keys().copied().collect()
+    }
+    /// Drops the hints of slots that the layout no longer has.
+    pub fn retain(&self, layout: &ClusterLayout) {
+        self.slots.borrow_mut().retain(|slot, _| layout.place(*slot).is_some());
     }
     /// The next keys to deliver to a slot, and whether others were dropped. They stay here until the slot has acknowledged them.
     pub fn next(&self, slot: SlotId) -> Option<(Vec<Key>, bool)> {

@@ -1,18 +1,21 @@
 //! The context of one operation on one key: its erasure set, its deadline, its bucket's revision, and why slots did not answer.
 
+mod failure;
+mod redirect;
+
 use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
 use crate::set::bucket_view::{RESERVED_BUCKET, Terms};
 use crate::set::coordinator::Coordinator;
 use crate::set::degraded_reads::DegradedReads;
-use crate::set::placement;
+use crate::set::destination::Destination;
 use crate::set::preservation::Preservation;
 use crate::set::quorum::Quorum;
 use crate::set::silence::{Silence, describe, is_backfilling};
 use crate::set::slot_mask::{SlotMask, bit};
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
-use openlake_drive::{Answer, Ballot, Coding, Head, Key, Request, Shard};
+use openlake_drive::{Answer, Ballot, Coding, Cursors, Head, Key, Request, Route, Shard};
 use openlake_io::Instant;
 use openlake_peer::{CallError, ClientRegion, ClusterLayout, Delivered, Fence, SetLayout, SlotId, Urgency};
 use smallvec::SmallVec;
@@ -34,8 +37,9 @@ pub(crate) struct Operation {
     pub coordinator: Rc<Coordinator>,
     pub key: Key,
     pub quorum: Quorum,
-    layout: Arc<ClusterLayout>,
-    position: usize,
+    destination: Destination,
+    moved: Cell<bool>,
+    page_cursors: Cell<Option<Box<Cursors>>>,
     terms: Cell<Option<Terms>>,
     began: Instant,
     deadline: Cell<Instant>,
@@ -55,13 +59,10 @@ pub(crate) type Permit = Box<dyn Fn(Option<Head>) -> LocalBoxFuture<'static, Res
 pub(crate) type Preserver = fn(Rc<Operation>, Head, SlotMask) -> LocalBoxFuture<'static, Result<bool, StoreError>>;
 
 impl Operation {
-    /// On `key`, in the set that it is placed in. `terms`: those of the client's request.
+    /// On `key`, in the presumed home of its family. `terms`: those of the client's request.
     pub fn new(coordinator: &Rc<Coordinator>, key: Key, terms: Option<Terms>) -> Result<Rc<Operation>, StoreError> {
-        let layout = coordinator.slots.layout();
-        let Some(position) = placement::place(key.bucket, key.placement_name(), &layout.sets) else {
-            return Err(StoreError::Unavailable("the layout has no erasure set".to_owned()));
-        };
-        Operation::in_set(coordinator, key, terms, layout, position)
+        let destination = Destination::home_of(coordinator, &key)?;
+        Operation::at(coordinator, key, terms, destination)
     }
     /// On a given set. Lists have no single key; then `key` names bucket and space.
     pub fn in_set(
@@ -71,7 +72,21 @@ impl Operation {
         layout: Arc<ClusterLayout>,
         position: usize,
     ) -> Result<Rc<Operation>, StoreError> {
-        let Some(set) = layout.sets.get(position) else {
+        Operation::at(coordinator, key, terms, Destination::at(layout, position))
+    }
+    /// On the set with this id.
+    pub fn of_set(coordinator: &Rc<Coordinator>, key: Key, terms: Option<Terms>, set: u32) -> Result<Rc<Operation>, StoreError> {
+        Operation::at(coordinator, key, terms, Destination::of_set(coordinator.slots.layout(), set)?)
+    }
+    /// On a set that was chosen before.
+    pub fn at(
+        coordinator: &Rc<Coordinator>,
+        key: Key,
+        terms: Option<Terms>,
+        destination: Destination,
+    ) -> Result<Rc<Operation>, StoreError> {
+        let position = destination.position;
+        let Some(set) = destination.layout.sets.get(position) else {
             return Err(StoreError::Unavailable(format!("the layout has no erasure set number {position}")));
         };
         let quorum = Quorum::new(set.data, set.parity);
@@ -87,8 +102,9 @@ impl Operation {
             coordinator: coordinator.clone(),
             key,
             quorum,
-            layout,
-            position,
+            destination,
+            moved: Cell::new(false),
+            page_cursors: Cell::new(None),
             terms: Cell::new(terms),
             began,
             deadline,
@@ -103,7 +119,7 @@ impl Operation {
     }
     /// The same for another key of this set (a part of the object).
     pub fn sibling(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
-        let sibling = Operation::in_set(&self.coordinator, key, self.terms.get(), self.layout.clone(), self.position)?;
+        let sibling = Operation::at(&self.coordinator, key, self.terms.get(), self.destination())?;
         sibling.urgency.set(self.urgency.get());
         Ok(sibling)
     }
@@ -123,7 +139,7 @@ impl Operation {
     }
     pub fn set(&self) -> &SetLayout {
         // The constructor checked the position.
-        &self.layout.sets[self.position]
+        &self.destination.layout.sets[self.destination.position]
     }
     pub fn slot_id(&self, slot: u8) -> SlotId {
         SlotId { set: self.set().id, slot }
@@ -230,22 +246,37 @@ impl Operation {
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.
     pub fn call_in_memory(&self, slot: u8, request: &Request) -> Option<Answer> {
         let id = self.slot_id(slot);
-        let answer = self.coordinator.slots.call_in_memory(id, self.fence(), request)?;
+        let answer = self
+            .coordinator
+            .slots
+            .call_in_memory(id, self.fence(), self.route(request), request)?;
+        if matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) {
+            return None;
+        }
         self.hear(slot, request, &answer);
         Some(answer)
     }
     /// Asks a slot, within a share of the operation's time. If its node knows a newer bucket revision (`Behind`), reads the bucket's record
-    /// again and sends the request under the new one. The drive never saw the first request, so this is no repetition.
+    /// again and sends the request under the new one. It also resends after a seal, and under a later placement epoch. The drive did not
+    /// execute the first request, so this is no repetition.
     pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
-        let mut retries = 0;
+        let (mut retries, mut seals) = (0, 0);
         loop {
-            let fence = self.fence();
-            let result = self.call_once(slot, fence, request).await;
-            let (Ok(Answer::Behind), Some(fence)) = (&result, fence) else {
-                return result;
+            let (fence, route) = (self.fence(), self.route(request));
+            let result = self.call_once(slot, fence, route, request).await;
+            let resends = match (&result, fence) {
+                (Ok(Answer::Behind), Some(fence)) => {
+                    retries += 1;
+                    retries <= FENCE_RETRIES && self.renew_fence(fence).await
+                }
+                (Ok(Answer::Redirect(cursors)), _) => self.follows_epoch(request, route, cursors),
+                (Ok(Answer::Sealed), _) => {
+                    seals += 1;
+                    Box::pin(self.waits_for_seal(seals - 1)).await
+                }
+                _ => false,
             };
-            retries += 1;
-            if retries > FENCE_RETRIES || !self.renew_fence(fence).await {
+            if !resends {
                 return result;
             }
         }
@@ -264,7 +295,7 @@ impl Operation {
             .await
     }
 
-    async fn call_once(&self, slot: u8, fence: Option<Fence>, request: &Request) -> Result<Answer, CallError> {
+    async fn call_once(&self, slot: u8, fence: Option<Fence>, route: Route, request: &Request) -> Result<Answer, CallError> {
         let coordinator = &self.coordinator;
         // On a contended key a prepare may wait behind others, as long as enough time is left for the accept.
         let (share, left) = (coordinator.deadline / 4, self.remaining());
@@ -281,7 +312,7 @@ impl Operation {
             return Err(CallError::Timeout);
         }
         let id = self.slot_id(slot);
-        let result = coordinator.slots.call(id, fence, request.clone(), limit).await;
+        let result = coordinator.slots.call(id, fence, route, request.clone(), limit).await;
         // Earlier responses may be from a replaced machine, and must not complete a quorum (protocol.md, "Replaced machines").
         if !matches!(request, Request::Blocks { .. }) && coordinator.slots.heard_replaced_machine(self.set(), self.began) {
             self.note_failure(
@@ -291,6 +322,7 @@ impl Operation {
             );
             return Err(CallError::Lost);
         }
+        let result = result.map(|answer| self.learn_cursors(answer));
         match &result {
             Ok(answer) => self.hear(slot, request, answer),
             Err(error) => {
@@ -354,40 +386,6 @@ impl Operation {
             }
         }
         !self.remaining().is_zero()
-    }
-
-    fn note_failure(&self, slot: u8, request: &Request, reason: Silence) {
-        if matches!(request, Request::Read { .. } | Request::Blocks { .. }) && !matches!(reason, Silence::Answer(Answer::Behind)) {
-            self.count_degraded(|reads| reads.failed += 1);
-        }
-        let mut reasons = self.reasons.borrow_mut();
-        match reasons.iter_mut().find(|(known, _)| *known == slot) {
-            Some((_, earlier)) => *earlier = reason,
-            None => reasons.push((slot, reason)),
-        }
-    }
-    /// 503, nothing was changed. `what` describes what was tried, and how many answers were needed and came.
-    pub fn unavailable(&self, what: &str) -> StoreError {
-        if self.gone.get() {
-            return StoreError::NoSuchBucket;
-        }
-        let is_full = |reason: &Silence| matches!(reason, Silence::Answer(Answer::Full));
-        if self.storing.get() && self.reasons.borrow().iter().any(|(_, reason)| is_full(reason)) {
-            return StoreError::Full;
-        }
-        StoreError::Unavailable(self.explain(what))
-    }
-    /// 503 with unknown outcome.
-    pub fn unknown(&self, what: &str) -> StoreError {
-        StoreError::Unknown(self.explain(what))
-    }
-    fn explain(&self, what: &str) -> String {
-        let mut text = format!("set {}: {what}", self.set().id);
-        for (slot, reason) in self.reasons.borrow().iter() {
-            let node = self.set().slots.get(usize::from(*slot)).map_or(0, |place| place.node);
-            text.push_str(&format!("; slot {slot} (node {node}): {reason}"));
-        }
-        text
     }
 }
 

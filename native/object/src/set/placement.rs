@@ -3,11 +3,8 @@
 //! Every set draws a number for the key; the highest wins. A new set therefore takes over just the keys it wins, and no key moves between
 //! old sets. The same function exists in TypeScript; `test/fixtures/placement.json` keeps both equal. A set of weight 0 takes no part, so
 //! it can join without moving any key; if no set has a weight, all count as equal.
-//!
-//! h = FNV-1a-64 over the bucket id (8 bytes, little-endian) and the key; a set's draw is mix = finalize(h XOR splitmix64(id + 1)) with
-//! splitmix64's finalizer. Equal weights: the highest mix wins, ties go to the lower id. Otherwise the highest of -weight / ln(((mix >> 11)
-//! + 0.5) / 2^53) wins (Thaler and Ravishankar; logarithmic weights after Schindelhauer and Schomaker).
 
+use openlake_drive::place_among;
 use openlake_peer::SetLayout;
 
 /// Position in `sets` of the set that holds `key` of `bucket`; `None` without sets.
@@ -15,54 +12,7 @@ pub fn place(bucket: u64, key: &[u8], sets: &[SetLayout]) -> Option<usize> {
     if sets.len() == 1 {
         return Some(0);
     }
-    let mut best = sets.iter().position(|set| set.weight > 0).unwrap_or(0);
-    let first = sets.get(best)?;
-    let takes_part = |set: &SetLayout| set.weight > 0 || first.weight == 0;
-    let hash = fnv1a(bucket, key);
-    let draw = |set: &SetLayout| finalize(hash ^ splitmix64(u64::from(set.id) + 1));
-    let equal = sets.iter().all(|set| set.weight == first.weight || !takes_part(set));
-    let mut best_mix = draw(first);
-    let mut best_score = if equal { 0.0 } else { score(first.weight, best_mix) };
-    for (position, set) in sets.iter().enumerate().skip(best + 1) {
-        if !takes_part(set) {
-            continue;
-        }
-        let mix = draw(set);
-        let score = if equal { 0.0 } else { score(set.weight, mix) };
-        let lower_id = sets.get(best).is_some_and(|best| set.id < best.id);
-        let wins = if equal {
-            mix > best_mix || (mix == best_mix && lower_id)
-        } else {
-            score > best_score || (score == best_score && lower_id)
-        };
-        if wins {
-            (best, best_mix, best_score) = (position, mix, score);
-        }
-    }
-    Some(best)
-}
-
-fn fnv1a(bucket: u64, key: &[u8]) -> u64 {
-    let mut hash = 0xcbf2_9ce4_8422_2325_u64;
-    for byte in bucket.to_le_bytes().iter().chain(key) {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3);
-    }
-    hash
-}
-
-fn splitmix64(seed: u64) -> u64 {
-    finalize(seed.wrapping_add(0x9e37_79b9_7f4a_7c15))
-}
-
-fn finalize(mut value: u64) -> u64 {
-    value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    value ^ (value >> 31)
-}
-
-fn score(weight: u32, mix: u64) -> f64 {
-    let unit = ((mix >> 11) as f64 + 0.5) / (1u64 << 53) as f64;
-    -f64::from(weight) / unit.ln()
+    place_among(bucket, key, sets.iter().map(|set| (set.id, set.weight)))
 }
 
 #[cfg(test)]

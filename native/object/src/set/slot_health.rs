@@ -62,12 +62,16 @@ impl SlotHealth {
     }
     /// Whether some slot is to be asked later than others.
     pub fn any_late(&self) -> bool {
-        let mut backfilling = self.backfilling.borrow_mut();
-        if !backfilling.is_empty() {
-            let now = self.runtime.now();
-            backfilling.retain(|_, until| *until > now);
-        }
-        self.any_down() || !backfilling.is_empty()
+        // A slot that was removed from the layout never answers again, so entries must expire.
+        let has_any = |slots: &RefCell<HashMap<SlotId, Instant>>| {
+            let mut slots = slots.borrow_mut();
+            if !slots.is_empty() {
+                let now = self.runtime.now();
+                slots.retain(|_, until| *until > now);
+            }
+            !slots.is_empty()
+        };
+        has_any(&self.down) || has_any(&self.backfilling)
     }
     fn any_down(&self) -> bool {
         !self.down.borrow().is_empty()

@@ -13,7 +13,8 @@ use crate::read::version::{Located, ReadError};
 use crate::set::bucket_view::BucketView;
 use crate::set::noncurrent_key::noncurrent_version_of;
 use crate::set::operation::Operation;
-use crate::store::{Pending, Store};
+use crate::set::redirect::following;
+use crate::store::{Pending, Store, object_key};
 use crate::write::condition::Condition;
 use crate::write::copy_version::copy_version;
 use crate::write::preserve::only_while_preserved;
@@ -37,8 +38,8 @@ impl Store {
         version: Option<VersionId>,
         change: MetadataChange<'a>,
     ) -> Pending<'a, ObjectInfo> {
-        Box::pin(async move {
-            self.coordinator.note_client();
+        self.coordinator.note_client();
+        Box::pin(following(async move || {
             for _ in 0..TRIES {
                 let object = self.operation(bucket, key)?;
                 let (operation, located) = find(&object, version, Need::Data { first: 0, count: 1 }).await?;
@@ -57,17 +58,20 @@ impl Store {
                         return Ok(ObjectInfo { metadata, version, ..info });
                     }
                     Err(ReadError::Vanished | ReadError::Failed(StoreError::PreconditionFailed | StoreError::ConditionalConflict)) => {}
+                    Err(ReadError::Failed(StoreError::Moved)) => return Err(StoreError::Moved),
                     Err(ReadError::Failed(error)) => {
                         // The bytes of an overwritten version are retained only briefly.
-                        let (_, now) = find(&self.operation(bucket, key)?, version, Need::Head).await?;
-                        if now.head.origin == head.origin {
-                            return Err(error);
+                        match find(&self.operation(bucket, key)?, version, Need::Head).await {
+                            Ok((_, now)) if now.head.origin != head.origin => {}
+                            // `Moved` would claim that nothing was changed.
+                            Ok(_) | Err(StoreError::Moved) => return Err(error),
+                            Err(other) => return Err(other),
                         }
                     }
                 }
             }
             Err(StoreError::ConditionalConflict)
-        })
+        }))
     }
 
     async fn store_again(
@@ -82,14 +86,14 @@ impl Store {
         if head.coding.manifest {
             // The parts now belong to both records.
             let manifest = read_manifest(operation, located.clone()).await?;
-            let upload = self.upload(bucket, key, manifest.upload);
+            let upload = self.upload_at(operation.destination(), bucket, key, manifest.upload);
             if !upload.share_parts(&head).await.map_err(ReadError::Failed)? {
                 return Err(ReadError::Vanished);
             }
         }
         let again = operation.sibling(operation.key.clone()).map_err(ReadError::Failed)?;
         if let Some((_, version)) = noncurrent_version_of(&operation.key.name).filter(|_| operation.key.space == Space::Version) {
-            let object = self.operation(bucket, key).map_err(ReadError::Failed)?;
+            let object = operation.sibling(object_key(bucket, key)).map_err(ReadError::Failed)?;
             only_while_preserved(&again, &object, version, |_| Ok(()));
         }
         let unchanged = Condition::Version(head.origin);

@@ -6,7 +6,7 @@ use crate::heal::supervise;
 use crate::set::quorum::Quorum;
 use crate::store::Store;
 use futures_util::future::{LocalBoxFuture, join_all};
-use openlake_drive::{Answer, Drive, Request, Step};
+use openlake_drive::{Answer, Drive, Request, Route, Step};
 use openlake_peer::SlotId;
 
 impl Store {
@@ -36,7 +36,7 @@ impl Store {
             let others = (0..set.slots.len() as u8).filter(|other| *other != slot.slot);
             let calls = others.map(|other| {
                 let (other, request) = (SlotId { slot: other, ..slot }, Request::SlotOwnership { step: Step::Ask });
-                coordinator.slots.call(other, None, request, coordinator.deadline)
+                coordinator.slots.call(other, None, Route::default(), request, coordinator.deadline)
             });
             let mut serving = 0;
             for answer in join_all(calls).await {

@@ -3,6 +3,7 @@
 use crate::body::stream::Body;
 use crate::bucket::quota_ledger::Amount;
 use crate::bucket::{deleted, settings};
+use crate::cluster::handoff_record::refreshed_routing;
 use crate::error::StoreError;
 use crate::list::page::{ListPage, Listing};
 use crate::metadata::Metadata;
@@ -13,6 +14,7 @@ use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::sweep::Sweep;
 use crate::multipart::upload::{UploadInfo, new_upload_id};
 use crate::set::bucket_view::BucketView;
+use crate::set::redirect::{across_layouts, following};
 use crate::store::{Pending, PutTarget, Store, check_key, info_of_label};
 use crate::write::condition::Condition;
 use bytes::Bytes;
@@ -25,7 +27,8 @@ impl Store {
             check_key(key)?;
             drop(self.quotas.admit(bucket, Amount::of_object(0)).await?);
             let upload = new_upload_id(&self.coordinator);
-            self.upload(bucket, key, upload).create(metadata).await?;
+            self.confirm_home(bucket, key).await;
+            following(async || self.upload(bucket, key, upload)?.create(metadata.clone()).await).await?;
             Ok(upload)
         })
     }
@@ -42,17 +45,17 @@ impl Store {
             self.coordinator.note_client();
             let size = body.length();
             let _admission = self.quotas.admit(bucket, Amount::of_part(size)).await?;
-            let (origin, label) = self.upload(bucket, key, upload).put_part(number, body).await?;
+            let (origin, label) = self.upload(bucket, key, upload)?.put_part(number, body).await?;
             Ok(info_of_label(&label, size, origin, VersionId::Null))
         })
     }
     /// An upload without its parts. It may have been completed.
     pub fn head_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, UploadInfo> {
-        Box::pin(async move { self.upload(bucket, key, upload).info_of_upload().await })
+        Box::pin(following(async move || self.upload(bucket, key, upload)?.info_of_upload().await))
     }
     /// Parts of an open upload, by number.
     pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16], range: PartRange) -> Pending<'a, PartList> {
-        Box::pin(async move { self.upload(bucket, key, upload).list_parts(range).await })
+        Box::pin(following(async move || self.upload(bucket, key, upload)?.list_parts(range).await))
     }
     /// A page of a bucket's open uploads. A row has the upload's id as ETag, and the time when it began. `after` (exclusive) and the page's
     /// `next` are a key or common prefix, a zero byte, and 16 bytes: an upload's id, or zeros for all of them.
@@ -71,7 +74,11 @@ impl Store {
                 after,
                 limit,
             };
-            list_uploads::list_uploads(&self.coordinator, bucket, &listing).await
+            let coordinator = &self.coordinator;
+            across_layouts(coordinator, async || {
+                list_uploads::list_uploads(coordinator, bucket, &listing).await
+            })
+            .await
         })
     }
     /// Completes an upload. Repeating it gives the same answer.
@@ -83,7 +90,9 @@ impl Store {
         parts: &'a [CompletePart],
         condition: Condition,
     ) -> Pending<'a, ObjectInfo> {
-        Box::pin(async move { self.upload(bucket, key, upload).complete(parts, &condition, None, &[]).await })
+        Box::pin(following(async move || {
+            self.upload(bucket, key, upload)?.complete(parts, &condition, None, &[]).await
+        }))
     }
     /// The same if the whole object has the checksum `expected` (header name and base64 value). Otherwise `Body` with BadDigest. `lock`:
     /// what [`Store::lock_of_new`] returns for a version without a lock of its own.
@@ -95,14 +104,14 @@ impl Store {
         expected: Option<(&'a str, &'a str)>,
         lock: &'a [(String, String)],
     ) -> Pending<'a, ObjectInfo> {
-        Box::pin(async move {
-            let id = self.upload(target.bucket, &target.key, upload);
+        Box::pin(following(async move || {
+            let id = self.upload(target.bucket, &target.key, upload)?;
             id.complete(parts, &target.condition, expected, lock).await
-        })
+        }))
     }
     /// Aborts an upload. If a Complete comes at the same time, one of them wins.
     pub fn abort_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, ()> {
-        Box::pin(async move { self.upload(bucket, key, upload).abort().await })
+        Box::pin(following(async move || self.upload(bucket, key, upload)?.abort().await))
     }
     /// Removes what uploads left behind in a bucket, in all sets. Returns from how many. `resolve_loop` does it for all buckets now and
     /// then.
@@ -110,7 +119,9 @@ impl Store {
         Box::pin(async move { self.sweep(bucket.id, false, least_age).await })
     }
     async fn sweep(&self, bucket: u64, is_deleted: bool, least_age: Duration) -> Result<usize, StoreError> {
+        let routing = refreshed_routing(&self.coordinator).await;
         let sweep = Sweep {
+            routing: &routing,
             coordinator: &self.coordinator,
             replaced: &self.replaced_uploads,
             is_ours: &|_| true,

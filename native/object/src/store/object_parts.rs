@@ -9,6 +9,7 @@ use crate::read::find::find;
 use crate::read::locate::Need;
 use crate::read::version::ReadError;
 use crate::set::bucket_view::BucketView;
+use crate::set::redirect::following;
 use crate::store::{Pending, Store};
 use bytes::Bytes;
 use openlake_drive::WriteId;
@@ -26,7 +27,7 @@ impl Store {
         version: Option<VersionId>,
         range: PartRange,
     ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
-        Box::pin(async move {
+        Box::pin(following(async move || {
             for _ in 0..LOOKS {
                 let newest = self.operation(bucket, key)?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;
@@ -43,7 +44,7 @@ impl Store {
                 // Parts that the manifest does not name may still sort between those that it does.
                 let after = wanted.first().map_or(0, |first| first.number.saturating_sub(1));
                 let limit = wanted.last().map_or(0, |last| usize::from(last.number - after));
-                let upload = self.upload(bucket, key, manifest.upload);
+                let upload = self.upload_at(operation.destination(), bucket, key, manifest.upload);
                 let stored = upload.parts_in(PartRange { after, limit }).await?;
                 let stored: HashMap<WriteId, PartInfo> = stored.into_iter().map(|(info, head)| (head.write_id, info)).collect();
                 let parts: Option<Vec<PartInfo>> = wanted.iter().map(|part| stored.get(&part.write_id).cloned()).collect();
@@ -55,6 +56,6 @@ impl Store {
             Err(StoreError::Unavailable(format!(
                 "read: the object was overwritten {LOOKS} times while its parts were being listed"
             )))
-        })
+        }))
     }
 }

@@ -4,6 +4,7 @@ use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::BucketView;
+use crate::set::redirect::following;
 use crate::store::get::{self, Purpose, Range};
 use crate::store::object_body::ObjectBody;
 use crate::store::{Pending, Store, object_key};
@@ -49,8 +50,11 @@ impl Store {
     ) -> Result<(ObjectInfo, u64, u64, ObjectBody), StoreError> {
         self.coordinator.note_client();
         let began = self.coordinator.runtime.now();
-        let object = (object_key(bucket, key), version);
-        let (head, first, length, body) = get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await?;
+        let (head, first, length, body) = following(async || {
+            let object = (object_key(bucket, key), version);
+            get::get(&self.coordinator, object, Some(bucket.terms()), range, purpose).await
+        })
+        .await?;
         self.coordinator.note_served(began);
         Ok((ObjectInfo::of(&head), first, length, body))
     }

@@ -6,6 +6,7 @@ use crate::list::page::Listing;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::{BucketView, Versioning};
+use crate::set::redirect::{across_layouts, following};
 use crate::store::{Pending, Store};
 use crate::versions::list::{self, VersionMarker, VersionPage};
 use crate::versions::removal::{self, MayGo, Removed};
@@ -35,7 +36,7 @@ impl Store {
                     false => Ok(()),
                 },
             );
-            removal::remove(&self.operation(bucket, key)?, version, &may_go).await
+            following(async || removal::remove(&self.operation(bucket, key)?, version, &may_go).await).await
         })
     }
     /// A page of all versions and delete markers. `after`: where the page before ended; its `version` continues among those of one key.
@@ -53,7 +54,8 @@ impl Store {
                 after: &after.key,
                 limit,
             };
-            list::list(&self.coordinator, bucket, &listing, after.version).await
+            let coordinator = &self.coordinator;
+            across_layouts(coordinator, async || list::list(coordinator, bucket, &listing, after.version).await).await
         })
     }
 }

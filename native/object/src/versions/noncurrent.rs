@@ -6,6 +6,7 @@ use crate::metadata::version_id::{VersionId, VersionPlace};
 use crate::read::locate::{Need, locate};
 use crate::set::noncurrent_key::{noncurrent_key, noncurrent_prefix, noncurrent_version_of};
 use crate::set::operation::Operation;
+use crate::set::routing::Routing;
 use bytes::Bytes;
 use openlake_drive::{Head, Key, Space};
 use std::rc::Rc;
@@ -31,6 +32,19 @@ impl NoncurrentVersions {
         let noncurrent = operation.sibling(Key::new(operation.key.bucket, Space::Version, Bytes::new()))?;
         let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new()).with_markers();
         Ok(NoncurrentVersions { cursor, rows })
+    }
+
+    /// For many objects of a set. `noncurrent`: an operation of `Operation::in_set` on the bucket's noncurrent versions.
+    pub fn of_set(noncurrent: Rc<Operation>, rows: usize, routing: &Routing) -> NoncurrentVersions {
+        let cursor = SetCursor::new(noncurrent, Bytes::new(), Bytes::new())
+            .with_markers()
+            .of_home(routing);
+        NoncurrentVersions { cursor, rows }
+    }
+
+    /// Whether the set was the object's home for all pages read so far. Otherwise they may lack some of its versions.
+    pub fn is_home(&self, object: &Operation) -> bool {
+        object.layout().placements.epoch == 0 || self.cursor.is_home(&noncurrent_key(&object.key, VersionId::Null).name)
     }
 
     /// Those of an object whose newest version is `newest`. `behind`: only versions older than that one.

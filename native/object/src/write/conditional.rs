@@ -217,7 +217,7 @@ async fn out_of_time(
     raced: bool,
 ) -> StoreError {
     let (slots, write) = (operation.quorum.slots(), operation.quorum.write());
-    let reason = match raced {
+    let reason = match raced && !operation.has_moved() {
         true => StoreError::ConditionalConflict,
         false => operation.unavailable(&format!("prepare: fewer than {write} of {slots} slots answered")),
     };

@@ -64,8 +64,7 @@ pub(crate) async fn copy_version(
     if !is_inline(&head) && may_share(to, &source) {
         let staged = stage_share(to, write_id, &source).await?;
         let body = ReceivedBody::of_staged(write_id, head.coding, head.payload_size, label, staged);
-        let proposed = body.propose(to, condition, Ballot::ZERO).await;
-        return proposed.map(|(origin, _)| origin).map_err(ReadError::Failed);
+        return body.propose(to, condition, Ballot::ZERO).await.map_err(ReadError::Failed);
     }
     if !is_bulk(&head) {
         let payload = read_all(from, located).await?;
@@ -87,7 +86,7 @@ pub(crate) async fn copy_version(
         failure: None,
     };
     match put_body(to, write_id, &mut body, condition).await {
-        Ok((origin, _)) => Ok(origin),
+        Ok(origin) => Ok(origin),
         Err(error) => Err(ReadError::Failed(body.failure.unwrap_or(error))),
     }
 }

@@ -39,6 +39,7 @@ pub(crate) fn preserve(operation: Rc<Operation>, head: Head, holders: SlotMask) 
                 Ok(true)
             }
             Err(ReadError::Vanished | ReadError::Failed(StoreError::ConditionalConflict)) => Ok(false),
+            Err(ReadError::Failed(StoreError::Moved)) => Err(StoreError::Moved),
             // It is unrecoverable: there is nothing to preserve, and the key must not stay blocked forever.
             Err(ReadError::Failed(_)) if is_lost(&source, &head).await => Ok(true),
             // The write itself has proposed nothing for this.

@@ -38,6 +38,7 @@ pub(crate) async fn promises(operation: &Rc<Operation>, proposer: &mut Proposer,
         match proposer.prepare(&enough).await {
             Prepared::Promised(ballot) => return Promises::Found(ballot, evaluate_promises(operation, proposer.answers())),
             Prepared::OwnCommitted(origin) => return Promises::OwnCommitted(origin),
+            Prepared::Refused | Prepared::TooFew if operation.has_moved() => break,
             Prepared::Refused => {}
             Prepared::TooFew => silent += 1,
         }

@@ -52,14 +52,19 @@ enum ReceivedBytes {
     Staged(Coding, Rc<Staged>),
 }
 
-/// Stores a client's body under the operation's key. Nothing is proposed before all of it was verified. Returns the version's origin and
-/// label.
+/// Stores a client's body under the operation's key. Nothing is proposed before all of it was verified. Returns the version's origin.
 pub(crate) async fn put_body(
     operation: &Rc<Operation>,
     write_id: WriteId,
     body: &mut dyn Body,
     condition: &Condition,
-) -> Result<(Ballot, Label), StoreError> {
+) -> Result<Ballot, StoreError> {
+    let received = receive_object(operation, write_id, body).await?;
+    received.propose(operation, condition, Ballot::ZERO).await
+}
+
+/// Receives the body of an object, and encrypts it if it has a key.
+pub(crate) async fn receive_object(operation: &Rc<Operation>, write_id: WriteId, body: &mut dyn Body) -> Result<ReceivedBody, StoreError> {
     let mut sealed;
     let key = body.data_key();
     let body = match key.clone() {
@@ -75,7 +80,7 @@ pub(crate) async fn put_body(
     {
         received.label.etag = key.etag(received.label.etag, 0);
     }
-    received.propose(operation, condition, Ballot::ZERO).await
+    Ok(received)
 }
 
 /// Receives a client's body. Large ones are on the drives then.
@@ -164,28 +169,27 @@ impl ReceivedBody {
             staged.discard(operation);
         }
     }
-    /// Makes it a version, whose origin is above `min_ballot`.
-    pub async fn propose(
-        self,
-        operation: &Rc<Operation>,
-        condition: &Condition,
-        min_ballot: Ballot,
-    ) -> Result<(Ballot, Label), StoreError> {
+    /// Releases its memory.
+    pub fn into_label(self) -> Label {
+        self.label
+    }
+    /// Whether it can be proposed in another set than the one that received it.
+    pub fn is_in_memory(&self) -> bool {
+        matches!(self.bytes, ReceivedBytes::Small(_))
+    }
+    /// Makes it a version, and returns its origin, which is above `min_ballot`.
+    pub async fn propose(&self, operation: &Rc<Operation>, condition: &Condition, min_ballot: Ballot) -> Result<Ballot, StoreError> {
         operation.restart_clock();
-        let (write_id, label) = (self.write_id, self.label);
+        let (write_id, label) = (self.write_id, &self.label);
         let bounds = Bounds { min_ballot, shared: None };
-        let origin = match &self.bytes {
-            ReceivedBytes::Small(payload) => {
-                let label = &label;
-                PayloadDraft { write_id, payload, label }.put(operation, condition, bounds).await?
-            }
+        match &self.bytes {
+            ReceivedBytes::Small(payload) => PayloadDraft { write_id, payload, label }.put(operation, condition, bounds).await,
             ReceivedBytes::Staged(coding, staged) => {
-                let template = template(operation, write_id, *coding, self.length, &label, condition);
+                let template = template(operation, write_id, *coding, self.length, label, condition);
                 let draft = Proposal::new(template, staged.shards.clone());
-                Box::pin(propose_staged(operation, draft, condition, staged, bounds)).await?
+                Box::pin(propose_staged(operation, draft, condition, staged, bounds)).await
             }
-        };
-        Ok((origin, label))
+        }
     }
 }
 

@@ -179,6 +179,7 @@ async fn after_prepare(operation: &Rc<Operation>, proposer: &mut Proposer, draft
             (Decision::Propose, Some(found)) if must_commit_first(operation, &finding) => {
                 match reproposal_of(operation, found, ballot).await {
                     Ok(proposal) => Next::Propose(proposal, Goal::CommitFound, None),
+                    Err(ReadError::Failed(StoreError::Moved)) => return Err(abandon_unfinished(operation, proposer, draft).await),
                     // If even all drives have too few shards, that version is unrecoverable, and there is nothing to preserve.
                     Err(ReadError::Failed(_)) if look + 1 == LOOKS && proposer.answers().len() == operation.quorum.slots() => {
                         Next::Propose(reusing().proposed_at(ballot, base), Goal::Propose, None)

@@ -73,7 +73,7 @@ impl Proposer {
                 false
             }
             Ok(Answer::ResolveFirst) => return round.note_unresolved(slot),
-            Ok(Answer::Full | Answer::Behind) => return round.note_untaken(slot),
+            Ok(Answer::Full | Answer::Behind | Answer::Redirect(_) | Answer::Sealed) => return round.note_untaken(slot),
             Err(_) => false,
             Ok(_) => true,
         };

@@ -1,0 +1,41 @@
+//! Confirms a family's home before a write, so that its body is not sent to a set that the family has left.
+
+use crate::error::StoreError;
+use crate::read::gather::Gather;
+use crate::set::bucket_view::Terms;
+use crate::set::coordinator::Coordinator;
+use crate::set::operation::Operation;
+use crate::set::redirect::following;
+use openlake_drive::{Key, Want};
+use std::rc::Rc;
+
+/// If the family may have moved, updates the coordinator's cursors until a read quorum of its presumed home serves it. A set that is
+/// unavailable is left for the write to report.
+pub(crate) async fn confirm_home(coordinator: &Rc<Coordinator>, key: &Key, terms: Option<Terms>) {
+    let may_have_moved = || coordinator.routing.borrow().may_have_moved(&coordinator.slots.layout(), key);
+    if !may_have_moved() {
+        return;
+    }
+    let confirming = following(async || match may_have_moved() {
+        true => ask_home(&Operation::new(coordinator, key.clone(), terms)?).await,
+        false => Ok(()),
+    });
+    let _ = Box::pin(confirming).await;
+}
+
+/// What the key holds does not matter: a write may replace a version that cannot be read.
+async fn ask_home(operation: &Rc<Operation>) -> Result<(), StoreError> {
+    let needed = operation.quorum.read();
+    let mut gather = Gather::new(operation, Want::Heads);
+    gather.ask_more(needed);
+    while gather.answers.len() < needed && !gather.is_idle() && !operation.remaining().is_zero() {
+        let counts = gather.next(operation.hedge_delay()).await == Some(true);
+        if operation.has_moved() {
+            return Err(StoreError::Moved);
+        }
+        if !counts {
+            gather.ask_more(usize::MAX);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,48 @@
+//! The erasure set to which an operation and those on its relatives send their requests. They stay in one set, as promises do not move.
+
+use crate::error::StoreError;
+use crate::set::coordinator::Coordinator;
+use openlake_drive::{Key, Route};
+use openlake_peer::ClusterLayout;
+use std::cell::Cell;
+use std::sync::Arc;
+
+/// A set, and how it was chosen. A clone allocates nothing.
+#[derive(Clone)]
+pub(crate) struct Destination {
+    pub(super) layout: Arc<ClusterLayout>,
+    /// In the layout's sets.
+    pub(super) position: usize,
+    pub(super) route: Cell<Route>,
+    /// A key of the family whose home the set is presumed to be. `None`: the caller named the set.
+    pub(super) family: Option<Key>,
+}
+
+impl Destination {
+    /// The presumed home of a key's family. The key must be complete, because a prefix does not determine the family.
+    pub fn home_of(coordinator: &Coordinator, key: &Key) -> Result<Destination, StoreError> {
+        let layout = coordinator.slots.layout();
+        let home = coordinator.routing.borrow().home(&layout, key);
+        let home = home.ok_or_else(|| StoreError::Unavailable("the layout has no erasure set".to_owned()))?;
+        Ok(Destination {
+            family: Some(key.clone()),
+            ..Destination::of_set(layout, home)?
+        })
+    }
+    /// The set with this id, whatever it holds.
+    pub(super) fn of_set(layout: Arc<ClusterLayout>, id: u32) -> Result<Destination, StoreError> {
+        let position = layout.sets.iter().position(|set| set.id == id);
+        let position = position.ok_or_else(|| StoreError::Unavailable(format!("the layout has no set {id}")))?;
+        Ok(Destination::at(layout, position))
+    }
+    /// The same by its position in the layout.
+    pub(super) fn at(layout: Arc<ClusterLayout>, position: usize) -> Destination {
+        let epoch = layout.placements.epoch;
+        Destination {
+            layout,
+            position,
+            route: Cell::new(Route { epoch, seal: 0 }),
+            family: None,
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Copies one key to another erasure set (rebalancing.md, "Copying a key").
+//!
+//! ```text
+//! stage the stored bytes in the target --> prepare there --> read the source again --> re-propose on top
+//!                                             ^                                            |
+//!                                             +------------------ refused -----------------+
+//! ```
+
+use crate::body::stream::Finish;
+use crate::body::stripe::{Geometry, INLINE_BYTES};
+use crate::metadata::etag::EtagAlgorithm;
+use crate::protocol::outcome::Proposed;
+use crate::protocol::proposal::Proposal;
+use crate::protocol::proposer::Proposer;
+use crate::read::gather::STRAGGLER_FACTOR;
+use crate::read::locate::{Need, locate};
+use crate::read::stripe_reader::{LEAST_BYTES, StripeReader, read_all};
+use crate::read::version::{Located, ReadError, Version};
+use crate::set::operation::Operation;
+use crate::write::copied_body::CopiedBody;
+use crate::write::encode::inline_shards;
+use crate::write::promises::{Promises, promises};
+use crate::write::put::needed_to_store;
+use crate::write::stage::{Staged, stage};
+use bytes::Bytes;
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{Ballot, Coding, Head, Shard};
+use std::rc::Rc;
+
+/// How often the copy is proposed. Only other movers and the target's healers compete with it.
+const ROUNDS: u32 = 8;
+
+/// Commits the version `located` of the source in the target, with its origin, write id, metadata and stored bytes. Returns the size of
+/// its payload. `Vanished`: the source holds another version by now.
+pub(crate) async fn transfer(source: &Rc<Operation>, located: Located, target: &Rc<Operation>) -> Result<u64, ReadError> {
+    let (found, size) = (located.head.clone(), located.head.payload_size);
+    // Taken at once: a copy that waited for memory while it holds some could wait for another one that does the same.
+    let needed = size.min(LEAST_BYTES) + needed_to_store(target, size);
+    let _memory = target.coordinator.admit(needed).await.map_err(ReadError::Failed)?;
+    source.restart_clock();
+    target.restart_clock();
+    target.note_storing();
+    let coding = target.coding(size, found.coding.manifest);
+    let (shards, staged) = match copy_payload(source, located, target, coding).await {
+        Ok(copied) => copied,
+        // The bytes of an overwritten version are retained only briefly.
+        Err(error) => return Err(ballot_in_source(source, &found).await.err().unwrap_or(error)),
+    };
+    let head = Head { coding, ..found };
+    let committed = commit(source, &head, target, Proposal::of_head(&head, shards)).await;
+    match staged {
+        Some(staged) if committed.is_ok() && !target.was_refused() => staged.discard_left_out(target),
+        // Slots that accepted the record keep the bytes. A delay would discard those of the next attempt, which has the same write id.
+        Some(staged) => staged.discard(target),
+        None => {}
+    }
+    committed.map(|()| size)
+}
+
+/// The form in which each slot of the target gets the payload, and what was staged for that.
+async fn copy_payload(
+    source: &Rc<Operation>,
+    located: Located,
+    target: &Rc<Operation>,
+    coding: Coding,
+) -> Result<(Vec<Option<Shard>>, Option<Staged>), ReadError> {
+    let (write_id, size) = (located.head.write_id, located.head.payload_size);
+    if Geometry::new(coding, size).shard_length(0) <= INLINE_BYTES as u64 {
+        let payload = if size == 0 {
+            Bytes::new()
+        } else {
+            read_all(source, located).await?
+        };
+        let shards = inline_shards(target, coding, &payload, false).map_err(ReadError::Failed)?;
+        return Ok((shards.to_vec(), None));
+    }
+    let head = located.head.clone();
+    let mut body = CopiedBody {
+        reader: StripeReader::open(Version::new(source, located), 0, size, None).await?,
+        length: size,
+        size: head.size,
+        finish: Finish {
+            etag: head.etag,
+            metadata: head.metadata,
+        },
+        etag_algorithm: EtagAlgorithm::of_parts(head.etag_parts),
+        failure: None,
+    };
+    match stage(target, write_id, coding, &mut body).await {
+        Ok(staged) => Ok((staged.shards.clone(), Some(staged))),
+        Err(error) => Err(ReadError::Failed(body.failure.unwrap_or(error))),
+    }
+}
+
+/// Every round prepares before it reads the source. A version that is overwritten after that read is copied at a higher ballot.
+async fn commit(source: &Rc<Operation>, head: &Head, target: &Rc<Operation>, draft: Proposal) -> Result<(), ReadError> {
+    let failed = |what: &str| ReadError::Failed(target.unavailable(what));
+    let mut proposer = Proposer::new(target.clone(), head.ballot);
+    for round in 0..ROUNDS {
+        target.restart_clock();
+        let Promises::Found(ballot, finding) = promises(target, &mut proposer, |_| true).await else {
+            return Err(failed("copy: too few slots promised"));
+        };
+        let in_source = match is_on(Mutation::ReadBeforePrepare) {
+            true => head.ballot,
+            false => ballot_in_source(source, head).await?,
+        };
+        if in_source >= ballot {
+            // The source has re-proposed it since.
+            proposer = Proposer::new(target.clone(), in_source);
+            continue;
+        }
+        let base = match is_on(Mutation::BaseOfTarget) {
+            true => finding.found().map_or(Ballot::ZERO, |found| found.head.ballot),
+            false => in_source,
+        };
+        let answers = proposer.answers();
+        if (answers.iter().flat_map(|(_, state)| &state.records)).any(|record| record.write_id == head.write_id) {
+            // Those slots use the bytes of an earlier copy.
+            target.note_refused();
+        }
+        let proposal = draft.clone().reusing(answers).reproposed_at(ballot, head.origin, Some(base));
+        target.restart_clock();
+        match proposer.propose(proposal, 0, false).await {
+            Proposed::Committed => {
+                // The source's redundancy ends with its purge, so a slow slot should not be left to healing.
+                proposer.await_stragglers(target.hedge_delay() * STRAGGLER_FACTOR).await;
+                proposer.mark_committed(ballot);
+                return Ok(());
+            }
+            Proposed::Refused => {
+                target.note_refused();
+                target.back_off(round).await;
+            }
+            Proposed::Silent | Proposed::OwnCommitted(_) => return Err(failed("copy: too few slots accepted the record")),
+        }
+    }
+    Err(failed("copy: concurrent proposals preempted every attempt"))
+}
+
+/// The ballot at which the version is the source's newest. `Vanished`: it no longer is.
+async fn ballot_in_source(source: &Rc<Operation>, head: &Head) -> Result<Ballot, ReadError> {
+    source.restart_clock();
+    match locate(source, Need::Head).await.map_err(ReadError::Failed)? {
+        Some(now) if (now.head.origin, now.head.write_id) == (head.origin, head.write_id) => Ok(now.head.ballot),
+        _ => Err(ReadError::Vanished),
+    }
+}
