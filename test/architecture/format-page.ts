@@ -30,6 +30,7 @@ const codecs: readonly (readonly [string, string])[] = [
   ['Shard reference counts', '../space/shares'],
   ['Internal records', '../acceptor/own_records'],
   ['Layout record', '../acceptor/layout_record'],
+  ['Handoff state', '../protocol/handoff_codec'],
   ['Bucket record', '../../../object/src/bucket/record'],
   ['Bucket setting', '../../../object/src/bucket/settings'],
   ['Object metadata', '../../../object/src/metadata'],
@@ -73,6 +74,7 @@ a drive starts to use at run time is a feature flag in the superblock instead. A
 | Feature | Set | Supported since |
 |---|---|---|
 | 1, [shared shards](protocol.md#shared-shards) | before the first shard is shared, which needs cluster version 3; never cleared | 0.2.0 |
+| 2, [handoff](rebalancing.md#the-handoff-record) | before the drive stores its first handoff state, which needs cluster version 3; never cleared | 0.2.0 |
 
 Within format 1, the contents of records depend on the [cluster version](protocol.md#cluster-version). Every release reads all earlier ones.
 
@@ -80,7 +82,7 @@ Within format 1, the contents of records depend on the [cluster version](protoco
 |---|---|---|
 | 1 | commit cf78c5e | objects, multipart uploads, bucket records |
 | 2 | commit 54ac2d92 | noncurrent versions and delete markers; tags, retention and legal holds in object metadata; wrapped data keys of form 1; bucket settings such as policy, lifecycle, quota and Object Lock; all identities in one document, with a record per access key and role; usage counters in the checkpoint manifest |
-| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\` |
+| 3 | release 0.2.0 | shared shards (feature 1); wrapped data keys of form 2; keyed ETags; [CRC64 ETags](decisions/0049-crc64-etags.md); \`openlake-restored\`; [identities in a root and pages](identities.md#root-pages-and-records); copies of records; page headers in part manifests; the record \`cluster-version\`; handoff records (feature 2) |
 `;
 
 /** The page as it should be. */

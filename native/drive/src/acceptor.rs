@@ -9,6 +9,7 @@ pub mod min_ballots;
 pub mod own_records;
 pub mod payload;
 pub mod prepare;
+pub mod purge;
 pub mod reserve;
 pub mod stage;
 
@@ -26,6 +27,7 @@ use crate::repair::gaps::Gaps;
 use crate::shards::read::ShardReader;
 use crate::shards::stage::ShardStager;
 use crate::volume::{DeviceParts, Volume};
+use futures_util::lock::Mutex;
 use openlake_io::Runtime;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -58,6 +60,8 @@ pub(crate) struct Acceptor {
     added_while_full_bytes: Cell<u64>,
     contention: ContentionQueue,
     pub gaps: Gaps,
+    /// Serializes changes to the record of unrecoverable keys.
+    unrecoverable_lock: Mutex<()>,
 }
 
 impl Acceptor {
@@ -84,6 +88,7 @@ impl Acceptor {
             added_while_full_bytes: Cell::new(0),
             contention: ContentionQueue::new(queues),
             gaps: Gaps::default(),
+            unrecoverable_lock: Mutex::new(()),
         }
     }
     /// The drive-wide state.

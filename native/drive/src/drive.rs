@@ -1,7 +1,9 @@
-//! The drive's public interface: open, requests, status, close.
+//! The drive's public interface: open, status, close.
 
+pub mod handoff;
 pub mod healing;
 pub mod membership;
+pub mod requests;
 pub mod takes_writes;
 
 use crate::device::options::{DriveOptions, Tuning};
@@ -12,10 +14,8 @@ use crate::health::state::{DriveState, OpenError};
 use crate::parts::Parts;
 use crate::parts::memory::DriveMemory;
 use crate::parts::status::Over;
-use crate::protocol::{Answer, Ballot, Key, Request, Want};
-use crate::queries::copy::HeldBlocks;
+use crate::protocol::{Ballot, Key};
 use crate::recovery::open::{Handover, open};
-use crate::volume::staged::StagePart;
 use futures_util::future::LocalBoxFuture;
 use openlake_io::{DurabilityClass, Runtime, StorageInfo};
 use std::rc::Rc;
@@ -107,166 +107,6 @@ impl Drive {
     pub fn serving(&self) -> LocalBoxFuture<'_, Result<(), OpenError>> {
         Box::pin(async move { self.handle.parts.rebuilding.over().await })
     }
-    /// Answers a read or a commit mark at once, if memory holds all that it needs.
-    pub fn answer_in_memory(&self, request: &Request) -> Option<Answer> {
-        let parts = &self.handle.parts;
-        match request {
-            Request::Read { key, want } if self.why_refused(request).is_none() => {
-                let answer = parts.queries.read_in_memory(key, *want)?;
-                self.note_read(request);
-                parts.health.counters.requests.add(1);
-                Some(answer)
-            }
-            Request::MarkCommitted { key, ballot } if self.why_refused(request).is_none() && parts.io.why_silent().is_none() => {
-                parts.acceptor.commit_in_memory(key, *ballot)
-            }
-            _ => None,
-        }
-    }
-    /// Records reads of parts of multipart objects.
-    fn note_read(&self, request: &Request) {
-        let parts = &self.handle.parts;
-        if let Request::Read {
-            key,
-            want: Want::Blocks { .. },
-        }
-        | Request::Blocks { key, .. }
-        | Request::StageCopy { source: key, .. } = request
-        {
-            parts.queries.part_reads.note(key, &parts.runtime);
-        }
-    }
-    /// Why the drive answers nothing, or not this.
-    fn why_refused(&self, request: &Request) -> Option<Answer> {
-        let parts = &self.handle.parts;
-        if parts.health.is_closed() || parts.health.is_closing() {
-            return Some(Answer::Failed("the drive is closed".to_owned()));
-        }
-        let is_about_slots = matches!(request, Request::SlotOwnership { .. });
-        let ownership = &parts.ownership;
-        let out_of_service = parts.rebuilding.reason().or_else(|| ownership.superseded());
-        if out_of_service.is_none() && ownership.is_blank() {
-            return Some(Answer::Blank);
-        }
-        out_of_service
-            .or_else(|| ownership.why_silent().filter(|_| !is_about_slots).map(str::to_owned))
-            .map(Answer::Failed)
-    }
-    /// Decides one request (atomically per key) and answers when the answer is durable where it must be.
-    pub fn handle(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
-        self.note_read(&request);
-        self.handle_own(request)
-    }
-    /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
-    pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
-        let drive = self.clone();
-        Box::pin(async move {
-            if let Some(refusal) = drive.why_refused(&request) {
-                return refusal;
-            }
-            let parts = &drive.handle.parts;
-            if let Some(text) = parts.io.why_silent() {
-                match request {
-                    Request::Missed { .. } | Request::Unstage { .. } => {}
-                    // Whatever else waited for the device would only pile up.
-                    other => return drive.answer_in_memory(&other).unwrap_or(Answer::Failed(text)),
-                }
-            }
-            if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage { .. } | Request::Accept { .. } = &request {
-                parts.health.counters.requests.add(1);
-            }
-            let (acceptor, queries) = (&parts.acceptor, &parts.queries);
-            // A future is as large as its largest branch. The boxes keep it small for accepts, which are the most frequent.
-            match request {
-                Request::Read { key, want } => Box::pin(queries.read(key, want)).await,
-                Request::Blocks {
-                    key,
-                    write_id,
-                    first,
-                    count,
-                } => Box::pin(queries.read_by_write_id(key, write_id, first, count)).await,
-                Request::Stage {
-                    key,
-                    write_id,
-                    block_shift,
-                    shard_length,
-                    offset,
-                    chunk,
-                } => {
-                    let part = StagePart {
-                        write_id,
-                        block_shift,
-                        shard_length,
-                        offset,
-                        chunk,
-                    };
-                    Box::pin(acceptor.stage(key, part)).await
-                }
-                Request::StageCopy {
-                    key,
-                    write_id,
-                    source,
-                    source_write_id,
-                    first,
-                    count,
-                } => {
-                    let blocks = HeldBlocks {
-                        key: source,
-                        write_id: source_write_id,
-                        first,
-                        count,
-                    };
-                    Box::pin(queries.stage_copy(key, write_id, blocks)).await
-                }
-                Request::StageShare {
-                    key,
-                    write_id,
-                    source,
-                    source_write_id,
-                } => Box::pin(queries.stage_share(key, write_id, (source, source_write_id))).await,
-                Request::Unstage { write_id } => {
-                    parts.volume.unstage(write_id);
-                    Answer::Nothing
-                }
-                Request::Prepare { key, ballot } => Box::pin(acceptor.prepare(key, ballot)).await,
-                Request::Accept { key, record } => acceptor.accept(key, record).await,
-                Request::MarkCommitted { key, ballot } => acceptor.commit(&key, ballot).await,
-                Request::Drop { key, ballot } => Box::pin(acceptor.drop_key(key, ballot)).await,
-                Request::Scan {
-                    bucket,
-                    space,
-                    prefix,
-                    from,
-                    limit,
-                } => Box::pin(queries.scan(bucket, space, prefix, from, limit)).await,
-                Request::List {
-                    bucket,
-                    space,
-                    prefix,
-                    delimiter,
-                    from,
-                    limit,
-                } => Box::pin(queries.list((bucket, space), (prefix, delimiter), from, limit)).await,
-                Request::Barrier { min_ballot } => Box::pin(acceptor.barrier(min_ballot)).await,
-                Request::NextSpace { after } => Box::pin(queries.next_space(after)).await,
-                Request::HealScan {
-                    bucket,
-                    space,
-                    from,
-                    limit,
-                    barrier,
-                } => Box::pin(queries.heal_scan((bucket, space), from, limit, barrier)).await,
-                Request::InlineShards { names } => Box::pin(queries.inline_shards(names)).await,
-                Request::Digest { bucket, space, from, to } => Box::pin(queries.digest(bucket, space, from, to)).await,
-                Request::Missed { keys, lost } => {
-                    parts.repairs.note_missed(keys, lost);
-                    Answer::Ack
-                }
-                Request::Usage { from, limit } => queries.usage(from, limit),
-                Request::SlotOwnership { step } => Box::pin(parts.ownership.answer(step)).await,
-            }
-        })
-    }
     pub(crate) fn refuse_unless_serving(&self) -> Result<(), String> {
         self.handle.parts.rebuilding.reason().map_or(Ok(()), Err)
     }
@@ -284,7 +124,8 @@ impl Drive {
     }
     /// Keys whose newest record has had no commit mark for longer than `age`, at most `limit`: to be resolved with the set.
     pub fn unresolved(&self, age: Duration, limit: usize) -> Vec<(Key, Ballot)> {
-        self.handle.parts.marks.unresolved_since(age, limit)
+        let parts = &self.handle.parts;
+        parts.marks.unresolved_since(age, limit, |key| !parts.handoff.has_moved(key))
     }
     /// Looks whether its files are still where they were opened; a drive whose files are not takes no more writes, as what is written to
     /// them is gone when the process ends. Asks the filesystem what it has in memory, nothing of the device.

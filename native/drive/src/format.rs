@@ -35,7 +35,7 @@ pub(crate) use root::{MANIFEST_EXTENTS_LIMIT, ManifestPlace, ROOT_BYTES, ROOT_SL
 pub(crate) use segment_open::{Predecessor, SEGMENT_OPEN_BYTES, SEGMENT_OPEN_TYPE, SegmentOpen};
 pub(crate) use state::AcceptorState;
 pub(crate) use state_record::{STATE_RECORD_BYTES, STATE_RECORD_TYPE, decode_state_record, encode_state_record};
-pub(crate) use superblock::{SUPERBLOCK_BYTES, SUPERBLOCK_COPIES, SUPERBLOCK_USED_BYTES, Superblock, SuperblockError};
+pub(crate) use superblock::{Feature, Features, SUPERBLOCK_BYTES, SUPERBLOCK_COPIES, SUPERBLOCK_USED_BYTES, Superblock, SuperblockError};
 
 #[cfg(test)]
 mod tests;

@@ -6,6 +6,8 @@
 //! ```text
 //!   drive          what other crates call; requests go to:
 //!     |
+//!   handoff        refuses and purges keys that have moved to another set
+//!     |
 //!   acceptor       prepare, accept, fill, collect        queries      read, scan, digest        ownership   whose slot it is
 //!     |                                                     |
 //!   marks          commit marks, unresolved versions        |         cleaner      moves what lives, merges runs
@@ -43,6 +45,7 @@ mod collections;
 mod device;
 mod drive;
 mod format;
+mod handoff;
 mod health;
 mod index;
 mod log;
@@ -64,7 +67,7 @@ mod volume;
 pub use acceptor::fill::Filling;
 pub use device::neighbors::{Neighbor, shared_storage};
 pub use device::options::{Adoption, DriveOptions, MountCheck, Tuning};
-pub use device::places::{Placement, check_spare, place_drives};
+pub use device::places::{DrivePlacement, check_spare, place_drives};
 pub use drive::healing::BackgroundWork;
 pub use drive::{Drive, DriveStatus};
 pub use format::Identity;
@@ -74,6 +77,8 @@ pub use health::state::{Concern, DriveState, OpenError};
 pub use offline::verify::Verification;
 pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
+pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MOST_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
+pub use protocol::placement::{Move, Placement, Placements, place_among};
 pub use protocol::state_codec;
 pub use protocol::{
     ADDITION_MARK, Answer, Ballot, Block, BucketUsage, Chunk, Coding, Covers, Head, Key, KeyState, Kind, LOCAL_BUCKET, MOST_INLINE_SHARDS,

@@ -71,7 +71,6 @@ impl Marks {
         self.waiting.borrow().len() + self.unresolved.borrow().len() + self.trace_count()
     }
     /// Whether a checkpoint is deferring commit marks that have arrived.
-    #[cfg(test)]
     pub fn has_deferred(&self) -> bool {
         !self.waiting.borrow().deferred.is_empty()
     }

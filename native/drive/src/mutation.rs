@@ -98,11 +98,41 @@ pub enum Mutation {
     PreservedUnchecked,
     /// A new machine's drives are adopted while nodes may still count those of the machine that it replaces.
     AdoptUnfenced,
+    /// A drive serves reads of sealed families.
+    SealAdmitsReads,
+    /// A drive collects the tombstones of families that will leave.
+    SourceCollects,
+    /// A drive serves requests that were routed under an earlier placement epoch.
+    AnyEpoch,
+    /// A drive purges sealed families as if they had moved.
+    PurgesSealed,
+    /// A replacement drive serves before it has read its set's handoff record.
+    BlankServes,
+    /// A listing keeps a target's page although a cursor has advanced since.
+    ListKeepsPage,
+    /// A listing counts rows of sets that are not their home.
+    ListUnfiltered,
+    /// A sweep acts on copies of families whose home is another set.
+    SweepUnfiltered,
+    /// An object moves without its versions, uploads and parts.
+    RelativesStay,
+    /// The mover copies no tombstones.
+    TombstonesStay,
+    /// The mover does not read the source again after it has prepared the target.
+    ReadBeforePrepare,
+    /// The mover advances its cursor although its seal may have been lifted.
+    HandoffWithoutCondition,
+    /// A set becomes a target while it still needs a purge.
+    ReturnBeforePurge,
+    /// A copy has the version found in the target as its base.
+    BaseOfTarget,
+    /// Families move before the targets' nodes have reloaded buckets and access keys.
+    TargetsNotReloaded,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 47] = [
+    pub const ALL: [Mutation; 62] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,
@@ -150,6 +180,21 @@ impl Mutation {
         Mutation::RemovalOnRead,
         Mutation::PreservedUnchecked,
         Mutation::AdoptUnfenced,
+        Mutation::SealAdmitsReads,
+        Mutation::SourceCollects,
+        Mutation::AnyEpoch,
+        Mutation::PurgesSealed,
+        Mutation::BlankServes,
+        Mutation::ListKeepsPage,
+        Mutation::ListUnfiltered,
+        Mutation::SweepUnfiltered,
+        Mutation::RelativesStay,
+        Mutation::TombstonesStay,
+        Mutation::ReadBeforePrepare,
+        Mutation::HandoffWithoutCondition,
+        Mutation::ReturnBeforePurge,
+        Mutation::BaseOfTarget,
+        Mutation::TargetsNotReloaded,
     ];
     /// Those of a single drive.
     pub const OF_DRIVE: [Mutation; 20] = [

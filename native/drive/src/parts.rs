@@ -15,6 +15,7 @@ use crate::device::options::{DriveOptions, Tuning};
 use crate::device::roots::Roots;
 use crate::device::storage::Storage;
 use crate::format::{AcceptorState, DriveSeed, LogEnd, Superblock};
+use crate::handoff::Handoff;
 use crate::health::Health;
 use crate::health::rebuilding::Rebuilding;
 use crate::index::{CheckpointDue, Index, OpenIndex};
@@ -50,6 +51,7 @@ pub(crate) struct Parts {
     pub cleaner: Rc<Cleaner>,
     pub checkpoints: Rc<Checkpoints>,
     pub ownership: Rc<Ownership>,
+    pub handoff: Handoff,
 }
 
 /// A device whose superblock and roots have been read.
@@ -62,9 +64,7 @@ pub(crate) struct OpenedDevice {
 impl Parts {
     /// A drive of which only the location is known yet.
     pub fn new(runtime: &Runtime, options: &DriveOptions, tuning: &Tuning, superblock: Superblock, opened: OpenedDevice) -> Rc<Parts> {
-        let Superblock {
-            salt, geometry, identity, ..
-        } = superblock;
+        let (salt, geometry, identity) = (superblock.salt, superblock.geometry, superblock.identity.clone());
         let OpenedDevice { io, roots, storage } = opened;
         let drive = identity.drive;
         let seed = DriveSeed { salt, drive };
@@ -102,6 +102,7 @@ impl Parts {
             cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks)),
             checkpoints: Rc::new(Checkpoints::new(device, records, &marks, &acceptor, roots)),
             ownership: Rc::new(Ownership::new(&io, &index, &acceptor, identity)),
+            handoff: Handoff::new(device, &log, &acceptor, &superblock, tuning),
             io,
             health,
             volume,

@@ -2,7 +2,7 @@
 
 pub mod copy;
 pub mod digest;
-mod page;
+pub mod page;
 pub mod part_reads;
 pub mod read;
 pub mod scan;

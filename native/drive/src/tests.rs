@@ -12,6 +12,7 @@ mod damage;
 mod dead_segments;
 mod flushes;
 mod fuzz;
+mod handoff;
 pub mod harness;
 mod healing;
 mod identity;

@@ -9,6 +9,6 @@ pub mod row;
 pub(crate) use effect::{Effect, Mark, Move, Repair, TraceMove};
 pub(crate) use entry::Entry;
 pub use replaced_manifests::ReplacedManifest;
-pub(crate) use replaced_manifests::ReplacedManifests;
+pub(crate) use replaced_manifests::{PURGE_WRITE_ID, ReplacedManifests};
 pub(crate) use retired::RetiredVersions;
 pub(crate) use row::{AcceptDecision, CLOCK_LIMIT_MS, Row, clock_allows, may_promise};

@@ -1,13 +1,13 @@
 //! The space of an open drive: allocations, growth, and the bulk bytes in it.
 
 pub mod blob;
+pub mod features;
 pub mod flushes;
 pub mod shared;
-pub mod sharing;
 pub mod staged;
 
 use crate::device::io::DriveIo;
-use crate::format::Extent;
+use crate::format::{Extent, Features};
 use crate::health::Health;
 use crate::health::state::Concern;
 use crate::protocol::{Answer, Key, WriteId};
@@ -44,6 +44,9 @@ pub(crate) struct Volume {
     retired: RefCell<RetiredVersions>,
     flushes: Rc<Flushes>,
     is_growing: Cell<bool>,
+    /// Those that this run has found in all copies of the superblock, or written to them.
+    features: Cell<Features>,
+    is_writing_feature: Cell<bool>,
     /// Room, durability or segments changed: those who wait for space or for the log look again.
     pub changed: Signal,
     /// Segments or containers may be wanted: those who provide them look again.
@@ -65,6 +68,8 @@ impl Volume {
             retired: RefCell::default(),
             flushes: Rc::new(Flushes::new(runtime, io, health)),
             is_growing: Cell::new(false),
+            features: Cell::default(),
+            is_writing_feature: Cell::new(false),
             changed: Signal::default(),
             wanted: Signal::default(),
         }

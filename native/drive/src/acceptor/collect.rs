@@ -122,7 +122,7 @@ impl Acceptor {
 }
 
 /// The lowest ballot above one.
-fn just_above(ballot: Ballot) -> Ballot {
+pub(crate) fn just_above(ballot: Ballot) -> Ballot {
     let number = u128::from_be_bytes(ballot.to_bytes());
     Ballot::from_bytes(number.saturating_add(1).to_be_bytes())
 }

@@ -34,7 +34,7 @@ const HEAD: &str = "layout";
 const DAMAGED: &str = "the layout record is damaged";
 
 /// The metadata of the record `layout`.
-struct LayoutHead {
+pub(crate) struct LayoutHead {
     bank: u8,
     length: usize,
     crc: u64,
@@ -48,7 +48,7 @@ impl LayoutHead {
         bytes.put_u64(self.crc);
         bytes.freeze()
     }
-    fn decode(bytes: &[u8]) -> Option<LayoutHead> {
+    pub fn decode(bytes: &[u8]) -> Option<LayoutHead> {
         let (bank, rest) = bytes.split_first()?;
         let (length, rest) = rest.split_first_chunk::<4>()?;
         let head = LayoutHead {
@@ -95,7 +95,8 @@ impl Acceptor {
         let head = LayoutHead { bank, length, crc };
         self.keep_local(local_key(HEAD.to_owned()), head.encode()).await.map_err(explain)
     }
-    async fn read_local(&self, name: String) -> Result<Option<Bytes>, String> {
+    /// The content of an internal record, if there is one.
+    pub async fn read_local(&self, name: String) -> Result<Option<Bytes>, String> {
         let key = local_key(name);
         self.index.load_or_explain(&key).await?;
         let index = self.index.borrow();
@@ -104,7 +105,8 @@ impl Acceptor {
     }
 }
 
-fn local_key(name: String) -> Key {
+/// The key of an internal record.
+pub(crate) fn local_key(name: String) -> Key {
     Key::new(LOCAL_BUCKET, Space::Object, Bytes::from(name))
 }
 

@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! key           metadata
+//! handoff       the handoff state of its set; empty if the set has none, or the single byte 0 if it is unknown
 //! healed        how far a backfilling drive has come: its ballot F 16, then the first key that is still missing: bucket 8, space 1, name
 //! heirs         who took over the slots of its set: round 16, then for each slot 1, generation 4, drive 16, filled 1
 //! irreparable   unrecoverable keys: for each the ballot up to which it is unknown 16, bucket 8, space 1, name length 2, name
@@ -95,6 +96,7 @@ impl Acceptor {
     }
     /// Notes keys that are unrecoverable, durably. False: there is no room for them, and none was noted.
     pub async fn note_unrecoverable(self: &Rc<Acceptor>, found: Vec<(Key, Ballot)>) -> Result<bool, Answer> {
+        let _turn = self.unrecoverable_lock.lock().await;
         let mut keys = self.gaps.unrecoverable.to_vec();
         for (key, unknown) in found {
             match keys.binary_search_by(|(known, _)| known.cmp(&key)) {
@@ -107,7 +109,14 @@ impl Acceptor {
         }
         self.keep_unrecoverable(keys).await.map(|()| true)
     }
-    pub async fn keep_unrecoverable(self: &Rc<Acceptor>, keys: Vec<(Key, Ballot)>) -> Result<(), Answer> {
+    /// Removes keys from the unrecoverable ones, durably.
+    pub async fn forget_unrecoverable(self: &Rc<Acceptor>, forgotten: &[Key]) -> Result<(), Answer> {
+        let _turn = self.unrecoverable_lock.lock().await;
+        let mut keys = self.gaps.unrecoverable.to_vec();
+        keys.retain(|(key, _)| !forgotten.contains(key));
+        self.keep_unrecoverable(keys).await
+    }
+    async fn keep_unrecoverable(self: &Rc<Acceptor>, keys: Vec<(Key, Ballot)>) -> Result<(), Answer> {
         if keys != self.gaps.unrecoverable.to_vec() {
             self.keep_local(unrecoverable_key(), encode_unrecoverable(&keys)).await?;
             self.gaps.unrecoverable.set(keys);
@@ -143,7 +152,7 @@ fn unrecoverable_key() -> Key {
     own_key(b"irreparable")
 }
 
-fn local_record(ballot: Ballot, metadata: Bytes) -> Record {
+pub(super) fn local_record(ballot: Ballot, metadata: Bytes) -> Record {
     Record {
         ballot,
         write_id: WriteId(ballot.to_bytes()),

@@ -13,26 +13,26 @@ const PROMISES_LIMIT: usize = 16_384;
 
 impl Acceptor {
     /// Promises to accept nothing below `ballot`, or refuses.
-    pub async fn prepare(self: &Rc<Acceptor>, key: Key, ballot: Ballot) -> Answer {
+    pub async fn prepare(self: &Rc<Acceptor>, key: &Key, ballot: Ballot) -> Answer {
         let mut has_lease = false;
         loop {
-            if let Err(answer) = self.index.load(&key).await {
+            if let Err(answer) = self.index.load(key).await {
                 return answer;
             }
             if let Some(text) = self.health.failure() {
                 return Answer::Failed(text);
             }
-            if let Some(answer) = self.check_clock(&key, ballot) {
+            if let Some(answer) = self.check_clock(key, ballot) {
                 return answer;
             }
-            if !may_promise(self.min_ballot(&key), ballot) {
-                self.contention.note_refusal(&key, self.runtime.now());
-                self.contention.give_up(&key, ballot);
-                return self.refuse(&key).await;
+            if !may_promise(self.min_ballot(key), ballot) {
+                self.contention.note_refusal(key, self.runtime.now());
+                self.contention.give_up(key, ballot);
+                return self.refuse(key).await;
             }
-            if !std::mem::replace(&mut has_lease, true) && self.contention.take(&key, ballot, self.runtime.now()).is_err() {
-                if !self.contention.wait(&self.runtime, &key, ballot).await {
-                    return self.refuse(&key).await;
+            if !std::mem::replace(&mut has_lease, true) && self.contention.take(key, ballot, self.runtime.now()).is_err() {
+                if !self.contention.wait(&self.runtime, key, ballot).await {
+                    return self.refuse(key).await;
                 }
                 continue;
             }
@@ -58,7 +58,7 @@ impl Acceptor {
                 self.log.wake();
             }
             // Decided: from here on the promise holds. It is sent once everything that it reports is durable.
-            let (state, pending) = self.promise(&key, ballot);
+            let (state, pending) = self.promise(key, ballot);
             if (pending || ballot.clock > self.durable_bound.get())
                 && let Err(answer) = self.log.all_durable().await
             {

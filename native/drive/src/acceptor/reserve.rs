@@ -3,6 +3,7 @@
 use crate::acceptor::Acceptor;
 use crate::acceptor::payload::{ShardPayload, claim_of};
 use crate::format::PAGE_BYTES;
+use crate::protocol::handoff::is_handoff_key;
 use crate::protocol::{Ballot, Key, Kind, RESERVED_BUCKET, Record, Shard, Space};
 use crate::space::Claim;
 
@@ -28,6 +29,10 @@ impl Acceptor {
     /// The priority of a record when space is short.
     pub(super) fn claim_for(&self, key: &Key, record: &Record, shard: &ShardPayload) -> Claim {
         let claim = claim_of(shard);
+        // A full cluster must be able to grow.
+        if is_handoff_key(key) {
+            return claim.min(Claim::Record);
+        }
         if self.is_addition(key, record, shard) {
             return self.claim_for_addition(self.growth_bytes(key, record, shard));
         }

@@ -53,4 +53,6 @@ pub struct Tuning {
     pub log_bytes_between_checkpoints: Option<u64>,
     /// Coordinators are answered at once, also on contended keys: then every answer follows from the requests before it alone.
     pub without_contention_queue: Option<bool>,
+    /// How long after a handoff its keys are purged.
+    pub purge_delay: Option<std::time::Duration>,
 }

@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What [`place_drives`] found.
 #[derive(Debug, Default)]
-pub struct Placement {
+pub struct DrivePlacement {
     /// Texts about drives that are not where the configuration has them.
     pub exchanged: Vec<String>,
     /// The drive found at each drive's path, if any.
@@ -28,7 +28,7 @@ pub struct Placement {
 /// preferably their own: so a blank disk is used only for a drive that no path holds. Returns what was swapped.
 ///
 /// A path in `spares` is assigned only to a drive that it holds. Afterwards `spares` has the paths that no drive was assigned.
-pub async fn place_drives(runtime: &Runtime, drives: &mut [DriveOptions], spares: &mut Vec<DriveOptions>) -> Placement {
+pub async fn place_drives(runtime: &Runtime, drives: &mut [DriveOptions], spares: &mut Vec<DriveOptions>) -> DrivePlacement {
     let configured = [&*drives, &spares[..]].concat();
     let found = join_all(configured.iter().map(|drive| superblock_at(runtime, &drive.path))).await;
     let places = assign(drives, &found);
@@ -50,7 +50,7 @@ pub async fn place_drives(runtime: &Runtime, drives: &mut [DriveOptions], spares
         ));
         drive.move_to(place);
     }
-    Placement { exchanged, held }
+    DrivePlacement { exchanged, held }
 }
 
 impl DriveOptions {

@@ -28,7 +28,7 @@ fn holding(slot: u32, generation: u32) -> Option<Superblock> {
     };
     let geometry = Geometry::for_capacity(64 << 20, None)?;
     Some(Superblock {
-        shares_shards: false,
+        features: Default::default(),
         sequence: 1,
         identity,
         salt: 1,

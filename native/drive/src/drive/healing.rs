@@ -2,6 +2,7 @@
 
 use crate::acceptor::fill::Filling;
 use crate::drive::Drive;
+use crate::drive::handoff::OWN_ROUTE;
 use crate::health::Health;
 use crate::protocol::{Answer, Ballot, Key, Record, Want, WriteId};
 use crate::repair::gaps::HealProgress;
@@ -45,13 +46,21 @@ impl Drive {
         self.parts().health.suspect(reason.clone());
         self.parts().ownership.supersede(reason);
     }
-    /// Puts a committed version in its place; its bytes come with it, or were staged.
+    /// Puts a committed version in its place; its bytes come with it, or were staged. One whose family has moved is ignored.
     pub fn fill(&self, key: Key, record: Record, filling: Filling) -> LocalBoxFuture<'_, Answer> {
         Box::pin(async move {
-            match self.refuse_unless_serving() {
-                Err(text) => Answer::Failed(text),
-                Ok(()) => self.parts().acceptor.fill(key, record, filling).await,
+            if let Err(text) = self.refuse_unless_serving() {
+                return Answer::Failed(text);
             }
+            let parts = self.parts();
+            if let Some(answer) = parts.handoff.why_undecided(OWN_ROUTE, &key) {
+                return answer;
+            }
+            if parts.handoff.has_moved(&key) {
+                return Answer::Ack;
+            }
+            let _write = parts.handoff.writes.begin();
+            parts.acceptor.fill(key, record, filling).await
         })
     }
     /// How much the drive still lacks.
@@ -84,7 +93,7 @@ impl Drive {
     pub fn scrub_progress(&self) -> LocalBoxFuture<'_, Result<Option<ScrubProgress>, Answer>> {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
-            match self.parts().queries.read(ScrubProgress::key(), Want::Heads).await {
+            match self.parts().queries.read(&ScrubProgress::key(), Want::Heads).await {
                 Answer::State { state, .. } => Ok(state.records.first().and_then(|head| ScrubProgress::decode(&head.metadata))),
                 other => Err(other),
             }
@@ -154,9 +163,7 @@ impl Drive {
     pub fn forget_unrecoverable<'a>(&'a self, repaired: &'a [Key]) -> LocalBoxFuture<'a, Result<(), Answer>> {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
-            let mut keys = self.unrecoverable();
-            keys.retain(|(key, _)| !repaired.contains(key));
-            self.parts().acceptor.keep_unrecoverable(keys).await
+            self.parts().acceptor.forget_unrecoverable(repaired).await
         })
     }
 }

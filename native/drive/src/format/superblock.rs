@@ -17,7 +17,7 @@
 //!      76     4 granule bytes
 //!      80     8 container bytes
 //!      88     4 state              0 new, 1 healing, 2 active, 3 leaving
-//!      92     8 features that a reader must know: 1 records share shards
+//!      92     8 features that a reader must know: 1 records share shards, 2 keys are handed off to other sets
 //!     100     8 features that a reader may ignore
 //!     108     4 drive generation
 //!     112     4 set epoch
@@ -41,7 +41,31 @@ const MAGIC: [u8; 8] = *b"OLDRIVE1";
 const VERSION: u16 = 2;
 const CHECKED_BYTES: usize = 116;
 const STATE_ACTIVE: u32 = 2;
-const SHARED_SHARDS: u64 = 1;
+
+/// What a drive begins to use at run time, and a program must know to open it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u64)]
+pub(crate) enum Feature {
+    /// Records may share shards. A program that does not count references would free a shard that is still in use.
+    SharedShards = 1,
+    /// The drive has a handoff state. A program that ignores it would serve keys that have moved.
+    Handoff = 2,
+}
+
+/// A set of features.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Features(u64);
+
+impl Features {
+    const KNOWN: Features = Features(0).with(Feature::SharedShards).with(Feature::Handoff);
+
+    pub const fn with(self, feature: Feature) -> Features {
+        Features(self.0 | feature as u64)
+    }
+    pub fn has(self, feature: Feature) -> bool {
+        self.with(feature) == self
+    }
+}
 
 /// The fields of a superblock that mean something to this version.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,8 +74,7 @@ pub(crate) struct Superblock {
     pub identity: Identity,
     pub salt: u64,
     pub geometry: Geometry,
-    /// Records may share shards. A program that does not count references would free a shard that is still in use.
-    pub shares_shards: bool,
+    pub features: Features,
 }
 
 /// Why 4 KiB are no superblock.
@@ -79,7 +102,7 @@ impl Superblock {
             .u32(self.geometry.segment_bytes)
             .u32(self.geometry.segments)
             .u32(self.geometry.granule_bytes);
-        let must_know = if self.shares_shards { SHARED_SHARDS } else { 0 };
+        let must_know = self.features.0;
         fields.u64(self.geometry.container_bytes).u32(STATE_ACTIVE).u64(must_know).u64(0);
         fields.u32(self.identity.generation).u32(self.identity.set_epoch);
         debug_assert_eq!(fields.position(), CHECKED_BYTES);
@@ -121,7 +144,7 @@ impl Superblock {
         let (segment_bytes, segments, granule_bytes) = (fields.u32()?, fields.u32()?, fields.u32()?);
         let container_bytes = fields.u64()?;
         let (_state, must_know, _may_ignore) = (fields.u32()?, fields.u64()?, fields.u64()?);
-        let unknown = must_know & !SHARED_SHARDS;
+        let unknown = must_know & !Features::KNOWN.0;
         if unknown != 0 {
             return Some(Err(SuperblockError::OtherVersion(format!(
                 "features {unknown:#x} are not supported by this release"
@@ -150,7 +173,7 @@ impl Superblock {
             identity,
             salt,
             geometry,
-            shares_shards: must_know & SHARED_SHARDS != 0,
+            features: Features(must_know),
         }))
     }
 }

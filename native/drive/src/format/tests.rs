@@ -220,7 +220,7 @@ fn superblocks_round_trip() {
         set_epoch: 6,
     };
     let superblock = Superblock {
-        shares_shards: false,
+        features: Default::default(),
         sequence: 9,
         identity,
         salt: 10,
@@ -295,7 +295,7 @@ fn golden_bytes_stay() {
         container_bytes: 8 << 20,
     };
     let superblock = Superblock {
-        shares_shards: false,
+        features: Default::default(),
         sequence: 9,
         identity,
         salt: 10,

@@ -19,7 +19,7 @@ impl Marks {
         *self.unresolved.borrow_mut() = found;
     }
     /// Keys whose newest record is durable here for longer than `age` and not known to be committed, oldest first.
-    pub fn unresolved_since(&self, age: Duration, limit: usize) -> Vec<(Key, Ballot)> {
+    pub fn unresolved_since(&self, age: Duration, limit: usize, is_wanted: impl Fn(&Key) -> bool) -> Vec<(Key, Ballot)> {
         let now = self.runtime.now();
         self.want_backlog();
         let mut queue = self.unresolved.borrow_mut();
@@ -44,7 +44,7 @@ impl Marks {
                 .borrow()
                 .get(&entry.key)
                 .and_then(|row| row.newest().map(|newest| newest.head.ballot));
-            if newest == Some(entry.head.ballot) && entry.key.bucket < LOCAL_BUCKET {
+            if newest == Some(entry.head.ballot) && entry.key.bucket < LOCAL_BUCKET && is_wanted(&entry.key) {
                 found.push((entry.key.clone(), entry.head.ballot));
             }
             waiting += 1;

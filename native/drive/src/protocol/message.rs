@@ -2,6 +2,7 @@
 
 use crate::protocol::ballot::{Ballot, WriteId};
 use crate::protocol::chunk::{Block, Chunk};
+use crate::protocol::handoff::{Cursors, HandoffState, HandoffStatus};
 use crate::protocol::key::{Key, Space};
 use crate::protocol::key_state::KeyState;
 use crate::protocol::record::Record;
@@ -153,6 +154,10 @@ pub enum Request {
     SlotOwnership {
         step: Step,
     },
+    /// Stores a committed handoff state of the set, if its sequence is higher (rebalancing.md). `None` only asks for the status.
+    Handoff {
+        state: Option<Box<HandoffState>>,
+    },
 }
 
 /// Blocks of the shard of one write id.
@@ -199,6 +204,14 @@ pub enum Answer {
         covers: Covers,
         backfilling: bool,
     },
+    /// Answers `Scan` and `List` while the drive's handoff state has moves.
+    RoutedPage {
+        /// The page omits the families that have moved according to these.
+        cursors: Box<Cursors>,
+        /// An `Answer::Page`.
+        page: Box<Answer>,
+    },
+    Handoff(HandoffStatus),
     /// The barrier is durable.
     Done {
         /// The highest ballot that the drive knows of.
@@ -246,6 +259,10 @@ pub enum Answer {
     Wrong(String),
     /// The node knows a newer revision of the bucket (protocol.md, "Buckets"), or has not loaded its tables yet.
     Behind,
+    /// The family has moved, or the request was routed under an earlier placement epoch or another seal. It had no effect.
+    Redirect(Box<Cursors>),
+    /// The family is being handed off. The request had no effect.
+    Sealed,
 }
 
 impl Answer {
@@ -260,7 +277,9 @@ impl Answer {
             | Answer::Blank
             | Answer::Failed(_)
             | Answer::Wrong(_)
-            | Answer::Behind => true,
+            | Answer::Behind
+            | Answer::Redirect(_)
+            | Answer::Sealed => true,
             Answer::State { .. }
             | Answer::Blocks(_)
             | Answer::InlineShards(_)
@@ -269,6 +288,8 @@ impl Answer {
             | Answer::Ack
             | Answer::Refuse { .. }
             | Answer::Page { .. }
+            | Answer::RoutedPage { .. }
+            | Answer::Handoff(_)
             | Answer::Done { .. }
             | Answer::Space(_)
             | Answer::Digest { .. }
@@ -292,6 +313,8 @@ impl fmt::Display for Answer {
             Answer::Blank => out.write_str("the drive is blank and waits for its adoption"),
             Answer::Failed(text) | Answer::Wrong(text) => out.write_str(text),
             Answer::Behind => out.write_str("the node has a newer revision of the bucket, or has not loaded its tables"),
+            Answer::Redirect(cursors) => write!(out, "the key has another route in placement epoch {}", cursors.epoch),
+            Answer::Sealed => out.write_str("the key is being moved to another erasure set"),
             answered => write!(out, "{answered:?}"),
         }
     }

@@ -1,6 +1,7 @@
 //! Copies within an erasure set: a drive stages its shard of one object for another one, and the bytes go nowhere else. For the
 //! same object it stages a reference, and copies nothing.
 
+use crate::format::Feature;
 use crate::protocol::{Answer, Chunk, Key, WriteId};
 use crate::queries::Queries;
 use crate::volume::shared::SharedShard;
@@ -74,8 +75,8 @@ impl Queries {
         if !matches!(answer, Answer::Staged { .. }) {
             return answer;
         }
-        if !self.volume.enable_sharing().await {
-            return Answer::Failed("the superblock cannot be written".to_owned());
+        if let Err(answer) = self.volume.enable(Feature::SharedShards).await {
+            return answer;
         }
         let shard = SharedShard {
             extents: extents.share(),

@@ -2,6 +2,7 @@
 
 use crate::protocol::{Answer, Ballot, Covers, Space};
 use crate::queries::Queries;
+use crate::queries::page::Omits;
 use bytes::{BufMut, Bytes, BytesMut};
 use openlake_checksum::Crc64;
 
@@ -11,11 +12,11 @@ const PAGE_ROWS: u32 = 1024;
 impl Queries {
     /// The sum of a hash per key over the key and the newest ballot known to be committed; keys without such a one are left out. So the
     /// order does not matter, and what is still on its way makes no difference for long.
-    pub async fn digest(&self, bucket: u64, space: Space, from: Bytes, to: Option<Bytes>) -> Answer {
+    pub async fn digest(&self, space: (u64, Space), from: Bytes, to: Option<Bytes>, omits: Omits<'_>) -> Answer {
         let (mut digest, mut keys) = (0_u64, 0_u64);
         let mut from = from;
         loop {
-            let (rows, covers) = match self.scan(bucket, space, Bytes::new(), from, PAGE_ROWS).await {
+            let (rows, covers) = match self.scan(space, Bytes::new(), from, PAGE_ROWS, omits).await {
                 Answer::Page { rows, covers, .. } => (rows, covers),
                 other => return other,
             };

@@ -1,4 +1,4 @@
-//! Builds one page of a key range: its rows, its end, and for a list what it omits.
+//! Builds one page of a key range: its rows, its end, and what it omits.
 
 use crate::protocol::{Covers, Kind, RowPacker, ScanRows, common_prefix_bytes, put_behind_prefix};
 use bytes::Bytes;
@@ -9,15 +9,24 @@ const ANSWER_LIMIT_BYTES: usize = 1 << 20;
 const ROW_BYTES: usize = 208;
 /// Room for rows that is made at first.
 const FIRST_ROWS: usize = 1024;
-/// Maximum deleted keys that one page skips, which bounds its latency.
+/// Maximum deleted or omitted keys that one page skips, which bounds its latency.
 const MOST_PASSED: usize = 16 << 10;
 
+/// Selects names that a page treats as if the drive did not hold them.
+pub(crate) type Omits<'filter> = Option<&'filter dyn Fn(&[u8]) -> bool>;
+
 /// The answer so far.
-pub(super) struct Page {
+pub(super) struct Page<'filter> {
     rows: RowPacker,
     limit: usize,
     is_full: bool,
     listing: Option<Listing>,
+    omits: Omits<'filter>,
+    /// The row offered last was omitted.
+    is_omitting: bool,
+    /// Keys left out, and the last of them if there were too many.
+    passed: usize,
+    stopped_at: Option<Bytes>,
 }
 
 /// What a list leaves out.
@@ -28,46 +37,33 @@ struct Listing {
     behind: Vec<u8>,
     /// The walk has not jumped there yet.
     is_ahead: bool,
-    /// Deleted keys left out, and the last of them if there were too many.
-    passed: usize,
-    stopped_at: Option<Bytes>,
 }
 
-impl Listing {
-    /// Counts a deleted key; whether they are too many for one page.
-    fn pass(&mut self, name: &[u8]) -> bool {
-        self.passed += 1;
-        let is_last = self.passed == MOST_PASSED;
-        if is_last {
-            self.stopped_at = Some(Bytes::copy_from_slice(name));
-        }
-        is_last
-    }
-}
-
-impl Page {
+impl<'filter> Page<'filter> {
     /// At most `limit` rows of all that is there.
-    pub fn of_all(limit: usize) -> Page {
+    pub fn of_all(limit: usize, omits: Omits<'filter>) -> Self {
         Page {
             rows: RowPacker::with_capacity(limit.min(FIRST_ROWS) * ROW_BYTES),
             limit,
             is_full: false,
             listing: None,
+            omits,
+            is_omitting: false,
+            passed: 0,
+            stopped_at: None,
         }
     }
     /// At most `limit` rows of what a list of `prefix` shows.
-    pub fn of_list(limit: usize, prefix: Bytes, delimiter: Bytes) -> Page {
+    pub fn of_list(limit: usize, prefix: Bytes, delimiter: Bytes, omits: Omits<'filter>) -> Self {
         let listing = Listing {
             prefix,
             delimiter,
             behind: Vec::new(),
             is_ahead: false,
-            passed: 0,
-            stopped_at: None,
         };
         Page {
             listing: Some(listing),
-            ..Page::of_all(limit)
+            ..Page::of_all(limit, omits)
         }
     }
     /// How many rows to read next, after `read`: one more than needed, to see whether another follows, plus the share that was omitted so
@@ -93,12 +89,21 @@ impl Page {
     pub fn delimiter(&self) -> Bytes {
         self.listing.as_ref().map_or_else(Bytes::new, |listing| listing.delimiter.clone())
     }
+    /// Whether the row offered last was omitted, so that it stands for no common prefix.
+    pub fn is_omitting(&self) -> bool {
+        self.is_omitting
+    }
     /// Adds nothing more, if there is a row that it can end with.
     pub fn end_early(&mut self) {
         self.is_full |= self.rows.len() > 0;
     }
     /// Adds a row, if there is still room for it; `put` appends its state, or reports that there is none.
     pub fn push(&mut self, name: &[u8], put: impl FnOnce(&mut Vec<u8>) -> Option<bool>) -> Option<()> {
+        self.is_omitting = self.omits.is_some_and(|omits| omits(name));
+        if self.is_omitting {
+            self.pass(name);
+            return Some(());
+        }
         let bytes = self.rows.bytes();
         self.rows.begin(name);
         let is_there = put(self.rows.state())?;
@@ -118,21 +123,29 @@ impl Page {
     }
     /// Whether the row begun is of a key that a list knows to be deleted.
     fn leaves_out(&mut self, name: &[u8]) -> bool {
-        let Some(listing) = &mut self.listing else { return false };
+        if self.listing.is_none() {
+            return false;
+        }
         let is_deleted = self.rows.begun().is_some_and(|state| {
             let newest = state.newest().filter(|head| head.kind() == Kind::Tombstone);
             newest.is_some_and(|head| state.committed == Some(head.ballot())) && state.backfilling.is_none()
         });
-        if is_deleted {
-            self.is_full |= listing.pass(name);
-        }
-        is_deleted
+        is_deleted && self.pass_deleted(name)
     }
     /// Leaves out a key that is known to be deleted, if this is a list.
     pub fn pass_deleted(&mut self, name: &[u8]) -> bool {
-        let Some(listing) = &mut self.listing else { return false };
-        self.is_full |= listing.pass(name);
-        true
+        if self.listing.is_some() {
+            self.pass(name);
+        }
+        self.listing.is_some()
+    }
+    /// Counts a key that is left out, and ends the page if they are too many.
+    fn pass(&mut self, name: &[u8]) {
+        self.passed += 1;
+        if self.passed == MOST_PASSED {
+            self.stopped_at = Some(Bytes::copy_from_slice(name));
+            self.is_full = true;
+        }
     }
     /// The current row represents all rows with its common prefix, if its newest version is an object.
     fn note_common_prefix(&mut self, name: &[u8]) {
@@ -147,8 +160,7 @@ impl Page {
     }
     /// All rows, and how far they reach.
     pub fn finish(self) -> (ScanRows, Covers) {
-        let stopped_at = self.listing.and_then(|listing| listing.stopped_at);
-        let covers = match stopped_at {
+        let covers = match self.stopped_at {
             Some(name) => Covers::UpTo(name),
             None if self.is_full => Covers::UpTo(Bytes::copy_from_slice(self.rows.last_name())),
             None => Covers::End,

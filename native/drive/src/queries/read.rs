@@ -38,14 +38,14 @@ impl Queries {
         Some(Answer::State { state, shard })
     }
     /// The same from memory and the device, where a block that cannot be read is `None`.
-    pub async fn read(&self, key: Key, want: Want) -> Answer {
-        let (state, newest) = match self.look_up(&key) {
+    pub async fn read(&self, key: &Key, want: Want) -> Answer {
+        let (state, newest) = match self.look_up(key) {
             Some(found) => found,
             None => {
-                if let Err(answer) = self.index.load(&key).await {
+                if let Err(answer) = self.index.load(key).await {
                     return answer;
                 }
-                self.look_up(&key).unwrap_or_else(|| (self.nothing_of(&key), None))
+                self.look_up(key).unwrap_or_else(|| (self.nothing_of(key), None))
             }
         };
         let shard = match (want, newest) {

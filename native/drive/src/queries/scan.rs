@@ -9,7 +9,7 @@
 use crate::index::{Next, Piece, RunError, Wanted, is_deleted, name_in, put_name, put_stored_state, range_end};
 use crate::protocol::{Answer, Ballot, Covers, Key, KeyState, Kind, Space, put_state};
 use crate::queries::Queries;
-use crate::queries::page::Page;
+use crate::queries::page::{Omits, Page};
 use bytes::Bytes;
 
 /// Maximum reads for an answer that has any rows: the caller continues where it ends, and may have a deadline.
@@ -43,17 +43,24 @@ impl Span {
 
 impl Queries {
     /// Rows with a durable record, names from `from` on that start with `prefix`, in order.
-    pub async fn scan(&self, bucket: u64, space: Space, prefix: Bytes, from: Bytes, limit: u32) -> Answer {
-        let page = Page::of_all(limit.max(1) as usize);
-        self.fill_page((bucket, space), prefix, from, page).await
+    pub async fn scan(&self, space: (u64, Space), prefix: Bytes, from: Bytes, limit: u32, omits: Omits<'_>) -> Answer {
+        let page = Page::of_all(limit.max(1) as usize, omits);
+        self.fill_page(space, prefix, from, page).await
     }
     /// Of these rows, those that a list shows with `delimiter`.
-    pub async fn list(&self, space: (u64, Space), (prefix, delimiter): (Bytes, Bytes), from: Bytes, limit: u32) -> Answer {
-        let page = Page::of_list(limit.max(1) as usize, prefix.clone(), delimiter);
+    pub async fn list(
+        &self,
+        space: (u64, Space),
+        (prefix, delimiter): (Bytes, Bytes),
+        from: Bytes,
+        limit: u32,
+        omits: Omits<'_>,
+    ) -> Answer {
+        let page = Page::of_list(limit.max(1) as usize, prefix.clone(), delimiter, omits);
         self.fill_page(space, prefix, from, page).await
     }
 
-    async fn fill_page(&self, (bucket, space): (u64, Space), prefix: Bytes, from: Bytes, mut page: Page) -> Answer {
+    async fn fill_page(&self, (bucket, space): (u64, Space), prefix: Bytes, from: Bytes, mut page: Page<'_>) -> Answer {
         let span = Span {
             bucket,
             space,
@@ -72,7 +79,8 @@ impl Queries {
                 to: &span.to,
                 rows: page.rows_to_read(read_rows),
                 prefix: &prefix_key,
-                delimiter: &delimiter,
+                // Otherwise each omitted row of a common prefix would cost a piece of its own.
+                delimiter: if page.is_omitting() { &[] } else { &delimiter },
             };
             let piece = match Piece::read(&runs, &self.io, &wanted).await {
                 Ok(piece) => piece,

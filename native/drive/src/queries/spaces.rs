@@ -3,6 +3,7 @@
 use crate::index::{MergeCursor, RunError, decode_key, encode_key};
 use crate::protocol::{Answer, Ballot, Key, LOCAL_BUCKET, Space};
 use crate::queries::Queries;
+use crate::queries::page::Omits;
 use bytes::Bytes;
 
 /// A step of the search for the next space.
@@ -47,13 +48,13 @@ impl Queries {
         Ok(None)
     }
     /// A page of one space, returned only behind a barrier.
-    pub async fn heal_scan(&self, (bucket, space): (u64, Space), from: Bytes, limit: u32, barrier: Ballot) -> Answer {
+    pub async fn heal_scan(&self, space: (u64, Space), from: Bytes, limit: u32, barrier: Ballot, omits: Omits<'_>) -> Answer {
         let min_ballot = self.acceptor.state().drive_min_ballot;
         if min_ballot < barrier {
             return Answer::Failed(format!(
                 "a healing read requires barrier {barrier}, but the drive's minimum ballot is {min_ballot}"
             ));
         }
-        self.scan(bucket, space, Bytes::new(), from, limit).await
+        self.scan(space, Bytes::new(), from, limit, omits).await
     }
 }

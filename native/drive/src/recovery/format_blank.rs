@@ -86,7 +86,7 @@ async fn write(runtime: &Runtime, location: Location, options: &DriveOptions, ge
         set_epoch: options.set_epoch,
     };
     let superblock = Superblock {
-        shares_shards: false,
+        features: Default::default(),
         sequence: 1,
         identity,
         salt,

@@ -124,6 +124,8 @@ async fn serve(parts: &Rc<Parts>, options: &DriveOptions, recovered: &RecoveredD
     start(parts, &options.path, recovered).await?;
     parts.acceptor.restore_progress().await;
     parts.ownership.restore_slot_ownership().await;
+    let is_damaged = !recovered.log.damage.is_empty() || recovered.log.unreadable_end;
+    parts.handoff.restore(is_damaged).await;
     Ok(())
 }
 

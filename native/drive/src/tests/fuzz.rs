@@ -6,6 +6,7 @@
 //! A failure prints its target and seed; `OPENLAKE_SEED=N cargo test -p openlake-drive --lib tests::fuzz` replays it.
 
 mod encodings;
+mod handoff_targets;
 mod index_targets;
 mod random;
 mod targets;

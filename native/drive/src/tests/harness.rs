@@ -83,6 +83,7 @@ pub const TINY: Tuning = Tuning {
     log_bytes_between_checkpoints: Some(96 << 10),
     clean_always: None,
     without_contention_queue: Some(true),
+    purge_delay: None,
 };
 
 pub fn options(path: &Path) -> DriveOptions {

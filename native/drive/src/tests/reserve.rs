@@ -127,6 +127,7 @@ fn additions_and_large_settings_leave_room_for_revocations_and_deletes() {
             writer.expect_taken("identities", 20_100).await;
         }
         writer.expect_taken("first policy", 2000).await;
+        writer.expect_taken("handoff/3", 7680).await;
         let deleted = writer.write(key("object 0"), 0, |record| record.kind = Kind::Tombstone).await;
         assert_eq!(deleted, Answer::Ack);
     });

@@ -2,12 +2,15 @@
 //! holds the drive is notified, and removes them with the set.
 
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Ballot, Head, Key, Kind, Space};
+use crate::protocol::{Ballot, Head, Key, Kind, Space, WriteId};
 use crate::versions::entry::Entry;
 use std::rc::Rc;
 
 /// Maximum entries between two polls.
 const LIMIT: usize = 16_384;
+
+/// The write id of the local tombstones by which a drive purges keys that have moved. Their parts live on in another set.
+pub(crate) const PURGE_WRITE_ID: WriteId = WriteId(*b"openlake: purged");
 
 /// A manifest that left its key for a newer version, a tombstone for example.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +32,9 @@ pub(crate) struct ReplacedManifests {
 impl ReplacedManifests {
     /// The version `newest` is committed, and these left its row for that. `committed`: the ballot that had the mark before.
     pub fn note(&mut self, newest: &Head, dropped: &[Rc<Entry>], committed: Option<Ballot>) {
+        if newest.write_id == PURGE_WRITE_ID {
+            return;
+        }
         let mut after = newest.write_id;
         for entry in dropped.iter().rev() {
             let head = &entry.head;

@@ -2,9 +2,10 @@
 
 use crate::protocol::WriteId;
 use crate::space::ExtentSet;
+use crate::volume::Volume;
 use bytes::Bytes;
 use openlake_io::Instant;
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,12 +22,10 @@ pub(crate) struct SharedShard {
     pub block_shift: u8,
 }
 
-/// Such shards by write id, and whether the superblock allows them.
+/// Such shards by write id.
 #[derive(Default)]
 pub(super) struct SharedShards {
     shards: RefCell<HashMap<WriteId, (Instant, SharedShard)>>,
-    pub is_enabled: Cell<bool>,
-    pub is_enabling: Cell<bool>,
 }
 
 impl SharedShards {
@@ -46,5 +45,16 @@ impl SharedShards {
     pub fn memory_bytes(&self) -> usize {
         let bytes = |(_, shard): &(Instant, SharedShard)| size_of::<SharedShard>() + shard.checksums.len() + shard.extents.memory_bytes();
         self.shards.borrow().values().map(bytes).sum()
+    }
+}
+
+impl Volume {
+    /// Stages a shard by reference, once the superblock has the feature.
+    pub fn stage_shared(&self, write_id: WriteId, shard: SharedShard) {
+        self.shared.insert(write_id, shard, self.runtime.now());
+    }
+    /// A shard that was staged by reference.
+    pub fn shared(&self, write_id: WriteId) -> Option<SharedShard> {
+        self.shared.get(write_id)
     }
 }

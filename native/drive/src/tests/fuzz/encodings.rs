@@ -43,7 +43,7 @@ pub fn superblock(random: &mut Random) -> Vec<u8> {
     let geometry = Geometry::for_capacity((1 << 30) + random.below(1 << 40), None).expect("room for a drive");
     let (sequence, salt) = (random.number(), random.bits());
     let block = Superblock {
-        shares_shards: false,
+        features: Default::default(),
         sequence,
         identity,
         salt,

@@ -2,14 +2,17 @@
 
 use super::encodings;
 use super::encodings::{SALT, SEED, place};
+use super::handoff_targets::of_handoff;
 use super::index_targets::of_index;
 use super::random::Random;
+use crate::acceptor::layout_record::LayoutHead;
 use crate::device::foreign_marks::{is_empty_table, name_leftover, name_mark};
 use crate::format::{
     AcceptorState, BatchHeader, FieldReader, FreedPage, LogRecord, Manifest, Root, SegmentOpen, StoredMark, StoredRecord, Superblock,
     block_count, decode_state_record, peek_record,
 };
 use crate::ownership::known_owners::decode_owners;
+use crate::repair::scrub_progress::ScrubProgress;
 use crate::repair::unrecoverable::decode_unrecoverable;
 use crate::space::{ShardStart, decode_shares, encode_shares};
 use openlake_checksum::{Crc64, crc64, crc64_seeded};
@@ -62,7 +65,13 @@ pub const NO_DECODERS: &[(&str, &str)] = &[
     ("drive/healing.rs parts_read_at", "looks an upload up"),
     ("queries/part_reads.rs last", "looks an upload up"),
     ("queries/page.rs push", "writes"),
-    ("queries/page.rs pass", "counts a key"),
+    ("drive/membership.rs write_layout", "writes"),
+    ("acceptor/layout_record.rs write_layout", "writes"),
+    ("protocol/handoff.rs is_after", "a comparison"),
+    ("protocol/handoff.rs is_pinned_name", "a comparison"),
+    ("protocol/placement.rs place", "any name is one"),
+    ("protocol/placement.rs place_among", "any name is one"),
+    ("handoff/gate.rs omitting", "converts a filter"),
     ("queries/page.rs pass_deleted", "counts a key"),
     ("queries/page.rs leaves_out", "looks at a row that it wrote"),
     ("protocol/common_prefix.rs common_prefix_bytes", "any name is one"),
@@ -88,6 +97,7 @@ pub const NO_DECODERS: &[(&str, &str)] = &[
 pub fn targets() -> Vec<Target> {
     let mut all = of_format();
     all.extend(of_index());
+    all.extend(of_handoff());
     all
 }
 
@@ -223,6 +233,22 @@ fn of_format() -> Vec<Target> {
             covers: &["repair/unrecoverable.rs decode_unrecoverable"],
             encode: encodings::unrecoverable,
             decode: |bytes| decode_unrecoverable(bytes).is_some(),
+            sealed: None,
+            seal: None,
+        },
+        Target {
+            name: "scrub progress",
+            covers: &["repair/scrub_progress.rs decode"],
+            encode: |random| [random.bytes(16), vec![random.space() as u8], random.name()].concat(),
+            decode: |bytes| ScrubProgress::decode(bytes).is_some(),
+            sealed: None,
+            seal: None,
+        },
+        Target {
+            name: "layout head",
+            covers: &["acceptor/layout_record.rs decode"],
+            encode: |random| [vec![random.below(2) as u8, 0, 0], random.bytes(10)].concat(),
+            decode: |bytes| LayoutHead::decode(bytes).is_some(),
             sealed: None,
             seal: None,
         },

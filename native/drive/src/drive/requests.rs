@@ -1,0 +1,227 @@
+//! Admits requests, and passes each to the part that answers it.
+
+use crate::drive::Drive;
+use crate::drive::handoff::OWN_ROUTE;
+use crate::handoff::gate::{PageRequest, omitting};
+use crate::protocol::{Answer, Request, Route, Want};
+use crate::queries::copy::HeldBlocks;
+use crate::volume::staged::StagePart;
+use futures_util::future::LocalBoxFuture;
+
+impl Drive {
+    /// Answers a read or a commit mark at once, if memory holds all that it needs.
+    pub fn answer_in_memory(&self, request: &Request) -> Option<Answer> {
+        self.answer_routed_in_memory(OWN_ROUTE, request)
+    }
+    /// The same for a coordinator's request.
+    pub fn answer_routed_in_memory(&self, route: Route, request: &Request) -> Option<Answer> {
+        let parts = self.parts();
+        match request {
+            Request::Read { key, want } if self.why_refused(request).is_none() => {
+                if let Some(refusal) = parts.handoff.why_unreadable(route, key) {
+                    return Some(refusal);
+                }
+                let answer = parts.queries.read_in_memory(key, *want)?;
+                self.note_read(request);
+                parts.health.counters.requests.add(1);
+                Some(answer)
+            }
+            Request::MarkCommitted { key, ballot } if self.why_refused(request).is_none() && parts.io.why_silent().is_none() => {
+                parts.acceptor.commit_in_memory(key, *ballot)
+            }
+            _ => None,
+        }
+    }
+    /// Records reads of parts of multipart objects.
+    fn note_read(&self, request: &Request) {
+        let parts = self.parts();
+        if let Request::Read {
+            key,
+            want: Want::Blocks { .. },
+        }
+        | Request::Blocks { key, .. }
+        | Request::StageCopy { source: key, .. } = request
+        {
+            parts.queries.part_reads.note(key, &parts.runtime);
+        }
+    }
+    /// Why the drive answers nothing, or not this.
+    fn why_refused(&self, request: &Request) -> Option<Answer> {
+        let parts = self.parts();
+        if parts.health.is_closed() || parts.health.is_closing() {
+            return Some(Answer::Failed("the drive is closed".to_owned()));
+        }
+        let is_about_slots = matches!(request, Request::SlotOwnership { .. });
+        let ownership = &parts.ownership;
+        let out_of_service = parts.rebuilding.reason().or_else(|| ownership.superseded());
+        if out_of_service.is_none() && ownership.is_blank() {
+            return Some(Answer::Blank);
+        }
+        out_of_service
+            .or_else(|| ownership.why_silent().filter(|_| !is_about_slots).map(str::to_owned))
+            .map(Answer::Failed)
+    }
+    /// Decides one request (atomically per key) and answers when the answer is durable where it must be.
+    pub fn handle_routed(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
+        self.note_read(&request);
+        self.answer(route, request)
+    }
+    /// The same under the drive's own placement epoch, and without a seal.
+    pub fn handle(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
+        self.handle_routed(OWN_ROUTE, request)
+    }
+    /// The same for a request of the drive's healer, whose reads of parts do not count as clients'.
+    pub fn handle_own(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
+        self.answer(OWN_ROUTE, request)
+    }
+    fn answer(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
+        let drive = self.clone();
+        Box::pin(async move {
+            if let Some(refusal) = drive.why_refused(&request) {
+                return refusal;
+            }
+            let parts = drive.parts();
+            if let Some(text) = parts.io.why_silent() {
+                match request {
+                    Request::Missed { .. } | Request::Unstage { .. } => {}
+                    // Whatever else waited for the device would only pile up.
+                    other => return drive.answer_routed_in_memory(route, &other).unwrap_or(Answer::Failed(text)),
+                }
+            }
+            if let Request::Read { .. } | Request::Blocks { .. } | Request::Stage { .. } | Request::Accept { .. } = &request {
+                parts.health.counters.requests.add(1);
+            }
+            let (acceptor, queries, handoff) = (&parts.acceptor, &parts.queries, &parts.handoff);
+            if let Some(refusal) = handoff.why_refused(route, &request) {
+                return refusal;
+            }
+            // A future is as large as its largest branch. The boxes keep it small for accepts, which are the most frequent.
+            match request {
+                // A seal or a purge may come while a request runs, so whatever reports a key's state is checked again.
+                Request::Read { key, want } => {
+                    let answer = Box::pin(queries.read(&key, want)).await;
+                    handoff.why_unreadable(route, &key).unwrap_or(answer)
+                }
+                Request::Blocks {
+                    key,
+                    write_id,
+                    first,
+                    count,
+                } => Box::pin(queries.read_by_write_id(key, write_id, first, count)).await,
+                Request::Stage {
+                    key,
+                    write_id,
+                    block_shift,
+                    shard_length,
+                    offset,
+                    chunk,
+                } => {
+                    let part = StagePart {
+                        write_id,
+                        block_shift,
+                        shard_length,
+                        offset,
+                        chunk,
+                    };
+                    Box::pin(acceptor.stage(key, part)).await
+                }
+                Request::StageCopy {
+                    key,
+                    write_id,
+                    source,
+                    source_write_id,
+                    first,
+                    count,
+                } => {
+                    let blocks = HeldBlocks {
+                        key: source,
+                        write_id: source_write_id,
+                        first,
+                        count,
+                    };
+                    Box::pin(queries.stage_copy(key, write_id, blocks)).await
+                }
+                Request::StageShare {
+                    key,
+                    write_id,
+                    source,
+                    source_write_id,
+                } => Box::pin(queries.stage_share(key, write_id, (source, source_write_id))).await,
+                Request::Unstage { write_id } => {
+                    parts.volume.unstage(write_id);
+                    Answer::Nothing
+                }
+                Request::Prepare { key, ballot } => {
+                    let answer = Box::pin(acceptor.prepare(&key, ballot)).await;
+                    handoff.why_unavailable(route, &key, false).unwrap_or(answer)
+                }
+                Request::Accept { key, record } => {
+                    let _write = handoff.writes.begin();
+                    acceptor.accept(key, record).await
+                }
+                Request::MarkCommitted { key, ballot } => acceptor.commit(&key, ballot).await,
+                Request::Drop { key, ballot } => Box::pin(handoff.collect(route, key, ballot)).await,
+                Request::Scan {
+                    bucket,
+                    space,
+                    prefix,
+                    from,
+                    limit,
+                } => {
+                    let request = PageRequest {
+                        space: (bucket, space),
+                        prefix,
+                        delimiter: None,
+                        from,
+                        limit,
+                    };
+                    Box::pin(handoff.page(queries, route, request)).await
+                }
+                Request::List {
+                    bucket,
+                    space,
+                    prefix,
+                    delimiter,
+                    from,
+                    limit,
+                } => {
+                    let request = PageRequest {
+                        space: (bucket, space),
+                        prefix,
+                        delimiter: Some(delimiter),
+                        from,
+                        limit,
+                    };
+                    Box::pin(handoff.page(queries, route, request)).await
+                }
+                Request::Barrier { min_ballot } => Box::pin(acceptor.barrier(min_ballot)).await,
+                Request::NextSpace { after } => {
+                    let answer = Box::pin(queries.next_space(after)).await;
+                    handoff.why_unsealed(route).unwrap_or(answer)
+                }
+                Request::HealScan {
+                    bucket,
+                    space,
+                    from,
+                    limit,
+                    barrier,
+                } => {
+                    let moved = handoff.moved_names((bucket, space));
+                    Box::pin(queries.heal_scan((bucket, space), from, limit, barrier, omitting(&moved))).await
+                }
+                Request::InlineShards { names } => Box::pin(queries.inline_shards(names)).await,
+                Request::Digest { bucket, space, from, to } => {
+                    let moved = handoff.moved_names((bucket, space));
+                    Box::pin(queries.digest((bucket, space), from, to, omitting(&moved))).await
+                }
+                Request::Missed { keys, lost } => {
+                    parts.repairs.note_missed(keys, lost);
+                    Answer::Ack
+                }
+                Request::Usage { from, limit } => queries.usage(from, limit),
+                Request::SlotOwnership { step } => Box::pin(parts.ownership.answer(step)).await,
+                Request::Handoff { state } => Box::pin(handoff.answer(state)).await,
+            }
+        })
+    }
+}
