@@ -286,7 +286,7 @@ async fn open(runtime: &Runtime, options: &NodeOptions, slot: SlotId, boot_at_le
         boot_at_least,
     };
     let tuning = Tuning {
-        purge_delay: PURGE_DELAY,
+        purge_delay: Some(PURGE_DELAY),
         ..Tuning::default()
     };
     Drive::open_early_tuned(runtime, drive, tuning)

@@ -43,7 +43,7 @@ fn waiting(message: String) -> Halt {
 }
 
 impl Mover {
-    /// Steps 1 and 2. Returns the record, which is in the layout and has no seal. `None`: the set takes no part in the layout.
+    /// Enters the layout. Returns the record, which then has no seal. `None`: the set takes no part in the layout.
     pub async fn enter(&self, layout: &Arc<ClusterLayout>) -> Result<Option<StoredHandoff>, Halt> {
         let (set, placements) = (self.slot.set, &layout.placements);
         let mut record = read_handoff(&self.coordinator, set).await?;
@@ -194,7 +194,7 @@ impl Mover {
         state
     }
 
-    /// Steps 3 and 4. `None`: the set has finished the running move, and waits for the other sources.
+    /// Fails until all sets have entered and the targets have reloaded. `None`: only other sources have yet to finish the move.
     pub async fn running_move(&self, layout: &Arc<ClusterLayout>, own: &StoredHandoff) -> Result<Option<RunningMove>, Halt> {
         let (source, placements) = (self.slot.set, &layout.placements);
         let sets: Vec<u32> = layout

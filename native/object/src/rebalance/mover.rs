@@ -14,6 +14,7 @@ use futures_util::future::{Either, select};
 use openlake_drive::{Answer, Drive, HandoffState, Key, Position, Request, handoff_key};
 use openlake_peer::{ClusterLayout, SlotId};
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -21,10 +22,14 @@ use std::time::Duration;
 
 /// A slot that takes longer to respond does not lead.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pauses between two looks while nothing is due, and between two attempts at stuck keys.
+/// Pauses between two looks while nothing is due.
 const IDLE_PAUSES: u32 = 20;
 /// The first retry is quick, because a failure may have left a seal.
 const FIRST_RETRY: Duration = Duration::from_millis(20);
+/// For 10 s after a failed copy was unstaged, drives refuse its write id, and each refused attempt is unstaged again.
+const RESTAGE_AFTER: Duration = Duration::from_secs(11);
+/// The second attempt at a key may fail only because it followed the first too soon.
+const STUCK_ATTEMPTS: u32 = 3;
 
 pub(super) struct Mover {
     pub coordinator: Rc<Coordinator>,
@@ -37,8 +42,8 @@ pub(super) struct Mover {
     pub ready_epoch: Cell<u32>,
     /// Attempts that failed since the last progress.
     failures: Cell<u32>,
-    /// The keys that the last attempt could not copy.
-    failed_keys: RefCell<Vec<Key>>,
+    /// The keys that the last attempt could not copy, each with its number of failed attempts.
+    failed_keys: RefCell<BTreeMap<Key, u32>>,
     /// It leads, and has read the record since.
     is_reporting: Cell<bool>,
     status: RefCell<RebalanceStatus>,
@@ -212,28 +217,31 @@ impl Mover {
         // Also if the record cannot be read, which is worth reporting.
         self.is_reporting.set(true);
         let failures = self.failures.replace(self.failures.get().saturating_add(1));
-        let backoff = FIRST_RETRY * (1 << failures.min(16));
-        let mut longest = self.pause;
+        let mut delay = (FIRST_RETRY * (1 << failures.min(16))).min(self.pause);
         let (waiting, message, stuck) = match halt {
             Halt::Waiting(reason, message) => (Some(reason), message, Vec::new()),
             Halt::Preempted(message) => {
-                self.report(|status| (status.waiting, status.message) = (None, message));
                 // Leaves the other mover time to finish its range.
-                return self.pause;
+                delay = self.pause;
+                (None, message, Vec::new())
             }
             Halt::Failed(mut keys) => {
-                let before = self.failed_keys.replace(keys.iter().map(|(key, _)| key.clone()).collect());
-                keys.retain(|(key, _)| before.contains(key));
+                let before = self.failed_keys.take();
+                let attempts = |key: &Key| before.get(key).map_or(1, |earlier| earlier.saturating_add(1));
+                self.failed_keys
+                    .replace(keys.iter().map(|(key, _)| (key.clone(), attempts(key))).collect());
+                if keys.iter().any(|(key, _)| attempts(key) > 1) {
+                    delay = RESTAGE_AFTER;
+                }
+                let retried = keys.first().map(|(_, reason)| format!("a copy failed and is retried: {reason}"));
+                keys.retain(|(key, _)| attempts(key) >= STUCK_ATTEMPTS);
                 match keys.first() {
-                    None => (None, "a copy failed and is retried".to_owned(), keys),
-                    Some((_, reason)) => {
-                        longest *= IDLE_PAUSES;
-                        (Some(STUCK), format!("keys that cannot be copied: {}; {reason}", keys.len()), keys)
-                    }
+                    None => (None, retried.unwrap_or_default(), keys),
+                    Some((_, reason)) => (Some(STUCK), format!("keys that cannot be copied: {}; {reason}", keys.len()), keys),
                 }
             }
         };
         self.report(|status| (status.waiting, status.message, status.stuck) = (waiting, message, stuck));
-        backoff.min(longest)
+        delay
     }
 }

@@ -53,7 +53,7 @@ pub struct RebalanceStatus {
 pub(super) enum Halt {
     /// One of the reasons above, and a message.
     Waiting(&'static str, String),
-    /// These keys could not be copied. They are stuck if the next attempt fails too.
+    /// These keys could not be copied. They are stuck if further attempts fail too.
     Failed(Vec<(Key, String)>),
     /// Another mover or a newer layout interfered.
     Preempted(String),

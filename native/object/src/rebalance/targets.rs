@@ -17,7 +17,7 @@ const FULL_PERCENT: u128 = 90;
 /// An estimate of what a key takes on a drive besides its payload.
 const RECORD_BYTES: u64 = 512;
 
-/// Sends `Handoff` to all slots, and returns the statuses that `counts` accepts. Once it has `enough`, it waits only briefly for the others.
+/// Sends `Handoff` to all slots, and returns the statuses that `counts` accepts. Once it has `enough`, it waits only briefly for more.
 pub(super) async fn ask_drives(
     set: &Rc<Operation>,
     state: Option<&HandoffState>,

@@ -145,7 +145,8 @@ impl Cluster {
                 };
                 let _ = write!(
                     text,
-                    "\n  node {node} (layout {epoch:?}) set {} slot {}: {:?}, {} keys, {} of {} bytes, blank {}, backfilling {}, handoff {handoff}",
+                    "\n  node {node} (layout {epoch:?}) set {} slot {}: {:?}, {} keys, {} of {} bytes, \
+                     blank {}, backfilling {}, handoff {handoff}",
                     status.identity.set,
                     status.identity.slot,
                     status.state,
