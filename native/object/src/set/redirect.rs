@@ -5,7 +5,7 @@ use crate::set::coordinator::Coordinator;
 use openlake_drive::MOST_MOVES;
 
 /// Runs `attempt` again while it ends with [`StoreError::Moved`]: once for each move, and once for a change of the layout. Each attempt
-/// must route anew, and reread all that it relies on.
+/// must route again, and reread all that it relies on.
 pub(crate) async fn following<T>(mut attempt: impl AsyncFnMut() -> Result<T, StoreError>) -> Result<T, StoreError> {
     let mut repetitions = 0;
     loop {
