@@ -1,3 +1,5 @@
+//! Homes of families under one and two moves, stale cursors, and pinned keys.
+
 use super::*;
 use bytes::Bytes;
 use openlake_drive::{Move, Placement, Placements, RESERVED_BUCKET, Space, handoff_key};
