@@ -23,6 +23,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'load',
     'many-identities',
     'outages',
+    'pools',
     'reclaimed-space',
     'secret-rotation',
     'user-command',
@@ -35,6 +36,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'missing-pods',
     'odd-orders',
     'pod-roles',
+    'pools',
     'replace-node',
     's3-tls',
     'tenants',
@@ -192,8 +194,8 @@ function systemTests(): readonly Job[] {
     ...withNodes('nodes', 'all', 'root', 'python', 'kubernetes add-ons', 'cert-manager', 'images', 'kubelet'),
     usesAllCores: true,
   };
-  // Two files install the operator themselves. The others share one cluster.
-  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node)\.).*\.test\.ts$/);
+  // Some files install the operator themselves. The others share one cluster.
+  const [shared = '', ...moreShared] = sourceFiles(/^test\/nodes\/(?!(start-page|single-node|spare-node|added-pool)\.).*\.test\.ts$/);
   const images = /^test\/kube\/(images|operator-image)\./;
   const certManager = /^test\/kube\/(peer-tls|s3-tls-default)\./;
   const kube = /^test\/kube\/(?!(images|operator-image|peer-tls|s3-tls-default)\.)/;
@@ -227,7 +229,7 @@ function systemTests(): readonly Job[] {
       ...job,
       name: `${job.name} with all clients`,
     })),
-    ...files(nodes, /^test\/nodes\/(start-page|single-node|spare-node)\./, onRealNodes),
+    ...files(nodes, /^test\/nodes\/(start-page|single-node|spare-node|added-pool)\./, onRealNodes),
     ...commands(nodes, { 'test/nodes on one cluster': onRealNodes(shared, ...moreShared) }),
   ];
 }

@@ -471,6 +471,11 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
+        - name: Rebalance
+          type: string
+          jsonPath: .status.rebalance.state
+          priority: 1
+          description: State of the rebalance.
         - name: Pools
           type: string
           jsonPath: .status.poolNames
@@ -743,7 +748,10 @@ spec:
                         minimum: 0
                         maximum: 1000000
                         default: 100
-                        description: "Placement weight: the share of objects that this pool receives, relative to other pools. Immutable."
+                        description: Placement weight of each of the pool's sets, relative to other pools. For a pool that is added later, it is scaled by the capacity of its sets. Immutable.
+                      decommission:
+                        type: boolean
+                        description: Moves all objects to the other pools, then removes the pods of this pool. Cannot be unset once objects are moving.
                     required:
                       - name
                       - nodes
@@ -766,12 +774,27 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
-                  description: "1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used."
+                  description: 1 to 16 pools of nodes with identical drives. Append a pool to expand the cluster. Remove one only after it is decommissioned.
                   x-kubernetes-validations:
                     - rule: self.map(p, p.nodes.count).sum() <= 256
                       message: expected at most 256 nodes in all pools together
-                    - rule: oldSelf.all(o, self.exists(n, n.name == o.name))
-                      message: "expected every existing pool: pools are append-only"
+                    - rule: self.exists(p, !(has(p.decommission) && p.decommission))
+                      message: expected at least one pool without decommission
+                rebalance:
+                  type: object
+                  properties:
+                    paused:
+                      type: boolean
+                      description: Stops moving objects between pools. The move resumes where it stopped.
+                    ratePerSecond:
+                      type: string
+                      pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
+                      maxLength: 20
+                      description: Maximum bytes that the entire cluster moves per second, at least 1Mi. If unset, only client latency limits the rate.
+                  description: Controls how objects move when a pool is added or decommissioned. Restarts no pod.
+                  x-kubernetes-validations:
+                    - rule: "!has(self.ratePerSecond) || [quantity(self.ratePerSecond.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i'))].all(rate, rate.compareTo(quantity('1Mi')) >= 0 && rate.compareTo(quantity('1Ti')) <= 0)"
+                      message: expected a ratePerSecond from 1Mi to 1024Gi
                 writeOff:
                   type: object
                   properties:
@@ -1716,6 +1739,35 @@ spec:
                           - sets
                       maxItems: 4096
                       description: The sets that were written off, with the epoch of each change.
+                    placementEpoch:
+                      type: integer
+                      description: Epoch in which weights or moves last changed. Unset until the first move.
+                    moves:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          epoch:
+                            type: integer
+                          weights:
+                            type: array
+                            items:
+                              type: integer
+                            maxItems: 4096
+                        required:
+                          - epoch
+                          - weights
+                      maxItems: 4
+                      description: The unfinished moves, oldest first, each with the weights of all sets before it.
+                    retiredSets:
+                      type: array
+                      items:
+                        type: integer
+                      maxItems: 65536
+                      description: Sets whose decommission has begun.
+                    nextNodeId:
+                      type: integer
+                      description: Lowest member ID that was never used. Unset until the pools first change.
                     provisional:
                       type: boolean
                       description: Set while `spec.adopt` waits for the layout that the drives store.
@@ -1746,6 +1798,9 @@ spec:
                       zone:
                         type: string
                         maxLength: 253
+                      joining:
+                        type: boolean
+                        description: True until all drives of an added pool serve. Lets it format blank drives.
                       incarnation:
                         type: integer
                         minimum: 0
@@ -1848,6 +1903,89 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - id
+                pools:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 20
+                      state:
+                        type: string
+                        enum:
+                          - Pending
+                          - Joining
+                          - Filling
+                          - Active
+                          - Decommissioning
+                          - Decommissioned
+                      message:
+                        type: string
+                        maxLength: 512
+                        description: What the pool waits for.
+                      usedBytes:
+                        type: integer
+                        description: Data in the pool without parity, rounded to 1 GB and two significant digits.
+                      capacityBytes:
+                        type: integer
+                        description: Usable capacity, rounded to two significant digits.
+                    required:
+                      - name
+                      - state
+                  maxItems: 16
+                  description: The state of each pool of the spec.
+                rebalance:
+                  type: object
+                  properties:
+                    state:
+                      type: string
+                      maxLength: 64
+                      description: "`Moving`, `Purging`, or the reason why the move waits."
+                    message:
+                      type: string
+                      maxLength: 512
+                    movedBytes:
+                      type: integer
+                    plannedBytes:
+                      type: integer
+                      description: Estimate of all bytes that move.
+                    bytesPerSecond:
+                      type: integer
+                    secondsLeft:
+                      type: integer
+                      description: Estimated time left at the current rate. Unset if nothing moves.
+                    stuck:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          bucket:
+                            type: string
+                            maxLength: 64
+                          key:
+                            type: string
+                            maxLength: 1024
+                          kind:
+                            type: string
+                            maxLength: 16
+                          reason:
+                            type: string
+                            maxLength: 512
+                        required:
+                          - bucket
+                          - key
+                          - kind
+                          - reason
+                      maxItems: 10
+                      description: The first objects that cannot be moved.
+                  description: Progress of the current move between pools. Absent if there is none.
+                  required:
+                    - state
+                    - movedBytes
+                    - plannedBytes
+                    - bytesPerSecond
+                    - stuck
                 poolNames:
                   type: string
                   maxLength: 400
@@ -2081,6 +2219,13 @@ spec:
                     - type
               default:
                 observedGeneration: -1
+          x-kubernetes-validations:
+            - rule: oldSelf.spec.pools.all(o, self.spec.pools.exists(n, n.name == o.name) || (has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Pending', 'Decommissioned'])))
+              message: "expected every pool that is in use: set decommission, and remove the pool once its state is Decommissioned"
+              fieldPath: .spec.pools
+            - rule: oldSelf.spec.pools.all(o, !(has(o.decommission) && o.decommission) || !(has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in ['Decommissioning', 'Decommissioned'])) || self.spec.pools.all(n, n.name != o.name || (has(n.decommission) && n.decommission)))
+              message: "expected no change: a decommission that has begun cannot be canceled"
+              fieldPath: .spec.pools
 
 ---
 # Source: openlake-operator/templates/crds.yaml

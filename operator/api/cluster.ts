@@ -11,6 +11,7 @@ import { LabelSelector } from './label-selector.ts';
 import { PodSettings } from './pod.ts';
 import { Pool } from './pool.ts';
 import { SIZE_PATTERN } from './quantity.ts';
+import { Rebalance } from './rebalance.ts';
 import { Replacement } from './replacement.ts';
 import { Network, Service } from './service.ts';
 import { StatusSchema } from './status.ts';
@@ -163,8 +164,10 @@ export const SpecSchema = Type.Object(
       maxItems: 16,
       'x-kubernetes-list-type': 'map',
       'x-kubernetes-list-map-keys': ['name'],
-      description: '1 to 16 pools of nodes with identical drives. Expansion is not supported: a pool that is added later is not used.',
+      description:
+        '1 to 16 pools of nodes with identical drives. Append a pool to expand the cluster. Remove one only after it is decommissioned.',
     }),
+    rebalance: Type.Optional(Rebalance),
     writeOff: Type.Optional(
       Type.Object(
         {

@@ -21,9 +21,10 @@ import {
   podRules,
   poolRules,
   poolsRules,
-  poolsTransitions,
   poolTransitions,
   rdmaRules,
+  rebalanceRules,
+  resourceTransitions,
   s3TlsRules,
   serviceRules,
   specTransitions,
@@ -36,12 +37,13 @@ import { USER_KIND, USER_PLURAL, UserSpecSchema, UserStatusSchema } from './user
 /** The rules (rules.ts) and the field path of the object that each validates. `[]` denotes the entries of a list. */
 const rulePlaces: readonly { readonly at: readonly string[]; readonly rules: readonly { cel: string; expected: string }[] }[] = [
   { at: [], rules: specTransitions },
-  { at: ['pools'], rules: [...poolsRules, ...poolsTransitions] },
+  { at: ['pools'], rules: poolsRules },
   { at: ['pools', '[]'], rules: [...poolRules, ...poolTransitions] },
   { at: ['pools', '[]', 'nodes'], rules: nodesRules },
   { at: ['pools', '[]', 'drives'], rules: drivesRules },
   { at: ['network'], rules: [...networkRules, ...networkTransitions] },
   { at: ['transport', 'rdma'], rules: rdmaRules },
+  { at: ['rebalance'], rules: rebalanceRules },
   { at: ['io'], rules: ioRules },
   { at: ['service'], rules: serviceRules },
   { at: ['encryption'], rules: encryptionRules },
@@ -63,6 +65,7 @@ const printerColumns = [
   { name: 'Writable', type: 'boolean', jsonPath: '.status.writable', description: 'Whether every erasure set has write quorum.' },
   { name: 'Version', type: 'string', jsonPath: '.status.version.current', description: 'Release that the nodes report.' },
   AGE,
+  { name: 'Rebalance', type: 'string', jsonPath: '.status.rebalance.state', priority: 1, description: 'State of the rebalance.' },
   { name: 'Pools', type: 'string', jsonPath: '.status.poolNames', priority: 1, description: 'Names of the pools.' },
   MESSAGE,
 ];
@@ -82,8 +85,10 @@ export function buildCrd(): Json {
   const spec = structural(SpecSchema);
   for (const { at, rules } of rulePlaces) {
     const target = descend(spec, at);
-    const added = rules.map((rule) => ({ rule: rule.cel, message: `expected ${rule.expected}` }));
-    target['x-kubernetes-validations'] = [...((target['x-kubernetes-validations'] as Json[] | undefined) ?? []), ...added];
+    target['x-kubernetes-validations'] = [
+      ...((target['x-kubernetes-validations'] as Json[] | undefined) ?? []),
+      ...rules.map(validationOf),
+    ];
   }
   return definition({
     kind: KIND,
@@ -95,7 +100,12 @@ export function buildCrd(): Json {
     metadata: nameRule(),
     spec,
     status: structural(StatusSchema),
+    validations: resourceTransitions.map((rule) => ({ ...validationOf(rule), fieldPath: '.spec.pools' })),
   });
+}
+
+function validationOf({ cel, expected }: { readonly cel: string; readonly expected: string }): Json {
+  return { rule: cel, message: `expected ${expected}` };
 }
 
 function buildBucketCrd(): Json {
@@ -163,8 +173,9 @@ function definition(of: {
   readonly metadata: Json;
   readonly spec: Json;
   readonly status: Json;
+  readonly validations?: readonly Json[];
 }): Json {
-  const { kind, version, plural, shortName, columns, description, metadata, spec, status } = of;
+  const { kind, version, plural, shortName, columns, description, metadata, spec, status, validations } = of;
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -186,6 +197,7 @@ function definition(of: {
               description,
               required: ['spec'],
               properties: { apiVersion: { type: 'string' }, kind: { type: 'string' }, metadata, spec, status },
+              ...(validations === undefined ? {} : { 'x-kubernetes-validations': validations }),
             },
           },
         },

@@ -153,8 +153,15 @@ export const Pool = Type.Object(
       minimum: 0,
       maximum: 1_000_000,
       default: 100,
-      description: 'Placement weight: the share of objects that this pool receives, relative to other pools. Immutable.',
+      description:
+        "Placement weight of each of the pool's sets, relative to other pools. For a pool that is added later, it is scaled by the " +
+        'capacity of its sets. Immutable.',
     }),
+    decommission: Type.Optional(
+      Type.Boolean({
+        description: 'Moves all objects to the other pools, then removes the pods of this pool. Cannot be unset once objects are moving.',
+      }),
+    ),
   },
   closed,
 );

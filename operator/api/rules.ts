@@ -5,9 +5,11 @@
  * test/kube/rules.test.ts tests every rule on a real API server.
  */
 import { MINIMUM_MEMORY_BYTES } from '../../node/config/defaults.ts';
-import type { ClusterSpec } from './cluster.ts';
+import type { PoolState } from '../../node/layout/next-layout.ts';
+import type { ClusterSpec, OpenLakeCluster } from './cluster.ts';
 import { MAXIMUM_NODES, type PoolSpec } from './pool.ts';
 import { celQuantity, parseBytes } from './quantity.ts';
+import type { RebalanceSpec } from './rebalance.ts';
 import type { PeerTlsSpec, S3TlsSpec } from './tls.ts';
 
 export type Violation = { readonly field: string; readonly value: unknown };
@@ -36,6 +38,20 @@ export const poolsRules: readonly Rule<readonly PoolSpec[]>[] = [
       const sum = pools.reduce((total, pool) => total + pool.nodes.count, 0);
       return sum > MAXIMUM_NODES ? { field: '', value: `${sum} nodes` } : undefined;
     },
+  },
+  {
+    cel: `self.exists(p, !${celDecommission('p')})`,
+    expected: 'at least one pool without decommission',
+    broken: (pools) => (pools.every(({ decommission }) => decommission === true) ? { field: '', value: 'all decommissioned' } : undefined),
+  },
+];
+
+export const rebalanceRules: readonly Rule<RebalanceSpec>[] = [
+  {
+    cel: `!has(self.ratePerSecond) || [${celQuantity('self.ratePerSecond')}].all(rate, rate.compareTo(quantity('1Mi')) >= 0 && rate.compareTo(quantity('1Ti')) <= 0)`,
+    expected: 'a ratePerSecond from 1Mi to 1024Gi',
+    broken: ({ ratePerSecond: value }) =>
+      value === undefined || (parseBytes(value) >= 2 ** 20 && parseBytes(value) <= 2 ** 40) ? undefined : { field: 'ratePerSecond', value },
   },
 ];
 
@@ -212,13 +228,31 @@ export const specTransitions: readonly Transition<ClusterSpec>[] = [
   },
 ];
 
-export const poolsTransitions: readonly Transition<readonly PoolSpec[]>[] = [
+const WITHOUT_DATA: readonly PoolState[] = ['Pending', 'Decommissioned'];
+const IRREVERSIBLE: readonly PoolState[] = ['Decommissioning', 'Decommissioned'];
+
+/** Rules of the entire resource, because they depend on its status. */
+export const resourceTransitions: readonly Transition<OpenLakeCluster>[] = [
   {
-    cel: 'oldSelf.all(o, self.exists(n, n.name == o.name))',
-    expected: 'every existing pool: pools are append-only',
+    cel: `oldSelf.spec.pools.all(o, self.spec.pools.exists(n, n.name == o.name) || ${celHasState(WITHOUT_DATA)})`,
+    expected: 'every pool that is in use: set decommission, and remove the pool once its state is Decommissioned',
     broken: (self, old) => {
-      const gone = old.filter((pool) => !self.some((other) => other.name === pool.name));
-      return gone.length === 0 ? undefined : { field: '', value: `without ${gone.map((pool) => pool.name).join(', ')}` };
+      const names = old.spec.pools.map(({ name }) => name);
+      const gone = names.filter((name) => !self.spec.pools.some((pool) => pool.name === name) && !hasState(old, name, WITHOUT_DATA));
+      return gone.length === 0 ? undefined : { field: 'spec.pools', value: `without ${gone.join(', ')}` };
+    },
+  },
+  {
+    cel:
+      `oldSelf.spec.pools.all(o, !${celDecommission('o')} || !${celHasState(IRREVERSIBLE)} || ` +
+      `self.spec.pools.all(n, n.name != o.name || ${celDecommission('n')}))`,
+    expected: 'no change: a decommission that has begun cannot be canceled',
+    broken: (self, old) => {
+      const begun = old.spec.pools.filter(({ name, decommission }) => decommission === true && hasState(old, name, IRREVERSIBLE));
+      const index = self.spec.pools.findIndex(
+        ({ name, decommission }) => decommission !== true && begun.some((pool) => pool.name === name),
+      );
+      return index < 0 ? undefined : { field: `spec.pools[${index}].decommission`, value: self.spec.pools[index]?.decommission };
     },
   },
 ];
@@ -266,6 +300,20 @@ export function drivePlaces(pool: PoolSpec): string[] {
   const { directories, devices } = pool.drives;
   if (directories !== undefined) return directories.names.map((name) => `${directories.parent}/${name}`);
   return [...(devices?.paths ?? [])];
+}
+
+function celDecommission(pool: string): string {
+  return `(has(${pool}.decommission) && ${pool}.decommission)`;
+}
+
+/** Whether the pool `o` had one of these states. */
+function celHasState(states: readonly PoolState[]): string {
+  const list = states.map((state) => `'${state}'`).join(', ');
+  return `(has(oldSelf.status) && has(oldSelf.status.pools) && oldSelf.status.pools.exists(s, s.name == o.name && s.state in [${list}]))`;
+}
+
+function hasState({ status }: OpenLakeCluster, pool: string, states: readonly PoolState[]): boolean {
+  return status?.pools?.some(({ name, state }) => name === pool && states.includes(state)) === true;
 }
 
 function repeated(list: readonly string[] | undefined, field: string): Violation | undefined {

@@ -2,10 +2,13 @@
  * The status of an OpenLakeCluster: permanent decisions (ID, members, layout, bootstrap) and the latest observations (sets, conditions).
  */
 import { Type } from 'typebox';
+import { MOST_MOVES } from '../../node/layout/moves.ts';
+import { PoolStatus, RebalanceStatus } from './rebalance.ts';
 
 const Losses = Type.Object({ drives: Type.Integer(), nodes: Type.Integer() });
 
 export const MAXIMUM_PREVIOUS_NODES = 4;
+export const MAXIMUM_SETS = 4096;
 
 const PreviousNode = Type.Object({
   nodeName: Type.String({ maxLength: 253 }),
@@ -20,6 +23,7 @@ const Member = Type.Object({
   nodeName: Type.String({ maxLength: 253 }),
   address: Type.String({ maxLength: 253 }),
   zone: Type.String({ maxLength: 253 }),
+  joining: Type.Optional(Type.Boolean({ description: 'True until all drives of an added pool serve. Lets it format blank drives.' })),
   incarnation: Type.Optional(Type.Integer({ minimum: 0, description: 'How often the member has moved to another node. Unset means 0.' })),
   previousNodes: Type.Optional(
     Type.Array(PreviousNode, { maxItems: MAXIMUM_PREVIOUS_NODES, description: 'The last nodes that were replaced, newest first.' }),
@@ -89,7 +93,7 @@ const PoolTolerance = Type.Object({
 export const LayoutSchema = Type.Object({
   epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }),
   hash: Type.String({ maxLength: 64 }),
-  sets: Type.Array(SetAssignment, { maxItems: 4096 }),
+  sets: Type.Array(SetAssignment, { maxItems: MAXIMUM_SETS }),
   pools: Type.Array(PoolTolerance, { maxItems: 16 }),
   writeOffs: Type.Optional(
     Type.Array(Type.Object({ epoch: Type.Integer(), sets: Type.Array(Type.Integer(), { maxItems: 4096 }) }), {
@@ -97,6 +101,15 @@ export const LayoutSchema = Type.Object({
       description: 'The sets that were written off, with the epoch of each change.',
     }),
   ),
+  placementEpoch: Type.Optional(Type.Integer({ description: 'Epoch in which weights or moves last changed. Unset until the first move.' })),
+  moves: Type.Optional(
+    Type.Array(Type.Object({ epoch: Type.Integer(), weights: Type.Array(Type.Integer(), { maxItems: MAXIMUM_SETS }) }), {
+      maxItems: MOST_MOVES,
+      description: 'The unfinished moves, oldest first, each with the weights of all sets before it.',
+    }),
+  ),
+  retiredSets: Type.Optional(Type.Array(Type.Integer(), { maxItems: 65536, description: 'Sets whose decommission has begun.' })),
+  nextNodeId: Type.Optional(Type.Integer({ description: 'Lowest member ID that was never used. Unset until the pools first change.' })),
   provisional: Type.Optional(Type.Boolean({ description: 'Set while `spec.adopt` waits for the layout that the drives store.' })),
 });
 
@@ -119,6 +132,8 @@ export const StatusSchema = Type.Object(
     clusterId: Type.Optional(Type.String({ maxLength: 32 })),
     layout: Type.Optional(LayoutSchema),
     members: Type.Optional(Type.Array(Member, { maxItems: 256, 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['id'] })),
+    pools: Type.Optional(Type.Array(PoolStatus, { maxItems: 16, description: 'The state of each pool of the spec.' })),
+    rebalance: Type.Optional(RebalanceStatus),
     poolNames: Type.Optional(Type.String({ maxLength: 400, description: 'Comma-separated pool names, for `kubectl get`.' })),
     membersReady: Type.Optional(Type.String({ maxLength: 16, description: 'Serving members / all members.' })),
     sets: Type.Optional(

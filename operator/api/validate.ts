@@ -16,10 +16,11 @@ import {
   podRules,
   poolRules,
   poolsRules,
-  poolsTransitions,
   poolTransitions,
   type Rule,
   rdmaRules,
+  rebalanceRules,
+  resourceTransitions,
   s3TlsRules,
   serviceRules,
   specTransitions,
@@ -51,6 +52,7 @@ function checkRules(cluster: OpenLakeCluster): Problem[] {
     ]),
     ...apply(networkRules, { self: network, path: 'spec.network' }),
     ...apply(rdmaRules, { self: cluster.spec.transport.rdma, path: 'spec.transport.rdma' }),
+    ...apply(rebalanceRules, { self: cluster.spec.rebalance ?? {}, path: 'spec.rebalance' }),
     ...apply(ioRules, { self: io, path: 'spec.io' }),
     ...apply(serviceRules, { self: service, path: 'spec.service' }),
     ...apply(encryptionRules, { self: cluster.spec.encryption, path: 'spec.encryption' }),
@@ -64,7 +66,7 @@ function checkTransitions(cluster: OpenLakeCluster, previous: OpenLakeCluster): 
   return [
     ...applyTransitions(specTransitions, { self: cluster.spec, old: previous.spec, path: 'spec' }),
     ...applyTransitions(networkTransitions, { self: cluster.spec.network, old: previous.spec.network, path: 'spec.network' }),
-    ...applyTransitions(poolsTransitions, { self: cluster.spec.pools, old: previous.spec.pools, path: 'spec.pools' }),
+    ...applyTransitions(resourceTransitions, { self: cluster, old: previous, path: '' }),
     ...cluster.spec.pools.flatMap((pool, index) => {
       const old = previous.spec.pools.find((other) => other.name === pool.name);
       return old === undefined ? [] : applyTransitions(poolTransitions, { self: pool, old, path: `spec.pools[${index}]` });
@@ -109,5 +111,5 @@ function applyTransitions<Self>(
 }
 
 function join(path: string, field: string): string {
-  return field === '' ? path : `${path}.${field}`;
+  return [path, field].filter((part) => part !== '').join('.');
 }

@@ -33,8 +33,9 @@ export const kube: Command = {
 
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but replace are read-only.
 
-  status   show problems, members, erasure sets and healing progress. Exit code 1: a cluster is not Ready
-  plan     show what applying a resource would change and which pods it would restart. Exit code 1: it would be rejected
+  status   show problems, pools, members, erasure sets, healing and rebalancing. Exit code 1: a cluster is not Ready
+  plan     show what applying a resource would change, which pods it would restart and how much data would move. For the applied
+           resource, show the progress of its move. Exit code 1: it would be rejected, or a move would not begin
   report   write a support bundle: the resource, Events, pods, nodes, recent logs and metrics. It contains node names,
            addresses and log content, but no Secrets and no values of environment variables
   replace  move the member on node OLD to node NEW, whose drives must be blank, and fence OLD. Sets spec.replacement.members

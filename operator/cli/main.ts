@@ -8,7 +8,7 @@ import { down } from './down.ts';
 import { kube } from './kube.ts';
 import { local } from './local.ts';
 import { operator } from './operator.ts';
-import { bench, bucket, drive, fabric, key, node, policy, recover, serve, user, writeOff } from './pass-on.ts';
+import { bench, bucket, drive, fabric, key, node, policy, rebalance, recover, serve, user, writeOff } from './pass-on.ts';
 import { plan } from './plan.ts';
 import { replace } from './replace.ts';
 import { status } from './status.ts';
@@ -33,6 +33,7 @@ const commands: readonly Command[] = [
   drive,
   recover,
   writeOff,
+  rebalance,
   fabric,
 ];
 

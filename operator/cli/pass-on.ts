@@ -1,6 +1,6 @@
 /**
  * The commands that delegate to programs of the storage node: `serve`, `node`, `bench`, `bucket`, `user`, `key`, `policy`, `drive`,
- * `recover`, `write-off`, `fabric`.
+ * `recover`, `write-off`, `rebalance`, `fabric`.
  */
 import { spawn } from 'node:child_process';
 import path from 'node:path';
@@ -43,6 +43,12 @@ export const recover: Command = passOn('recover', {
 export const writeOff: Command = passOn('write-off', {
   program: 'node/cli/write-off.ts',
   summary: 'name what is lost with an erasure set, to give it up',
+  needsDataPlane: false,
+});
+
+export const rebalance: Command = passOn('rebalance', {
+  program: 'node/cli/rebalance.ts',
+  summary: 'plan and follow a change of pools on hosts',
   needsDataPlane: false,
 });
 

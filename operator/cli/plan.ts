@@ -7,14 +7,22 @@ import type { ClusterSecrets } from '../desired/config.ts';
 import { defaultPeerName, type PeerTlsSettings } from '../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../desired/s3-tls.ts';
 import { desiredS3Tls } from '../desired/s3-tls-mode.ts';
-import { dataPaths } from '../local/directory/paths.ts';
+import type { LocalState } from '../local/directory/local-state.ts';
+import { lockHolder } from '../local/directory/lock.ts';
+import { type DataPaths, dataPaths } from '../local/directory/paths.ts';
+import { readSecrets } from '../local/directory/secrets.ts';
 import { readState } from '../local/directory/state-file.ts';
 import { forgetUnusedPools } from '../local/directory/unused-pools.ts';
 import { chooseResource } from '../local/resource/choose-resource.ts';
 import { localize } from '../local/resource/localize.ts';
 import { readOtherDocuments } from '../local/resource/other-documents.ts';
 import { readDocument } from '../local/resource/read-resource.ts';
+import { checkAddedPools, unplacedCandidates } from '../local/start/added-pools.ts';
 import { nodeNames, planLocally } from '../local/start/local-plan.ts';
+import { adminAccess } from '../local/status.ts';
+import { fetchReports } from '../observe/admin-client.ts';
+import { previewPools } from '../plan/pools/preview.ts';
+import { describeRebalance } from '../plan/pools/states.ts';
 import { type Command, DATA_OPTION, parseOptions, print, UsageError } from './command.ts';
 
 /** Replaces every secret, so that a plan can be shared. */
@@ -27,6 +35,8 @@ export const plan: Command = {
 
 Prints the members, the layout with its fault tolerance, and the Kubernetes objects (secrets redacted) that \`openlake up\` would run.
 Also validates and prints the buckets and users in the file, and lists the documents that \`openlake up\` would skip.
+If the resource adds or decommissions pools of the cluster in DIR, \`rebalance\` says how much data would move, how long that takes and
+which failures the cluster tolerates meanwhile. During a move, it shows the progress. Sizes are known only while the cluster is running.
 
   -f, --file FILE  the resource as YAML (default: the one stored in DIR); - reads standard input
   --data DIR       the data directory whose members and layout to keep (default: .openlake; with --file: plan a new cluster)
@@ -69,7 +79,9 @@ Also validates and prints the buckets and users in the file, and lists the docum
       ...daemonSets,
       ...guards.flatMap(({ deployment, budget }) => [deployment, budget]),
     ];
+    const rebalance = state === undefined ? [] : await describeMoves(cluster, { state, paths });
     const summary = {
+      ...(rebalance.length === 0 ? {} : { rebalance }),
       members: result.members,
       layout: result.layout,
       buckets: others.buckets.map(({ metadata, spec }) => ({ name: metadata.name, ...spec })),
@@ -87,6 +99,21 @@ Also validates and prints the buckets and users in the file, and lists the docum
     return 0;
   },
 };
+
+/** The move that is in progress, and those that the resource asks for. */
+async function describeMoves(
+  cluster: OpenLakeCluster,
+  { state, paths }: { readonly state: LocalState; readonly paths: DataPaths },
+): Promise<readonly string[]> {
+  const { members, layout } = state;
+  if (layout === undefined) return [];
+  checkAddedPools(cluster, state, paths);
+  const token = lockHolder(paths) === undefined ? undefined : readSecrets(paths)?.adminToken;
+  const reports = token === undefined ? [] : await fetchReports(members, adminAccess(paths, { state, token }));
+  const rebalance = reports.length === 0 ? undefined : describeRebalance(layout, reports);
+  const drives = reports.flatMap((report) => report.drives);
+  return previewPools({ cluster, members, layout, rebalance, drives, candidatesOf: unplacedCandidates }).lines;
+}
 
 /** Placeholders for all secrets of a cluster. */
 export function hiddenSecrets(cluster: OpenLakeCluster): ClusterSecrets & { readonly clusterId: string } {

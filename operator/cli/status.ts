@@ -3,6 +3,7 @@ import { dataPaths } from '../local/directory/paths.ts';
 import { type DriveReport, fullSets, localStatus, type NodeReport, type StatusReport } from '../local/status.ts';
 import { describeRdma } from '../plan/health/rdma.ts';
 import { type Command, DATA_OPTION, parseOptions, print, table } from './command.ts';
+import { poolLines } from './pool-lines.ts';
 
 export const status: Command = {
   name: 'status',
@@ -10,6 +11,7 @@ export const status: Command = {
   help: `Usage: openlake status [--data DIR] [--json]
 
 Shows each node's process, endpoints, drives and restarts, and the health of each erasure set as the nodes report it.
+With several pools, also shows their states and the progress of rebalancing.
 The state of a set is Unknown unless two nodes agree on it. Exit code 1: the cluster is not running.
 
   Ready        every set accepts writes
@@ -32,6 +34,7 @@ function describe(report: StatusReport): string {
   const healthy = report.sets.filter((set) => set.state === 'Healthy').length;
   const ready = report.nodes.filter((node) => node.ready).length;
   const full = fullSets(report);
+  const pools = poolLines(report.pools, report.rebalance);
   return [
     ...report.warnings.map((warning) => `warning: ${warning}`),
     `cluster ${report.name}: ${report.phase}, ${ready}/${report.nodes.length} nodes ready, ${healthy}/${report.sets.length} sets healthy`,
@@ -58,6 +61,7 @@ function describe(report: StatusReport): string {
         set.reason === '' ? set.healing : set.reason,
       ]),
     ]),
+    ...(pools.length === 0 ? [] : ['', ...pools]),
     ...driveReasons(report.nodes),
     ...rdmaLines(report.nodes),
   ].join('\n');

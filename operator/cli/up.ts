@@ -1,7 +1,9 @@
 /** `openlake up`: runs a cluster as local processes. */
 import path from 'node:path';
 import { applicationRoot, installationRoot, programFile } from '../../node/runtime/installation.ts';
+import { applyResource } from '../local/apply-resource.ts';
 import { runInBackground } from '../local/background.ts';
+import { lockHolder } from '../local/directory/lock.ts';
 import { dataPaths } from '../local/directory/paths.ts';
 import { readState } from '../local/directory/state-file.ts';
 import { explainSystemError } from '../local/local-error.ts';
@@ -23,6 +25,9 @@ Runs an OpenLakeCluster resource as local processes: the same pods that Kubernet
 (on macOS: on 127.0.0.1, each with its own ports). The first start creates DIR with credentials, configuration and drives;
 later starts reuse it. Ctrl-C stops the cluster.
 
+To expand or shrink the cluster, append a pool to the file or set \`decommission: true\` on one, and run this command again. If the
+cluster is running, the command hands it the changes of spec.pools and spec.rebalance, and returns. Other changes need a restart.
+
   -f, --file FILE  the resource as YAML (default: the one stored in DIR, or crds/examples/minimal.yaml); - reads standard input
   --data DIR       the data directory (default: .openlake)
   --detach         run in the background and return once the cluster is ready; \`openlake down\` stops it
@@ -40,6 +45,10 @@ later starts reuse it. Ctrl-C stops the cluster.
     const paths = dataPaths(values.data);
     const file = values.file ?? (readState(paths) === undefined ? minimal : undefined);
     const source = file === undefined ? undefined : readDocument(file);
+    if (source !== undefined && values.file !== undefined && !values.background && lockHolder(paths) !== undefined) {
+      print(await applyResource(paths, source));
+      return 0;
+    }
     const { buckets, notes } = readOtherDocuments(source);
     for (const note of notes) print(`note: ${note}`);
     const start = {

@@ -12,8 +12,8 @@ type Table = Readonly<Record<string, unknown>>;
 const BASE_KEYS: Readonly<Record<string, readonly string[] | 'list'>> = {
   cluster: ['id', 'name', 'region', 'bootstrap'],
   layout: ['epoch', 'hash'],
-  // The later file is shared by all nodes. `incarnation` is rendered only once no node runs 0.1.0 (plan/replace/safety.ts).
-  node: ['id', 'name', 'address', 'incarnation'],
+  // The later file is shared by all nodes. `incarnation` and `joining` are rendered only once no node runs 0.1.0.
+  node: ['id', 'name', 'address', 'incarnation', 'joining'],
   listen: ['s3', 'peer', 'admin'],
   s3: ['domains'],
   secrets: ['peer_secrets', 'admin_token'],

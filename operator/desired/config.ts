@@ -16,6 +16,7 @@ import {
 } from '../../node/config/defaults.ts';
 import { joinParts, SHARED_FILE } from '../../node/config/file.ts';
 import { hashOfLaterKeys, LATER_FILE } from '../../node/config/later-keys.ts';
+import { layoutKeysOf } from '../../node/config/layout-record.ts';
 import { renderLaterKeys, renderOwnPart, renderSharedPart } from '../../node/config/render.ts';
 import type { DriveConfig, KmsConfig, NodeConfig } from '../../node/config/schema.ts';
 import type { ClusterSpec, OpenLakeCluster } from '../api/cluster.ts';
@@ -23,7 +24,7 @@ import type { PoolSpec } from '../api/pool.ts';
 import { parseBytes } from '../api/quantity.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import { namesOf, splitConfig } from './config-compatibility.ts';
-import { decodeSets } from './layout.ts';
+import { decodeLayout } from './layout.ts';
 import { nodeKeysOf } from './node-keys.ts';
 import { type PeerTlsSettings, peerTlsFiles, peerTlsTable } from './peer-tls.ts';
 import type { Platform } from './platform.ts';
@@ -74,6 +75,8 @@ export type DesiredInput = {
   /** Of the pools that have pods already. */
   readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
   readonly portOffsets?: PortOffsets | undefined;
+  /** Whether the drain guard of a cluster with only one group exists (guard.ts). */
+  readonly hasUnnamedGuard?: boolean | undefined;
 };
 
 export type RenderedConfigs = {
@@ -117,9 +120,10 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
 export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfig {
   const { spec, metadata } = input.cluster;
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);
+  const { layout, ...placement } = layoutKeysOf(decodeLayout(input.layout));
   return {
     cluster: { id: input.clusterId, name: metadata.name, region: spec.region, bootstrap: !input.bootstrapped && spec.adopt === undefined },
-    layout: layoutTable(input.layout),
+    layout: { ...layout, ...(input.layout.provisional === true && { provisional: true }) },
     ...ownTables(input, member),
     // Nodes of 0.1.0 reject an `[s3]` table without `domains`.
     ...(s3 && { s3: { domains: [], ...s3 } }),
@@ -133,7 +137,7 @@ export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfi
       const ports = portsOf(spec.network, input.portOffsets?.[nodeName]);
       return { id, address, s3_port: ports.s3Port, peer_port: ports.peerPort, admin_port: ports.adminPort, ...incarnationOf(peer) };
     }),
-    sets: decodeSets(input.layout).map((set) => ({ ...set, slots: [...set.slots] })),
+    ...placement,
     io: {
       engine: lower(spec.io.engine),
       cores: spec.io.cores === 'Auto' ? 'auto' : spec.io.cores,
@@ -161,7 +165,13 @@ function ownTables({ cluster: { spec }, portOffsets }: DesiredInput, member: Mem
   if (pool === undefined) throw new Error(`Cannot configure node ${member.nodeName}: its pool ${member.pool} is not in the resource`);
   const { s3Port, peerPort, adminPort } = portsOf(spec.network, portOffsets?.[member.nodeName]);
   return {
-    node: { id: member.id, name: member.nodeName, address: member.address, ...incarnationOf(member) },
+    node: {
+      id: member.id,
+      name: member.nodeName,
+      address: member.address,
+      ...incarnationOf(member),
+      ...(member.joining && { joining: true }),
+    },
     listen: {
       s3: joinEndpoint(member.address, s3Port),
       peer: joinEndpoint(member.address, peerPort),
@@ -174,10 +184,6 @@ function ownTables({ cluster: { spec }, portOffsets }: DesiredInput, member: Mem
 /** Omitted while it is 0, because nodes of 0.1.0 reject the key. */
 function incarnationOf({ incarnation = 0 }: MemberStatus): { readonly incarnation?: number } {
   return incarnation === 0 ? {} : { incarnation };
-}
-
-function layoutTable({ epoch, hash, provisional, writeOffs }: LayoutStatus): NodeConfig['layout'] {
-  return { epoch, hash, ...(provisional === true && { provisional }), ...(writeOffs !== undefined && { write_offs: writeOffs }) };
 }
 
 function encryptionTable({ masterKeys = [], kms }: ClusterSecrets): Pick<NodeConfig, 'encryption'> {

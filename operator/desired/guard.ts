@@ -12,7 +12,7 @@ import type { V1Deployment, V1PodDisruptionBudget, V1Toleration } from '@kuberne
 import type { MemberStatus } from '../api/status.ts';
 import type { DesiredInput } from './config.ts';
 import { imageOf } from './image.ts';
-import { childMetadata, guardLabels, guardName } from './names.ts';
+import { childMetadata, GUARD_LABEL, guardLabels, guardName } from './names.ts';
 import { priorityOf } from './priority.ts';
 import { type SharingGroup, sharingGroups } from './sharing.ts';
 import { tolerationsOf } from './tolerations.ts';
@@ -27,11 +27,22 @@ export function desiredGuards(input: DesiredInput): Guard[] {
   const { disruption } = input.cluster.spec;
   if (!disruption.guard) return [];
   const groups = sharingGroups(input.layout, disruption.keep);
-  return groups.map((group) => guardOf(input, group, groups.length === 1 ? undefined : String(group.members[0])));
+  // A group keeps its name when pools come and go, because new guards would leave its nodes unprotected until they are scheduled.
+  const isFirstUnnamed = groups.length === 1 || input.hasUnnamedGuard === true;
+  return groups.map((group) => {
+    const groupName = group.members[0] === 0 && isFirstUnnamed ? undefined : String(group.members[0]);
+    return guardOf(input, group, { groupName, hasOthers: groups.length > 1 });
+  });
 }
 
-function guardOf(input: DesiredInput, group: SharingGroup, groupName: string | undefined): Guard {
+function guardOf(
+  input: DesiredInput,
+  group: SharingGroup,
+  { groupName, hasOthers }: { readonly groupName: string | undefined; readonly hasOthers: boolean },
+): Guard {
   const { cluster } = input;
+  // The API server refuses to evict a pod that two budgets select.
+  const withoutOthers = groupName === undefined && hasOthers ? { matchExpressions: [{ key: GUARD_LABEL, operator: 'DoesNotExist' }] } : {};
   const members = input.members.filter(({ id }) => group.members.includes(id));
   const metadata = childMetadata(cluster, guardName(cluster, groupName));
   const labels = guardLabels(cluster, groupName);
@@ -55,7 +66,7 @@ function guardOf(input: DesiredInput, group: SharingGroup, groupName: string | u
       spec: {
         // With a budget of 0 no node could ever be drained.
         maxUnavailable: Math.max(1, Math.min(cluster.spec.disruption.maxUnavailableNodes, group.spareNodes)),
-        selector: { matchLabels: labels },
+        selector: { matchLabels: labels, ...withoutOthers },
         // An unready guard may be evicted only within the budget: a failed node can be drained unless others are also unavailable.
         unhealthyPodEvictionPolicy: 'IfHealthyBudget',
       },

@@ -1,12 +1,14 @@
 /**
  * The layout of a cluster: which erasure sets its pools have, and which drive fills which slot.
  *
- * It is computed once and recorded in the status. Recorded sets are immutable, so another operator release never moves a slot.
+ * It is computed once for each pool and recorded in the status. Recorded slots are immutable, so another operator release never moves one.
  */
-import { layoutHash } from '../../node/layout/hash.ts';
+import { storable } from '../../node/config/layout-record.ts';
 import { describeSet, describeWorst, type ErasureSet, layoutPool } from '../../node/layout/layout.ts';
+import { withHash } from '../../node/layout/moves.ts';
 import { type Coding, defaultCoding, minimalCoding } from '../../node/layout/quorum.ts';
 import type { Layout } from '../../node/layout/succession.ts';
+import type { OpenLakeCluster } from '../api/cluster.ts';
 import type { PoolSpec } from '../api/pool.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
@@ -40,24 +42,34 @@ export function desiredLayout(input: LayoutInput, recorded?: LayoutStatus): Layo
     changed = true;
   }
   const epoch = (recorded?.epoch ?? 0) + (changed ? 1 : 0);
-  const writeOffs = recorded?.writeOffs;
   const layout: LayoutStatus = {
-    ...encodeLayout({ epoch, hash: layoutHash({ epoch, sets, writeOffs }), sets, writeOffs }),
+    ...encodeLayout(withHash({ ...recorded, epoch, sets })),
     pools: input.pools.map((pool) => describePool(pool.name, sets)),
+    ...(recorded?.nextNodeId === undefined ? {} : { nextNodeId: recorded.nextNodeId }),
     ...(recorded?.provisional === true ? { provisional: true } : {}),
   };
   return { kind: 'ok', layout, warnings: [...layout.pools.flatMap(warnPool), ...warnRestarts(layout), ...warnZones(input.members)] };
 }
 
+/**
+ * The resource with only the pools that have pods: those of the layout. Others are added or gone (plan/pools). A new cluster gets all pools
+ * that are not to be decommissioned, unless it adopts drives, which may still hold their objects.
+ */
+export function withPlacedPools(cluster: OpenLakeCluster, layout: LayoutStatus | undefined): OpenLakeCluster {
+  const pools = cluster.spec.pools.filter(({ name, decommission }) =>
+    layout === undefined ? decommission !== true || cluster.spec.adopt !== undefined : layout.sets.some(({ pool }) => pool === name),
+  );
+  return { ...cluster, spec: { ...cluster.spec, pools } };
+}
+
 /** A layout as the status has it, without the description of its pools. */
-export function encodeLayout({ epoch, hash, sets, writeOffs }: Layout): LayoutStatus {
-  return {
-    epoch,
-    hash,
-    sets: sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) })),
-    pools: [],
-    ...(writeOffs === undefined ? {} : { writeOffs: writeOffs.map((entry) => ({ ...entry, sets: [...entry.sets] })) }),
-  };
+export function encodeLayout(layout: Layout): LayoutStatus {
+  const sets = layout.sets.map((set) => ({ ...set, slots: set.slots.map((slot) => `${slot.node}/${slot.drive}`) }));
+  return { ...storable({ ...layout, sets: [] }), sets, pools: [] };
+}
+
+export function decodeLayout(layout: LayoutStatus): Layout {
+  return { ...layout, sets: decodeSets(layout) };
 }
 
 /** The sets of a layout, with slots as numbers instead of the compact text in the status. */

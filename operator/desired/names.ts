@@ -61,10 +61,12 @@ export function poolLabels(cluster: OpenLakeCluster, pool: string): Record<strin
   return { ...selectorLabels(cluster), [`${GROUP}/pool`]: pool };
 }
 
+export const GUARD_LABEL: string = `${GROUP}/guard`;
+
 /** Guard pods have a different name label than storage pods, so that no Service selects them. */
 export function guardLabels(cluster: OpenLakeCluster, group?: string): Record<string, string> {
   const labels = { ...selectorLabels(cluster), 'app.kubernetes.io/name': 'openlake-guard' };
-  return group === undefined ? labels : { ...labels, [`${GROUP}/guard`]: group };
+  return group === undefined ? labels : { ...labels, [GUARD_LABEL]: group };
 }
 
 /** Metadata of a child. A cluster that runs without Kubernetes has no uid, and its children no owner. */

@@ -1,18 +1,22 @@
 /**
- * The control API of a running supervisor, over HTTP on its own loopback port: stops, starts or replaces one node.
+ * The control API of a running supervisor, over HTTP on its own loopback port: stops, starts or replaces one node, or applies a resource.
  *
  *     POST /v1/pods/NAME/stop?signal=SIGKILL      POST /v1/pods/NAME/start      POST /v1/pods/NAME/replace?by=NEW
+ *     POST /v1/resource?name=FILE, with the resource as JSON
  *     Authorization: Bearer ADMIN_TOKEN
  */
 
 import { timingSafeEqual } from 'node:crypto';
 import type http from 'node:http';
+import { json } from 'node:stream/consumers';
 import { httpRequest } from '../../node/client/http-request.ts';
 
 export type ControlOrder =
   | { readonly kind: 'stop'; readonly name: string; readonly signal: NodeJS.Signals }
   | { readonly kind: 'start'; readonly name: string }
-  | { readonly kind: 'replace'; readonly name: string; readonly by: string };
+  | { readonly kind: 'replace'; readonly name: string; readonly by: string }
+  /** `name` is that of the resource's file. */
+  | { readonly kind: 'apply'; readonly name: string; readonly document?: unknown };
 
 export type ControlReply = { readonly status: number; readonly message: string };
 
@@ -24,7 +28,6 @@ export function serveControl(
   options: { readonly token: string; readonly carryOut: (order: ControlOrder) => Promise<ControlReply> },
 ): void {
   server.on('request', (request, response) => {
-    request.resume();
     const answer = ({ status, message }: ControlReply): void => {
       response.writeHead(status, { 'content-type': 'application/json' });
       response.end(`${JSON.stringify({ message })}\n`);
@@ -32,7 +35,13 @@ export function serveControl(
     if (!isAuthorized(request.headers.authorization, options.token)) return answer({ status: 401, message: 'expected the admin token' });
     const order = parseOrder(request.method, request.url ?? '');
     if (typeof order === 'string') return answer({ status: 400, message: order });
-    void options.carryOut(order).then(answer);
+    if (order.kind !== 'apply') return void options.carryOut(order).then(answer);
+    void json(request)
+      .then(
+        (document) => options.carryOut({ ...order, document }),
+        () => ({ status: 400, message: 'expected the resource as JSON' }),
+      )
+      .then(answer);
   });
 }
 
@@ -41,9 +50,13 @@ export async function sendOrder(
   order: ControlOrder,
   supervisor: { readonly control: string; readonly token: string },
 ): Promise<ControlReply> {
-  const query = queryOf(order);
-  const url = `http://${supervisor.control}/v1/pods/${encodeURIComponent(order.name)}/${order.kind}${query}`;
-  const { status, body } = await httpRequest(url, { method: 'POST', headers: { authorization: `Bearer ${supervisor.token}` } });
+  const name = encodeURIComponent(order.name);
+  const path = order.kind === 'apply' ? `/v1/resource?name=${name}` : `/v1/pods/${name}/${order.kind}${queryOf(order)}`;
+  const { status, body } = await httpRequest(`http://${supervisor.control}${path}`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${supervisor.token}` },
+    ...(order.kind === 'apply' ? { body: JSON.stringify(order.document) } : {}),
+  });
   return { status, message: messageIn(body) };
 }
 
@@ -55,6 +68,7 @@ function queryOf(order: ControlOrder): string {
 /** The command in a request, or why it is invalid. */
 export function parseOrder(method: string | undefined, url: string): ControlOrder | string {
   const { pathname, searchParams } = new URL(url, 'http://supervisor');
+  if (method === 'POST' && pathname === '/v1/resource') return { kind: 'apply', name: searchParams.get('name') ?? 'the resource' };
   const match = /^\/v1\/pods\/([^/]+)\/(stop|start|replace)$/.exec(pathname);
   if (method !== 'POST' || match === null)
     return `unknown request ${method} ${pathname}: expected POST /v1/pods/NAME/stop or /start or /replace`;

@@ -1,11 +1,13 @@
 /** The status of a local cluster: processes from the state file, drives and erasure sets from the nodes' admin API. */
 import type { DriveView, RdmaView } from '../../node/admin/schemas.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
+import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import { drivesPerNode } from '../api/rules.ts';
 import type { MemberStatus } from '../api/status.ts';
 import { portsOf } from '../desired/config.ts';
-import { type AdminAccess, fetchInfo, fetchSetHealth } from '../observe/admin-client.ts';
-import type { SetHealth } from '../plan/health/sets.ts';
+import { type AdminAccess, fetchInfo, fetchReports, fetchSetHealth } from '../observe/admin-client.ts';
+import { type SetHealth, withObjects } from '../plan/health/sets.ts';
+import { describePools, describeRebalance } from '../plan/pools/states.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
 import type { ClusterPhase, LastExit, LocalState, PodPhase, PodState } from './directory/local-state.ts';
 import { lockHolder } from './directory/lock.ts';
@@ -64,6 +66,9 @@ export type StatusReport = {
   readonly layout: { readonly epoch: number; readonly hash: string } | null;
   readonly nodes: readonly NodeReport[];
   readonly sets: readonly SetHealth[];
+  readonly pools: readonly PoolStatus[];
+  /** Absent if no objects are moved or purged, or the cluster is not running. */
+  readonly rebalance?: RebalanceStatus;
   /** Problems with the files of the data directory. */
   readonly warnings: readonly string[];
 };
@@ -77,24 +82,19 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
   const supervisor = lockHolder(paths);
   const { network } = state.cluster.spec;
   const { layout, members, portOffsets } = state;
-  const tls = readAdminTls(paths);
-  const scheme = tls?.isRequired === true ? 'https' : 'http';
-  const access: AdminAccess = {
-    adminPort: network.adminPort,
-    token: secrets.adminToken,
-    timeoutMs: 2_000,
-    nowMs: Date.now,
-    tls,
-    portOffsets,
-  };
+  const access = adminAccess(paths, { state, token: secrets.adminToken });
+  const scheme = access.tls?.isRequired === true ? 'https' : 'http';
   const running = supervisor !== undefined || state.pods.some((pod) => isAlive(pod.process));
-  const [nodes, sets] = await Promise.all([
+  const [nodes, sets, reports] = await Promise.all([
     Promise.all(members.map((member) => nodeReport(member, { state, paths, access, isWatched: supervisor !== undefined }))),
     layout === undefined ? [] : fetchSetHealth({ members, layout }, access),
+    running ? fetchReports(members, access) : [],
   ]);
+  const pools = layout === undefined ? [] : describePools(state.cluster.spec.pools, { members, layout }, reports);
+  const rebalance = layout === undefined || !running ? undefined : describeRebalance(layout, reports);
   return {
     name: state.cluster.metadata.name,
-    phase: running ? phaseNow(state, { nodes, sets }) : state.phase === 'Failed' ? 'Failed' : 'Stopped',
+    phase: running ? phaseNow(state, { nodes, sets: withObjects(sets, layout) }) : state.phase === 'Failed' ? 'Failed' : 'Stopped',
     running,
     dataDirectory: paths.root,
     clusterId: state.clusterId,
@@ -104,8 +104,18 @@ export async function localStatus(paths: DataPaths): Promise<StatusReport> {
     layout: layout === undefined ? null : { epoch: layout.epoch, hash: layout.hash },
     nodes,
     sets,
+    pools: pools.map((pool) => {
+      const message = state.holds?.[pool.name];
+      return message === undefined ? pool : { ...pool, message };
+    }),
+    ...(rebalance === undefined ? {} : { rebalance }),
     warnings,
   };
+}
+
+export function adminAccess(paths: DataPaths, { state, token }: { readonly state: LocalState; readonly token: string }): AdminAccess {
+  const { adminPort } = state.cluster.spec.network;
+  return { adminPort, token, timeoutMs: 2_000, nowMs: Date.now, tls: readAdminTls(paths), portOffsets: state.portOffsets };
 }
 
 /** `Ready` if every erasure set has write quorum. The state file records only the supervisor's last action. */

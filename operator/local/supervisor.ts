@@ -1,10 +1,14 @@
 /** Supervises the cluster of a data directory: starts its pods, reports their events, and serves the control API until it is stopped. */
 import { closeSync, existsSync, mkdirSync, openSync, readSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../node/text/message-of.ts';
-import { fetchSetHealth } from '../observe/admin-client.ts';
+import { type AdminAccess, fetchSetHealth } from '../observe/admin-client.ts';
 import { isBootstrapped } from '../plan/health/sets.ts';
+import { describePools } from '../plan/pools/states.ts';
+import { acceptResource } from './apply-resource.ts';
 import { makeBuckets } from './buckets.ts';
+import { PoolChanges } from './change-pools.ts';
 import { type ControlOrder, type ControlReply, serveControl } from './control.ts';
 import { readAdminTls } from './directory/admin-tls.ts';
 import type { ClusterPhase, LocalState } from './directory/local-state.ts';
@@ -15,6 +19,7 @@ import { LocalError } from './local-error.ts';
 import type { LocalPod } from './pods/pod.ts';
 import { type PodEvent, SupervisedPod } from './pods/supervised-pod.ts';
 import { readyText } from './ready-text.ts';
+import type { ResourceSource } from './resource/read-resource.ts';
 import { checkStart } from './start/check-start.ts';
 import { type PreparedCluster, type PrepareOptions, prepareCluster } from './start/prepare-cluster.ts';
 import { replaceMember } from './start/replace-member.ts';
@@ -59,6 +64,7 @@ class Supervisor {
   readonly #paths: DataPaths;
   readonly #prepared: PreparedCluster;
   readonly #options: RunOptions;
+  readonly #poolChanges = new PoolChanges();
   #pods: readonly SupervisedPod[];
   /** How often each pod exited before it first became ready. */
   readonly #earlyExits = new Map<string, number>();
@@ -67,6 +73,10 @@ class Supervisor {
   #lastProgressMs = Date.now();
   /** Why the last write of a file failed; empty if it succeeded. */
   #writeError = '';
+  /** False if the configurations of the latest state could not be written. */
+  #isConfigured = true;
+  /** The latest order or change of pools. Each waits for the previous one, because it decides from the state and then stops nodes. */
+  #turn: Promise<unknown> = Promise.resolve();
 
   constructor(paths: DataPaths, prepared: PreparedCluster, options: RunOptions) {
     this.#paths = paths;
@@ -143,7 +153,7 @@ class Supervisor {
     return 'stopped';
   }
 
-  /** Waits for the stop signal, and meanwhile for the moment when every erasure set is healthy for the first time, or after a replacement. */
+  /** Waits for the stop signal, and meanwhile for the moment when every erasure set is healthy for the first time, or after a replacement. Also changes pools. */
   async #untilStopped(): Promise<void> {
     const { cluster, secrets } = this.#prepared;
     const tls = readAdminTls(this.#paths);
@@ -161,8 +171,61 @@ class Supervisor {
         this.#update({ members: members.map(({ backfillPending: _, ...member }) => member) });
         this.#options.print('the drives of the new nodes are backfilled');
       } else if (this.#writeError !== '') this.#update({});
+      if (bootstrapped) await this.#inTurn(() => this.#changePools({ ...access, portOffsets: this.#state.portOffsets }));
       await this.#pause(500);
     }
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(change);
+    this.#turn = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Takes the next step, if there is one. A step that fails is tried again, and the cluster runs on. */
+  async #changePools(access: AdminAccess): Promise<void> {
+    const cluster = this.#prepared.localized(this.#state.cluster);
+    const { members: current, layout: recorded } = this.#state;
+    if (recorded === undefined) return;
+    const before = describePools(cluster.spec.pools, { members: current, layout: recorded });
+    let holds: LocalState['holds'];
+    try {
+      if (!this.#isConfigured) this.#configure();
+      const decision = await this.#poolChanges.decide(cluster, this.#state, access);
+      if (decision?.hasChanged === true) {
+        const { members, layout, portOffsets, warnings, pools } = decision;
+        // First, so that they finish their requests, and their drives are closed once the state is Decommissioned.
+        const leaving = this.#pods.filter(({ pod }) => members.every(({ nodeName }) => nodeName !== pod.name));
+        await Promise.all(leaving.map((pod) => pod.stop('SIGTERM')));
+        this.#switchTo({ ...this.#state, members, layout, portOffsets });
+        for (const warning of warnings) this.#options.print(`warning: ${warning}`);
+        const changed = pools.filter(({ state }, index) => state !== before[index]?.state);
+        for (const { name, state } of changed) this.#options.print(`pool ${name} is ${state}`);
+      }
+      holds = decision && Object.fromEntries(decision.holds.map(({ pool, message }) => [pool, message]));
+    } catch (error) {
+      holds = Object.fromEntries(before.map(({ name }) => [name, messageOf(error)]));
+    }
+    if (!isDeepStrictEqual(holds, this.#state.holds)) this.#update({ holds });
+  }
+
+  /** Records a state, has the nodes reload their configurations, and starts the new ones. Nodes that it lacks must have stopped. */
+  #switchTo(state: LocalState): void {
+    // Before any node learns of it: the next start must not lower an epoch or an incarnation.
+    writeState(this.#paths, state);
+    this.#state = state;
+    this.#pods = this.#pods.filter(({ pod }) => state.members.some(({ nodeName }) => nodeName === pod.name));
+    this.#isConfigured = false;
+    this.#configure();
+  }
+
+  #configure(): void {
+    const pods = this.#prepared.reconfigure(this.#state);
+    this.#isConfigured = true;
+    const added = pods.filter(({ name }) => this.#pods.every(({ pod }) => pod.name !== name)).map((pod) => this.#supervise(pod));
+    this.#pods = [...this.#pods, ...added];
+    for (const pod of added) pod.start();
+    this.#update({});
   }
 
   async #stopAll(phase: ClusterPhase): Promise<void> {
@@ -170,7 +233,7 @@ class Supervisor {
     if (phase === 'Stopped') this.#options.print(`stopping ${this.#pods.length} nodes ...`);
     // All nodes stop, so they need not give clients time to go to another one.
     await Promise.all(this.#pods.map((pod) => pod.stop('SIGINT')));
-    for (const server of this.#prepared.reservation.servers) {
+    for (const server of [...this.#prepared.reservation.servers, ...this.#poolChanges.servers]) {
       server.close();
       server.closeAllConnections();
     }
@@ -179,6 +242,9 @@ class Supervisor {
   }
 
   async #carryOut(order: ControlOrder): Promise<ControlReply> {
+    const refuse = (error: unknown): ControlReply => ({ status: 409, message: messageOf(error) });
+    if (order.kind === 'apply')
+      return await this.#inTurn(async () => this.#apply({ name: order.name, document: order.document })).catch(refuse);
     const pod = this.#pods.find((candidate) => candidate.pod.name === order.name);
     if (pod === undefined) {
       return {
@@ -186,8 +252,7 @@ class Supervisor {
         message: `no node ${order.name}: expected one of ${this.#pods.map((candidate) => candidate.pod.name).join(', ')}`,
       };
     }
-    if (order.kind === 'replace')
-      return await this.#replace(pod, order.by).catch((error: unknown) => ({ status: 409, message: messageOf(error) }));
+    if (order.kind === 'replace') return await this.#inTurn(() => this.#replace(pod, order.by)).catch(refuse);
     if (order.kind === 'start') {
       pod.start();
     } else {
@@ -195,6 +260,12 @@ class Supervisor {
     }
     this.#update({});
     return { status: 200, message: `node ${order.name} is ${order.kind === 'start' ? 'starting' : 'stopped'}` };
+  }
+
+  #apply(source: ResourceSource): ControlReply {
+    const cluster = acceptResource(source, { state: this.#state, paths: this.#paths, prepared: this.#prepared });
+    this.#switchTo({ ...this.#state, cluster });
+    return { status: 200, message: `the running cluster applies ${source.name}; \`openlake status\` shows the progress` };
   }
 
   /** Stops the old node, whose address the new one takes. The other nodes reload their configurations. */
@@ -206,17 +277,8 @@ class Supervisor {
     };
     plan();
     await old.stop('SIGTERM');
-    // Again, as another request may have changed the state meanwhile.
-    const state = plan();
-    // Before any node learns of it: the next start must not lower an incarnation.
-    writeState(this.#paths, state);
-    this.#state = state;
-    this.#pods = this.#pods.filter((pod) => pod !== old);
-    const pods = this.#prepared.reconfigure(state);
-    const added = pods.filter(({ name }) => name === to).map((pod) => this.#supervise(pod));
-    this.#pods = [...this.#pods, ...added];
-    for (const pod of added) pod.start();
-    this.#update({});
+    // Again, as the cluster may have begun to stop meanwhile.
+    this.#switchTo(plan());
     return { status: 200, message: `node ${to} replaces ${from}` };
   }
 

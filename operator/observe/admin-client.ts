@@ -3,6 +3,7 @@
 import type { ConfigView, HealView, InfoView, SetsView, SurveyView } from '../../node/admin/schemas.ts';
 import { httpRequest } from '../../node/client/http-request.ts';
 import { joinEndpoint } from '../../node/config/check.ts';
+import type { NodeReport } from '../../node/layout/progress.ts';
 import { messageOf } from '../../node/text/message-of.ts';
 import type { LayoutStatus, MemberStatus } from '../api/status.ts';
 import type { PortOffsets } from '../desired/config.ts';
@@ -28,6 +29,8 @@ export type MemberAnswer = {
   readonly view: NodeView | undefined;
   /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
+  /** Its layout epoch, drives and moves, if it is reachable. */
+  readonly rebalance?: NodeReport | undefined;
   /** What its drives store, while its layout is provisional. */
   readonly surveys?: SurveyView['surveys'] | undefined;
   /** Why there is no info. */
@@ -35,10 +38,11 @@ export type MemberAnswer = {
 };
 
 export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Promise<MemberAnswer> {
-  const [info, config, view] = await Promise.all([
+  const [info, config, view, report] = await Promise.all([
     fetchInfo(member, access),
     getJson(member, '/v1/config', access).catch(() => undefined),
     fetchView(member, access),
+    getJson(member, '/v1/rebalance', access).catch(() => undefined),
   ]);
   const error = 'error' in info ? info.error : undefined;
   const heal = isFullyRedundant(view)
@@ -53,7 +57,20 @@ export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Pr
     view,
     error,
     ...(heal === undefined ? {} : { heal }),
+    ...(error === undefined ? { rebalance: reportOf(member, { report, config }) } : {}),
   };
+}
+
+/** A node of an earlier release has no such report, and supports no moves. */
+function reportOf({ id }: MemberStatus, { report, config }: { readonly report: unknown; readonly config: unknown }): NodeReport {
+  const epoch = (config as ConfigView | undefined)?.epoch ?? 0;
+  return (report as NodeReport | undefined) ?? { node: id, epoch, clusterVersion: 2, sets: [], drives: [] };
+}
+
+/** The reports of all reachable members about their layout, drives and moves. */
+export async function fetchReports(members: readonly MemberStatus[], access: AdminAccess): Promise<NodeReport[]> {
+  const reports = await Promise.all(members.map((member) => getJson(member, '/v1/rebalance', access).catch(() => undefined)));
+  return reports.filter((report) => report !== undefined) as NodeReport[];
 }
 
 /** Whether none of the node's own drives reports missing data. */

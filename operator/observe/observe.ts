@@ -71,7 +71,9 @@ export async function observe(key: string, options: ObserveOptions): Promise<Sna
   const secrets = observeSecrets(caches, cluster);
   const children = observeChildren(caches, cluster.uid);
   // Before a cluster takes a node, it must know exactly which nodes other clusters chose (plan/members/claims.ts).
-  const isTaking = !hasPods(children) || cluster.status.members?.some(({ claimedNode }) => claimedNode !== undefined) === true;
+  const { members = [], pools = [], observedGeneration } = cluster.status;
+  const mayGrow = observedGeneration !== cluster.generation || pools.some(({ state }) => state === 'Pending');
+  const isTaking = !hasPods(children) || mayGrow || members.some(({ claimedNode }) => claimedNode !== undefined);
   const others = observeOthers(isTaking ? await listClusters(options) : knownClusters(options.caches), cluster);
   const files = await observeConfigFiles(options.client, cluster);
   const applied = files === undefined ? undefined : readAppliedSecrets(files);

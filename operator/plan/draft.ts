@@ -41,6 +41,8 @@ export function beginDraft(snapshot: Snapshot): Draft {
       layout: recorded.layout,
       members: gatherMembers(members, snapshot),
       sets,
+      pools: recorded.pools,
+      rebalance: recorded.rebalance,
       candidates: [],
       rollout: recorded.rollout,
       rdma: recorded.rdma ?? [],

@@ -22,6 +22,29 @@ function warnOfExpiry(before: ClusterStatus, after: ClusterStatus): PlannedEvent
   return [{ type: 'Warning', reason: 'CertificateExpiresSoon', message: now.message }];
 }
 
+/** Reasons of the condition Rebalancing that may need an administrator. */
+const REBALANCE_WARNINGS: readonly string[] = [
+  'LayoutImpossible',
+  'InsufficientCapacity',
+  'LastPool',
+  'UpgradeRequired',
+  'TargetFull',
+  'TargetDegraded',
+  'SourceUnavailable',
+  'Stuck',
+] satisfies readonly Reason[];
+
+function comparePools(before: ClusterStatus, after: ClusterStatus): PlannedEvent[] {
+  if (before.pools === undefined) return [];
+  const changed = (after.pools ?? []).filter(({ name, state }) => before.pools?.find((pool) => pool.name === name)?.state !== state);
+  const events = changed.map(
+    ({ name, state }): PlannedEvent => ({ type: 'Normal', reason: 'PoolChanged', message: `pool ${name} is ${state}` }),
+  );
+  const [was, now] = [before, after].map(({ conditions }) => conditions?.find(({ type }) => type === 'Rebalancing'));
+  if (now === undefined || now.reason === was?.reason || !REBALANCE_WARNINGS.includes(now.reason)) return events;
+  return [...events, { type: 'Warning', reason: now.reason as Reason, message: now.message }];
+}
+
 export function compareStatus(before: ClusterStatus, after: ClusterStatus): PlannedEvent[] {
   const events: PlannedEvent[] = [];
   if (before.bootstrapped !== true && after.bootstrapped === true) {
@@ -40,7 +63,7 @@ export function compareStatus(before: ClusterStatus, after: ClusterStatus): Plan
     if (type === 'Stalled' && events.some((event) => event.reason === stalledFor)) continue;
     events.push({ type: 'Warning', reason: now.reason as Reason, message: now.message });
   }
-  events.push(...warnOfExpiry(before, after));
+  events.push(...warnOfExpiry(before, after), ...comparePools(before, after));
   if (before.setsHealthy !== after.setsHealthy && after.bootstrapped === true && before.bootstrapped === true) {
     events.push({ type: 'Normal', reason: 'SetsChanged', message: `${after.setsHealthy} sets are healthy` });
   }

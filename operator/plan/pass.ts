@@ -11,10 +11,12 @@ import { type Findings, yes } from './conditions.ts';
 import { planDeletion } from './deletion.ts';
 import { BUSY_MS, beginDraft, type Draft, STEADY_MS } from './draft.ts';
 import { compareStatus } from './events.ts';
+import { withObjects } from './health/sets.ts';
 import { checkNodes } from './members/check-nodes.ts';
 import { placeMembers } from './members/place-members.ts';
 import { recoverMembers } from './members/recover-members.ts';
 import { changePeerTls } from './peer-tls/change-peer-tls.ts';
+import { changePools } from './pools/change-pools.ts';
 import { replaceMembers } from './replace/replace-members.ts';
 import { checkResource, stopWaitingForMembers } from './resource/check-resource.ts';
 import { planRestart, restartPod } from './restart/plan-restart.ts';
@@ -29,12 +31,13 @@ export function planPass(snapshot: Snapshot, failure?: Findings): Pass {
   const draft = beginDraft(snapshot);
   if (snapshot.cluster.deleting) removeCluster(draft);
   else runCluster(draft, { hasFailed: failure !== undefined });
-  const status = buildStatus({ ...draft.status, findings: { ...draft.findings, ...failure } });
+  const sets = draft.status.bootstrapped ? withObjects(draft.status.sets, draft.status.layout) : draft.status.sets;
+  const status = buildStatus({ ...draft.status, sets, findings: { ...draft.findings, ...failure } });
   const paused = draft.status.spec?.paused === true && !snapshot.cluster.deleting;
   return {
     actions: paused ? [] : draft.actions,
     status,
-    sets: draft.status.sets,
+    sets,
     events: [...(paused ? [] : draft.events), ...compareStatus(snapshot.cluster.status, status)],
     requeueAfterMs: paused ? STEADY_MS : draft.requeueAfterMs,
   };
@@ -67,8 +70,9 @@ function runCluster(draft: Draft, { hasFailed }: { readonly hasFailed: boolean }
   const restart = planRestart(draft, cluster);
   writeChildren(draft, cluster);
   if (restart !== undefined) restartPod(draft, restart);
-  // Last, because it changes only the status. No member moves while the children that fence its old node cannot be applied.
+  // Last, because they change only the status. No member moves while the children that fence its old node cannot be applied.
   if (!hasFailed) replaceMembers(draft, cluster);
+  changePools(draft, cluster, { resource, mayChange: !hasFailed });
 }
 
 function removeCluster(draft: Draft): void {

@@ -4,6 +4,7 @@
  * operator/observe builds it from the objects on the API server and the responses of the nodes.
  */
 import type { ConfigView, HealView, InfoView, SurveyView } from '../../node/admin/schemas.ts';
+import type { NodeReport } from '../../node/layout/progress.ts';
 import type { ClusterStatus } from '../api/status.ts';
 import type { ClusterSecrets } from '../desired/config.ts';
 import type { Platform } from '../desired/platform.ts';
@@ -128,6 +129,8 @@ export type ObservedAnswer = {
   readonly view: NodeView | undefined;
   /** Healing progress, if one of its drives is not fully redundant. */
   readonly heal?: HealView | undefined;
+  /** Its layout epoch, drives and moves, if it is reachable. */
+  readonly rebalance?: NodeReport | undefined;
   /** What its drives store, while its layout is provisional. */
   readonly surveys?: SurveyView['surveys'] | undefined;
   readonly error: string | undefined;

@@ -1,6 +1,7 @@
 /** Builds the complete status of a cluster from the observations and decisions of one pass. apply/status.ts writes it if it changed. */
 import type { ClusterSpec } from '../api/cluster.ts';
-import type { ConditionType } from '../api/reasons.ts';
+import type { ConditionType, Reason } from '../api/reasons.ts';
+import type { PoolStatus, RebalanceStatus } from '../api/rebalance.ts';
 import type { ClusterStatus, LayoutStatus, MemberStatus, RolloutStatus } from '../api/status.ts';
 import { keepOf } from '../api/update.ts';
 import { cannotSpareNode } from '../desired/layout.ts';
@@ -20,6 +21,8 @@ export type StatusInput = {
   readonly layout: LayoutStatus | undefined;
   readonly members: readonly ObservedMember[];
   readonly sets: readonly SetHealth[];
+  readonly pools: readonly PoolStatus[] | undefined;
+  readonly rebalance: RebalanceStatus | undefined;
   readonly candidates: NonNullable<ClusterStatus['candidates']>;
   readonly rollout: RolloutStatus | undefined;
   readonly rdma: NonNullable<ClusterStatus['rdma']>;
@@ -53,6 +56,8 @@ export function buildStatus(input: StatusInput): ClusterStatus {
     ...(input.layout === undefined ? {} : { layout: input.layout }),
     ...(members.length === 0 ? {} : { members, membersReady: `${serving}/${members.length}` }),
     ...(sets.length === 0 ? {} : { setsHealthy: `${healthy}/${sets.length}`, setCounts: countSets(sets) }),
+    ...(input.pools === undefined ? {} : { pools: [...input.pools] }),
+    ...(input.rebalance === undefined ? {} : { rebalance: input.rebalance }),
     ...(healing === undefined ? {} : { healing }),
     sets: unhealthy.map(({ id, state, voting, reason }) => ({ id, state, voting, reason: reason.slice(0, 512) })),
     writable: sets.length > 0 && sets.every((set) => set.state === 'Healthy' || set.state === 'Degraded'),
@@ -95,7 +100,14 @@ function findConditions(input: StatusInput, members: readonly MemberStatus[]): R
     PeersEncrypted: findings.PeersEncrypted ?? no('TlsDisabled'),
     ConfigApplied: findings.ConfigApplied ?? yes('ConfigInForce'),
     UpgradeSafe: findings.UpgradeSafe ?? upgradeSafety(input),
+    Rebalancing: findings.Rebalancing ?? lastRebalancing(input),
   };
+}
+
+/** A pass that ends early does not stop a move, so the condition stays. */
+function lastRebalancing({ cluster }: StatusInput): Finding {
+  const last = cluster.status.conditions?.find(({ type }) => type === 'Rebalancing');
+  return last?.status === 'True' ? yes(last.reason as Reason, last.message) : no('Balanced');
 }
 
 /** Whether the layout tolerates a node restart at all. A blocked rollout overrides this with details. */
@@ -147,7 +159,7 @@ function reconciling(input: StatusInput, from: { readonly members: readonly Memb
 function degradation(input: StatusInput, members: readonly MemberStatus[]): Finding {
   const wrong = input.sets.filter((set) => set.state !== 'Healthy');
   if (wrong.length > 0 && input.bootstrapped) return yes('SetsDegraded', nameSets(wrong));
-  const unavailable = members.filter((member) => !isServing(member));
+  const unavailable = members.filter((member) => !isServing(member) && member.joining !== true);
   if (unavailable.length > 0 && input.bootstrapped) return yes('MembersNotServing', nameMembers(unavailable));
   if (!input.bootstrapped)
     return { status: 'Unknown', reason: 'NotInService', message: 'the sets have not all been Healthy at the same time yet' };

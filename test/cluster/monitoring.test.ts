@@ -84,7 +84,9 @@ test('every metric and label that alerts and dashboard name is exported', async 
   const missing = async (): Promise<string[]> => {
     const texts = await Promise.all(nodes.map(async ({ endpoints }) => (await fetch(`${endpoints.admin}/metrics`)).text()));
     const exported = readMetrics([...texts, ofOperator].join('\n'));
-    return [...rules, ...queries].flatMap(({ expr }) => findMissing(expr, exported));
+    // Nodes export these only once a pool has been added (pools.test.ts).
+    const always = [...rules, ...queries].filter(({ expr }) => !expr.includes('openlake_rebalance_'));
+    return always.flatMap(({ expr }) => findMissing(expr, exported));
   };
   // A drive of a Healthy set reports `healing` until its first comparison with the other drives has ended.
   await waitForValue('no series to be missing', missing, (names) => names.length === 0);

@@ -105,6 +105,12 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     fires: ['OpenLakeReplacementBlocked'],
   },
   {
+    name: 'a rebalance whose target is full',
+    samples: { [`openlake_rebalance_waiting{${node(1)},set="0",reason="TargetFull"}`]: steady(1) },
+    fires: ['OpenLakeRebalanceStalled'],
+  },
+  { name: 'a paused rebalance', samples: { [`openlake_rebalance_waiting{${node(1)},set="0",reason="Paused"}`]: steady(1) }, fires: [] },
+  {
     name: 'a replacement in progress',
     samples: { [condition('MembershipStable', 'False', 'ReplacementInProgress')]: steady(1) },
     fires: [],

@@ -76,7 +76,9 @@ const breaking: Readonly<Record<string, Change>> = {
   'secretRef or issuerRef, not both': { tls: { s3: { secretRef: { name: 'a' }, issuerRef: { name: 'b' } } } },
   'no change: peerPort is immutable, because a rolling restart would partition the nodes': { network: { peerPort: 9101 } },
   'no change: region is immutable': { region: 'eu-west-1' },
-  'every existing pool: pools are append-only': { 'pools.0.name': 'other' },
+  'every pool that is in use: set decommission, and remove the pool once its state is Decommissioned': { 'pools.0.name': 'other' },
+  'at least one pool without decommission': { 'pools.0.decommission': true },
+  'a ratePerSecond from 1Mi to 1024Gi': { rebalance: { ratePerSecond: '1Ki' } },
   'no change: count is immutable': { 'pools.0.nodes.count': 8 },
   'no change: drives are immutable': { 'pools.0.drives.directories.parent': '/mnt/other' },
   'localhostProfile only if seccompProfile is Localhost': { pod: { localhostProfile: 'mine.json' } },
@@ -86,9 +88,14 @@ const breaking: Readonly<Record<string, Change>> = {
 
 type RuleText = { readonly cel: string; readonly expected: string };
 
-const all = Object.entries(rules).flatMap(([name, value]) =>
-  Array.isArray(value) ? (value as readonly RuleText[]).map((rule) => ({ rule, transition: name.endsWith('Transitions') })) : [],
-);
+/** It takes a status to break this rule, so pools.test.ts does. */
+const NEEDS_STATUS = 'no change: a decommission that has begun cannot be canceled';
+
+const all = Object.entries(rules)
+  .flatMap(([name, value]) =>
+    Array.isArray(value) ? (value as readonly RuleText[]).map((rule) => ({ rule, transition: name.endsWith('Transitions') })) : [],
+  )
+  .filter(({ rule }) => rule.expected !== NEEDS_STATUS);
 
 describe('rules of the resource', () => {
   test('every rule has a resource that breaks it', () => {

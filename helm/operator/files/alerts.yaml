@@ -136,6 +136,15 @@ groups:
         annotations:
           summary: "Drive {{ $labels.drive }} of {{ $labels.node_name }}: {{ $value }} objects are unrecoverable, with too few intact shards"
           runbook_url: RUNBOOK_URL#objects-are-beyond-repair
+      - alert: OpenLakeRebalanceStalled
+        # Without the reason, which may change while the same move waits.
+        expr: max by (namespace, openlake_cluster) (openlake_rebalance_waiting{reason!="Paused"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.namespace }}/{{ $labels.openlake_cluster }}: rebalancing has been waiting for an hour"
+          runbook_url: RUNBOOK_URL#rebalancing-is-stalled
       - alert: OpenLakeCertificateExpired
         # Older nodes report 0 if there is no certificate.
         expr: (openlake_peer_certificate_not_after_seconds > 0) < time()

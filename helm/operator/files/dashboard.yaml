@@ -106,6 +106,21 @@ panels:
         legend: healed
       - expr: sum(rate(openlake_scrub_bytes_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
         legend: scrubbed
+  - title: Rebalancing progress
+    unit: bytes
+    queries:
+      # Two nodes may report a set while its mover changes nodes.
+      - expr: sum(max by (set) (openlake_rebalance_moved_bytes{namespace="$namespace", openlake_cluster="$cluster"}))
+        legend: moved
+      - expr: sum(max by (set) (openlake_rebalance_planned_bytes{namespace="$namespace", openlake_cluster="$cluster"}))
+        legend: planned
+  - title: Rebalancing, waiting sets and stuck objects
+    unit: short
+    queries:
+      - expr: sum by (reason) (openlake_rebalance_waiting{namespace="$namespace", openlake_cluster="$cluster"}) > 0
+        legend: "{{reason}}"
+      - expr: sum(openlake_rebalance_stuck_objects{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: stuck objects
   - title: Data plane memory, fraction of budget
     unit: percentunit
     queries:

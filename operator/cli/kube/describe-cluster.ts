@@ -4,6 +4,7 @@ import type { ClusterStatus, Condition, MemberStatus } from '../../api/status.ts
 import type { RawCluster } from '../../observe/observe.ts';
 import { describeProgress } from '../../plan/health/healing.ts';
 import { table } from '../command.ts';
+import { poolLines } from '../pool-lines.ts';
 
 /** The healthy status of each condition. Conditions that are not listed never need attention. */
 const GOOD: Readonly<Partial<Record<ConditionType, Condition['status']>>> = {
@@ -36,6 +37,7 @@ export function describeCluster({ metadata, status }: RawCluster, warnings: read
       'Ineligible nodes',
       (status.candidates ?? []).map(({ nodeName, reason }) => `${nodeName}: ${reason}`),
     ),
+    ...section('Pools', poolLines(status.pools ?? [], status.rebalance)),
     ...section('Members', memberLines(status.members ?? [])),
     ...section('Replaced nodes', (status.members ?? []).flatMap(replacedLines)),
     ...section(
@@ -56,6 +58,7 @@ function summary({ phase, membersReady, setsHealthy, writable, version }: Cluste
 }
 
 function isNotable({ type, status, reason }: Condition): boolean {
+  if (type === 'Rebalancing') return !reasons[reason as Reason]?.impact.startsWith('none') && reason !== 'Paused';
   const good = GOOD[type as ConditionType];
   return ALSO_SHOWN.includes(reason) || (good !== undefined && status !== good);
 }

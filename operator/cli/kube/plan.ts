@@ -10,7 +10,7 @@ import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts
 import type { ClusterStatus } from '../../api/status.ts';
 import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
-import { cannotSpareNode } from '../../desired/layout.ts';
+import { cannotSpareNode, withPlacedPools } from '../../desired/layout.ts';
 import { changedFields } from '../../desired/revision.ts';
 import { isForbidden, isNotFound, isRefused } from '../../kube/errors.ts';
 import { resourcePath, resources } from '../../kube/resources.ts';
@@ -19,6 +19,8 @@ import { observeNode } from '../../observe/nodes.ts';
 import { markTaken, observeOthers, type RawCluster } from '../../observe/observe.ts';
 import { type ClusterPlan, planCluster } from '../../plan/members/plan-cluster.ts';
 import { chooseRdma, resourcesByPool } from '../../plan/members/rdma.ts';
+import { averageDrives, type Preview, previewPools } from '../../plan/pools/preview.ts';
+import { isChanging } from '../../plan/pools/states.ts';
 import { checkPools } from '../../plan/resource/pools.ts';
 import type { ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
@@ -27,7 +29,7 @@ import { listChanges } from './changes.ts';
 
 type Description = { readonly lines: readonly string[]; readonly refused: boolean };
 
-/** Returns the exit code, which is 1 if the resource would be rejected. */
+/** Returns the exit code, which is 1 if the resource would be rejected or a change of pools refused. */
 export async function showPlan(
   access: Access,
   options: { readonly file: string; readonly print: (text: string) => void },
@@ -57,9 +59,28 @@ async function describePlan(
     return { lines: [`${title} is new`, ...notes, ...describeNew(asked.cluster, await readNodes(access, { namespace }))], refused: false };
   }
   const changes = listChanges(before.cluster.spec, asked.cluster.spec);
-  if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes], refused: false };
-  const effects = describeEffects({ before: before.cluster, after: asked.cluster, status: live.status ?? { observedGeneration: -1 } });
-  return { lines: [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects], refused: false };
+  const { status = { observedGeneration: -1 } } = live;
+  const pools = await describePools(access, { cluster: asked.cluster, live });
+  if (changes.length === 0) return { lines: [`${title}: nothing changes`, ...notes, ...pools.lines], refused: pools.isRefused };
+  const effects = describeEffects({ before: before.cluster, after: asked.cluster, status });
+  const lines = [`${title} changes:`, ...changes.map((change) => `  ${change}`), ...notes, ...effects, ...pools.lines];
+  return { lines, refused: pools.isRefused };
+}
+
+/** The move that is in progress, and those that the resource asks for. */
+async function describePools(
+  access: Access,
+  { cluster, live }: { readonly cluster: OpenLakeCluster; readonly live: RawCluster },
+): Promise<Preview> {
+  const { members, layout, pools = [], rebalance } = live.status ?? {};
+  if (members === undefined || layout === undefined) return { lines: [], isRefused: false };
+  const from = { namespace: cluster.metadata.namespace, exceptUid: live.metadata?.uid };
+  const nodes = isChanging(cluster.spec.pools, { members, layout }) ? await readNodes(access, from) : [];
+  const candidatesOf = (): readonly ObservedNode[] => (typeof nodes === 'string' ? [] : nodes);
+  const preview = previewPools({ cluster, members, layout, rebalance, drives: averageDrives(layout, pools), candidatesOf });
+  return typeof nodes === 'string'
+    ? { ...preview, lines: [`cannot determine the nodes of new pools: ${nodes}`, ...preview.lines] }
+    : preview;
 }
 
 async function readLive({ client }: Access, place: { readonly namespace: string; readonly name: string }): Promise<RawCluster | undefined> {
@@ -131,13 +152,11 @@ function describeEffects(of: {
   readonly status: ClusterStatus;
 }): readonly string[] {
   const { before, after, status } = of;
-  const pools = checkPools(after, status);
-  if (pools.finding !== undefined && pools.kind === 'stop')
-    return [`it would not be applied (${pools.finding.reason}): ${pools.finding.message}`];
-  const notes = pools.finding === undefined ? [] : [`${pools.finding.reason}: ${pools.finding.message}`];
-  if (status.members === undefined || pools.kind === 'stop') return [...notes, 'no nodes are selected yet, so no pod is restarted'];
-  notes.push(...describeReplacements(after, status));
-  const [old, next] = [restartFieldsOf(before, status), restartFieldsOf(pools.cluster, status)];
+  const missing = checkPools(after, status);
+  if (missing !== undefined) return [`it would not be applied (${missing.reason}): ${missing.message}`];
+  if (status.members === undefined) return ['no nodes are selected yet, so no pod is restarted'];
+  const notes = describeReplacements(after, status);
+  const [old, next] = [restartFieldsOf(before, status), restartFieldsOf(after, status)];
   if (typeof next === 'string') return [...notes, `it would wait: ${next}`];
   const causes = new Map(
     [...next].map(([pool, fields]) => [pool, changedFields((typeof old === 'string' ? '' : old.get(pool)) ?? '', fields)]),
@@ -166,7 +185,7 @@ function restartFieldsOf(cluster: OpenLakeCluster, status: ClusterStatus): Reado
   const result = planWith(cluster, { status, nodes: [] });
   if (result.kind === 'blocked') return result.message;
   return new Map(
-    cluster.spec.pools.map((pool, index) => [
+    withPlacedPools(cluster, status.layout).spec.pools.map((pool, index) => [
       pool.name,
       result.children.daemonSets[index]?.spec?.template.metadata?.annotations?.[RESTART_FIELDS] ?? '',
     ]),

@@ -37,6 +37,8 @@ export type LocalState = {
   /** Absent if each node has its own address. */
   readonly portOffsets?: PortOffsets | undefined;
   readonly layout: LayoutStatus | undefined;
+  /** Why a pool does not advance, by its name. */
+  readonly holds?: Readonly<Record<string, string>> | undefined;
   /** How much of the disk each drive may use. Absent if the drives have no limit. */
   readonly driveBytes?: number | undefined;
   readonly pods: readonly PodState[];

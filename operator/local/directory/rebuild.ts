@@ -44,7 +44,7 @@ export function rebuildSecrets(paths: DataPaths): GeneratedSecrets | undefined {
  */
 export function rebuildState(paths: DataPaths): LocalState | undefined {
   const configs = readNodeConfigs(paths);
-  const newest = configs.toSorted((left, right) => right.layout.epoch - left.layout.epoch)[0];
+  const [newest] = configs;
   if (newest === undefined || configs.every((config) => config.cluster.bootstrap)) return undefined;
   const members = newest.nodes.map(({ id, address, incarnation }): MemberStatus => {
     const pool = newest.sets.find((set) => set.slots.some((slot) => slot.node === id))?.pool ?? '';
@@ -55,6 +55,7 @@ export function rebuildState(paths: DataPaths): LocalState | undefined {
       nodeName: own?.node.name ?? `${pool}-${id}`,
       address,
       zone: '',
+      ...(own?.node.joining === true ? { joining: true } : {}),
       ...(incarnation === undefined ? {} : { incarnation }),
     };
   });
@@ -94,6 +95,7 @@ function describeCluster(
     const [set] = config.sets.filter((candidate) => candidate.pool === name).toSorted((left, right) => right.weight - left.weight);
     const namesOf = (isSpare: boolean): string[] =>
       one?.drives.filter(({ spare = false }) => spare === isSpare).map((drive) => path.basename(drive.path ?? '')) ?? [];
+    const isRetired = config.sets.some(({ id, pool }) => pool === name && config.layout.retired_sets?.includes(id));
     const size = set?.slots.length ?? 0;
     return {
       name,
@@ -107,7 +109,9 @@ function describeCluster(
         ...(namesOf(true).length === 0 ? {} : { spares: namesOf(true) }),
       },
       erasure: { setSize: size, parity: set?.parity ?? 0 },
-      weight: set?.weight ?? 0,
+      // The sets of a pool that joins, or is decommissioned, have no weight.
+      weight: set?.weight || (config.layout.epoch > 1 ? 100 : 0),
+      ...(isRetired ? { decommission: true } : {}),
     };
   });
   const [own] = config.nodes;
@@ -137,7 +141,7 @@ function describeCluster(
   };
 }
 
-/** All valid configurations in the directory, except those that replaced nodes have left. */
+/** All valid configurations in the directory, newest layout first, except those that replaced and decommissioned nodes have left. */
 export function readNodeConfigs(paths: DataPaths): NodeConfig[] {
   const configs = foldersOf(paths.root).flatMap((name) => {
     const text = readIfPresent(path.join(paths.node(name).config, `${name}.toml`));
@@ -145,7 +149,10 @@ export function readNodeConfigs(paths: DataPaths): NodeConfig[] {
     return result?.kind === 'ok' ? [result.config] : [];
   });
   const members = configs.flatMap(({ nodes }) => nodes);
-  return configs.filter(({ node }) => members.every(({ id, incarnation = 0 }) => id !== node.id || incarnation <= (node.incarnation ?? 0)));
+  const sorted = configs.toSorted((left, right) => right.layout.epoch - left.layout.epoch);
+  return sorted
+    .filter(({ node }) => sorted[0]?.nodes.some(({ id }) => id === node.id))
+    .filter(({ node }) => members.every(({ id, incarnation = 0 }) => id !== node.id || incarnation <= (node.incarnation ?? 0)));
 }
 
 function foldersOf(folder: string): string[] {

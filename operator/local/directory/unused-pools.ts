@@ -1,5 +1,5 @@
 /**
- * Removes pools from the state that an earlier release added to a cluster with data, although clusters can't grow.
+ * Removes pools from the state that an earlier release added to a cluster with data, although that release could not grow a cluster.
  *
  * The nodes of such a pool never served, and kept all other nodes from serving. So the pool holds no data.
  */
@@ -18,10 +18,12 @@ export function forgetUnusedPools(
 ): { readonly state: LocalState | undefined; readonly forgotten: readonly string[] } {
   // Only an added pool can have made a second epoch.
   if (state?.layout === undefined || state.layout.epoch < 2) return { state, forgotten: [] };
+  // This release adds sets with weight 0, and fills them by a move.
+  if (state.layout.placementEpoch !== undefined || state.layout.sets.some(({ weight }) => weight === 0)) return { state, forgotten: [] };
   const served = new Set(state.members.filter(({ nodeName }) => mayHaveServed(paths.node(nodeName))).map((member) => member.pool));
-  const forgotten = state.cluster.spec.pools.map((pool) => pool.name).filter((name) => !served.has(name));
+  const forgotten = [...new Set(state.members.map(({ pool }) => pool))].filter((name) => !served.has(name));
   if (forgotten.length === 0 || served.size === 0) return { state, forgotten: [] };
-  const used = (pool: string): boolean => served.has(pool);
+  const used = (pool: string): boolean => !forgotten.includes(pool);
   const withUsed = (cluster: LocalState['cluster']): LocalState['cluster'] => ({
     ...cluster,
     spec: { ...cluster.spec, pools: cluster.spec.pools.filter((pool) => used(pool.name)) },

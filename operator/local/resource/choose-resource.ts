@@ -8,6 +8,7 @@ import type { Problem } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { validateCluster } from '../../api/validate.ts';
 import { possibleCodings } from '../../desired/layout.ts';
+import { describePools } from '../../plan/pools/states.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import { LocalError } from '../local-error.ts';
 import { localDriveNames } from './localize.ts';
@@ -29,7 +30,7 @@ export function chooseResource(previous: LocalState | undefined, given: Resource
   }
   const cluster = readResource(given);
   if (previous === undefined) return { cluster, notes: [] };
-  const problems = [...checkName(cluster, previous), ...checkChanges(given, { cluster, previous }), ...checkAddedPools(cluster, previous)];
+  const problems = [...checkName(cluster, previous), ...checkChanges(given, { cluster, previous })];
   if (problems.length > 0) throw new LocalError(refusal(given, { problems, previous }));
   return { cluster, notes: noteKept(cluster, previous) };
 }
@@ -42,7 +43,8 @@ function checkName(cluster: OpenLakeCluster, previous: LocalState): Problem[] {
 
 /**
  * Checks immutable fields, except those that matter only on Kubernetes. Ports may change, because all nodes start together, and so may the
- * drives' parent path, because drives are in the data directory. `erasure` may be added or omitted if the result is the same.
+ * drives' parent path, because drives are in the data directory. `erasure` may be added or omitted if the result is the same. After a move,
+ * sets no longer have the weight of their pool, so a state that was rebuilt from them does not know it.
  */
 function checkChanges(
   given: ResourceSource,
@@ -58,28 +60,15 @@ function checkChanges(
     const { erasure, ...rest } = {
       ...pool,
       ...(sameCoding ? { erasure: now.erasure } : {}),
+      ...(previous.layout?.placementEpoch === undefined ? {} : { weight: now.weight }),
       ...(sameDrives ? { drives: now.drives } : {}),
     };
     return { ...rest, ...(erasure === undefined ? {} : { erasure }) };
   });
-  const result = validateCluster(given.document, { ...previous.cluster, spec: { ...spec, pools, network: cluster.spec.network } });
+  const { members, layout } = previous;
+  const status = { observedGeneration: -1, pools: layout === undefined ? [] : describePools(spec.pools, { members, layout }) };
+  const result = validateCluster(given.document, { ...previous.cluster, spec: { ...spec, pools, network: cluster.spec.network }, status });
   return result.kind === 'ok' ? [] : result.problems;
-}
-
-/** Pools cannot be added: objects are distributed over all pools, so a new pool would require rebalancing. */
-function checkAddedPools(cluster: OpenLakeCluster, previous: LocalState): Problem[] {
-  const known = previous.cluster.spec.pools.map((pool) => pool.name);
-  return cluster.spec.pools.flatMap(({ name }, index) =>
-    known.includes(name)
-      ? []
-      : [
-          {
-            path: `spec.pools[${index}]`,
-            value: name,
-            expected: `no pool other than ${known.join(', ')}: a cluster that has data cannot be expanded yet`,
-          },
-        ],
-  );
 }
 
 function refusal(given: ResourceSource, found: { readonly problems: readonly Problem[]; readonly previous: LocalState }): string {
@@ -94,11 +83,11 @@ function noteKept(cluster: OpenLakeCluster, previous: LocalState): string[] {
   return cluster.spec.pools.flatMap(({ name, nodes, weight }) => {
     const members = previous.members.filter((member) => member.pool === name).map((member) => member.nodeName);
     const replaced = previous.members.filter((member) => member.pool === name && (member.incarnation ?? 0) > 0);
-    const renamed = (nodes.names ?? []).filter((node) => !members.includes(node)).length > replaced.length;
+    const renamed = members.length > 0 && (nodes.names ?? []).filter((node) => !members.includes(node)).length > replaced.length;
     const set = previous.layout?.sets.find((candidate) => candidate.pool === name && candidate.weight > 0);
     return [
       ...(renamed ? [`pool ${name}: the nodes keep their names (${members.join(', ')}), under which their data is stored`] : []),
-      ...(set !== undefined && set.weight !== weight
+      ...(set !== undefined && previous.layout?.placementEpoch === undefined && set.weight !== weight
         ? [`pool ${name}: its weight remains ${set.weight}, because object placement depends on it`]
         : []),
     ];

@@ -62,11 +62,9 @@ export function localDriveNames({ directories, devices }: Pick<PoolSpec['drives'
   return directories?.names ?? (devices?.paths ?? []).map((_, index) => `device${index}`);
 }
 
-/** The names of all nodes: those in nodes.names, else POOL-0, POOL-1, ... */
-export function localNodeNames(cluster: OpenLakeCluster): string[] {
-  return cluster.spec.pools.flatMap(
-    (pool) => pool.nodes.names ?? Array.from({ length: pool.nodes.count }, (_, index) => `${pool.name}-${index}`),
-  );
+/** The names of a pool's nodes: those in nodes.names, else POOL-0, POOL-1, ... */
+export function poolNodeNames(pool: PoolSpec): string[] {
+  return pool.nodes.names ?? Array.from({ length: pool.nodes.count }, (_, index) => `${pool.name}-${index}`);
 }
 
 /** The nodes to choose members from. */

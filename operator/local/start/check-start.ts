@@ -4,6 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { messageOf } from '../../../node/text/message-of.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
+import { withPlacedPools } from '../../desired/layout.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { generateSecrets } from '../../observe/generate-secrets.ts';
@@ -21,6 +22,7 @@ import { podsOf } from '../pods/pod.ts';
 import { chooseResource } from '../resource/choose-resource.ts';
 import { localDriveNames, localize } from '../resource/localize.ts';
 import type { ResourceSource } from '../resource/read-resource.ts';
+import { checkAddedPools } from './added-pools.ts';
 import { nodeNames, planLocally } from './local-plan.ts';
 import { readPeerTls } from './peer-tls.ts';
 import { applyReplacements } from './replace-member.ts';
@@ -59,7 +61,8 @@ export async function checkStart(paths: DataPaths, options: StartOptions): Promi
   const names = nodeNames(cluster, previous?.members ?? []);
   refuseNames(names);
   refuseLostFolders(previous, paths);
-  const memberIds = previous === undefined ? names.map((_, index) => index) : previous.members.map((member) => member.id);
+  const addedIds = checkAddedPools(cluster, previous, paths);
+  const memberIds = previous === undefined ? names.map((_, index) => index) : [...previous.members.map(({ id }) => id), ...addedIds];
   const certificates = { paths, memberIds, nowMs: Date.now(), note: (line: string) => repairs.push(line) };
   const peerTls = readPeerTls(cluster, certificates);
   const s3Tls = readS3Tls(cluster, certificates);
@@ -97,7 +100,9 @@ export async function reserve(from: Pick<CheckedStart, 'cluster' | 'names' | 'pr
 
 /** The folders of a new cluster's drives. */
 function driveFolders(cluster: OpenLakeCluster, from: { readonly names: readonly string[]; readonly paths: DataPaths }): string[] {
-  const drives = cluster.spec.pools.flatMap((pool) => Array.from({ length: pool.nodes.count }, () => localDriveNames(pool.drives)));
+  const drives = withPlacedPools(cluster, undefined).spec.pools.flatMap((pool) =>
+    Array.from({ length: pool.nodes.count }, () => localDriveNames(pool.drives)),
+  );
   return from.names.flatMap((name, index) => (drives[index] ?? []).map((drive) => path.join(from.paths.node(name).drives, drive)));
 }
 

@@ -2,16 +2,19 @@
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import type { ClusterSecrets } from '../../desired/config.ts';
+import { withPlacedPools } from '../../desired/layout.ts';
 import { type ClusterPlan, planCluster } from '../../plan/members/plan-cluster.ts';
 import type { LocalState } from '../directory/local-state.ts';
 import { LocalError } from '../local-error.ts';
-import { localCandidates, localNodeNames } from '../resource/localize.ts';
+import { localCandidates, poolNodeNames } from '../resource/localize.ts';
 
 export type LocalPlan = Extract<ClusterPlan, { readonly kind: 'apply' }>;
 
 /** The names of a cluster's nodes: of its members, or of those that it will get. */
 export function nodeNames(cluster: OpenLakeCluster, members: readonly MemberStatus[]): string[] {
-  return members.length === 0 ? localNodeNames(cluster) : members.map((member) => member.nodeName);
+  return members.length === 0
+    ? withPlacedPools(cluster, undefined).spec.pools.flatMap(poolNodeNames)
+    : members.map((member) => member.nodeName);
 }
 
 /** Throws LocalError if the cluster can't be made. */

@@ -3,6 +3,7 @@
  *
  * Before it changes anything, it checks whether the start will succeed (check-start.ts).
  */
+import os from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { joinEndpoint } from '../../../node/config/check.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
@@ -15,6 +16,7 @@ import { writeState } from '../directory/state-file.ts';
 import { mountPod } from '../pods/mounts.ts';
 import { type LocalPod, podsOf } from '../pods/pod.ts';
 import { endProcesses, type ProcessIdentity } from '../process/identity.ts';
+import { localize } from '../resource/localize.ts';
 import { type CheckedStart, checkStart, reserve, type StartOptions } from './check-start.ts';
 import { type LocalPlan, planLocally } from './local-plan.ts';
 import { caFile } from './s3-tls.ts';
@@ -28,7 +30,9 @@ export type PreparedCluster = {
   readonly endpoint: string;
   readonly pods: readonly LocalPod[];
   readonly state: LocalState;
-  /** Writes the configurations again for a changed state, and returns its pods. */
+  /** The cluster as it was started, with the pools and the rebalance settings of another resource. */
+  readonly localized: (resource: OpenLakeCluster) => OpenLakeCluster;
+  /** Writes the configurations and DIR/env again for a changed state, and returns its pods. */
   readonly reconfigure: (state: LocalState) => readonly LocalPod[];
 };
 
@@ -61,7 +65,8 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
 
   const scheme = checked.s3Tls?.mode === 'require' ? 'https' : 'http';
   const endpoint = `${scheme}://${firstNode(cluster.spec.network.s3Port)}`;
-  writeEnv(paths, { secrets, endpoint, region: cluster.spec.region, caFile: caFile(cluster, paths) });
+  const env = { secrets, endpoint, region: cluster.spec.region, caFile: caFile(cluster, paths) };
+  writeEnv(paths, env);
   const state: LocalState = {
     format: 1,
     cluster: checked.resource,
@@ -78,16 +83,23 @@ export async function prepareCluster(paths: DataPaths, supervisor: ProcessIdenti
     pods: [],
   };
   writeState(paths, state);
-  const reconfigure = ({ members, layout, bootstrapped: isBootstrapped, portOffsets: offsetsNow }: LocalState): LocalPod[] => {
+  // `io` stays, although it follows from the number of nodes: a change would need a restart.
+  const localized = (resource: OpenLakeCluster): OpenLakeCluster => {
+    const { pools, rebalance = {} } = localize(resource, { cores: os.availableParallelism(), memoryBytes: os.totalmem() }).cluster.spec;
+    return { ...cluster, spec: { ...cluster.spec, pools, rebalance } };
+  };
+  const reconfigure = (now: LocalState): LocalPod[] => {
+    const { members, portOffsets: offsetsNow } = now;
     const nodes = { names: members.map(({ nodeName }) => nodeName), addresses: members.map(({ address }) => address) };
-    const recorded = { members, layout, bootstrapped: isBootstrapped };
-    const plan = planLocally({ cluster, secrets, ...nodes, portOffsets: offsetsNow, recorded });
+    const plan = planLocally({ cluster: localized(now.cluster), secrets, ...nodes, portOffsets: offsetsNow, recorded: now });
+    const port = cluster.spec.network.s3Port + (offsetsNow?.[nodes.names[0] ?? ''] ?? 0);
+    writeEnv(paths, { ...env, endpoint: `${scheme}://${joinEndpoint(nodes.addresses[0] ?? '', port)}` });
     return mountPods(plan, { ...host, portOffsets: offsetsNow }, { firstStart: false });
   };
-  return { cluster, secrets, reservation, endpoint, pods, state, reconfigure };
+  return { cluster, secrets, reservation, endpoint, pods, state, localized, reconfigure };
 }
 
-/** Creates the volumes of the plan's pods. The new node of a replaced member gets blank drives, as at a first start. */
+/** Creates the volumes of the plan's pods. The nodes of an added pool and that of a replaced member get blank drives, as at a first start. */
 function mountPods(
   { members, children }: LocalPlan,
   host: Omit<Parameters<typeof podsOf>[1], 'addresses'>,
@@ -96,7 +108,9 @@ function mountPods(
   const addresses = new Map(members.map((member) => [member.nodeName, member.address]));
   const pods = children.daemonSets.flatMap((daemonSet) => podsOf(daemonSet, { ...host, addresses }));
   for (const pod of pods) {
-    const isNew = members.some(({ nodeName, backfillPending }) => nodeName === pod.name && backfillPending === true);
+    const isNew = members.some(
+      ({ nodeName, backfillPending, joining }) => nodeName === pod.name && (backfillPending === true || joining === true),
+    );
     mountPod(pod, { config: children.config, firstStart: firstStart || isNew });
   }
   return pods;

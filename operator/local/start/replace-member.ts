@@ -63,7 +63,7 @@ function whyUnsafe(member: MemberStatus, state: LocalState, paths: DataPaths): s
   return undefined;
 }
 
-function hasData(name: string, paths: DataPaths): boolean {
+export function hasData(name: string, paths: DataPaths): boolean {
   const { drives } = paths.node(name);
   return existsSync(drives) && readdirSync(drives, { recursive: true, withFileTypes: true }).some((entry) => entry.isFile());
 }

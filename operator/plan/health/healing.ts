@@ -43,6 +43,6 @@ export function summarizeProgress(members: readonly MemberStatus[]): string | un
   return `${drives} ${drives === 1 ? 'drive' : 'drives'}${isKnown ? `, ${left} objects left` : ''}`;
 }
 
-function roundToTwoDigits(value: number): number {
+export function roundToTwoDigits(value: number): number {
   return Number(value.toPrecision(2));
 }

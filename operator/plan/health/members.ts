@@ -72,6 +72,7 @@ export function placementOf(member: MemberStatus): MemberStatus {
     nodeName,
     address,
     zone,
+    ...(member.joining === true ? { joining: true } : {}),
     ...(incarnation === 0 ? {} : { incarnation }),
     ...(previousNodes.length === 0 ? {} : { previousNodes }),
     ...(backfillPending ? { backfillPending } : {}),

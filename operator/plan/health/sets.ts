@@ -4,9 +4,11 @@
  * A single node may be partitioned from the others, so a state needs two nodes that agree on it. In a cluster of one node, its view is
  * enough. If no two agree, or their views are older than 10 s, the state is Unknown.
  */
+import { setsInUse } from '../../../node/layout/moves.ts';
 import { type Coding, quorums } from '../../../node/layout/quorum.ts';
 import { writtenOffSets } from '../../../node/layout/write-off.ts';
 import type { LayoutStatus } from '../../api/status.ts';
+import { decodeLayout } from '../../desired/layout.ts';
 import type { NodeView, SetView } from '../snapshot.ts';
 
 export type SetState = 'Healthy' | 'Degraded' | 'ReadOnly' | 'Offline' | 'Unknown';
@@ -69,6 +71,12 @@ export function mergeSetViews(
       hints: incomplete.size === 0 || incomplete.has(set.id) ? hints : 0,
     }),
   );
+}
+
+/** The sets that may hold objects. Those of a pool that joins or has been drained do not affect clients. */
+export function withObjects(sets: readonly SetHealth[], layout: LayoutStatus | undefined): SetHealth[] {
+  const used = new Set(layout === undefined ? [] : setsInUse(decodeLayout(layout)).map(({ id }) => id));
+  return sets.filter(({ id }) => used.has(id));
 }
 
 function healthOf(

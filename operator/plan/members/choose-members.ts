@@ -40,10 +40,10 @@ const RDMA_LABELS = [
 ] as const;
 const OFED_WAIT = 'network.nvidia.com/operator.mofed.wait';
 
-/** Members for every pool. Those in `members` stay as they are, and new ids continue after the highest. */
+/** Members for every pool. Those in `members` stay as they are, and new ids continue after the highest, from `firstId` at least. */
 export function chooseMembers(
   cluster: OpenLakeCluster,
-  nodes: { readonly candidates: readonly Candidate[]; readonly members: readonly MemberStatus[] },
+  nodes: { readonly candidates: readonly Candidate[]; readonly members: readonly MemberStatus[]; readonly firstId?: number },
 ): Membership {
   const members = [...nodes.members];
   const rejected: Rejection[] = [];
@@ -59,7 +59,7 @@ export function chooseMembers(
     rejected.push(...missing(nodes.candidates, pool), ...passedOver(checked, pool));
     const wanted = pool.nodes.count;
     if (eligible.length < wanted) return { kind: 'short', pool: pool.name, found: eligible.length, wanted, rejected };
-    const firstId = members.reduce((next, member) => Math.max(next, member.id + 1), 0);
+    const firstId = members.reduce((next, member) => Math.max(next, member.id + 1), nodes.firstId ?? 0);
     for (const [index, node] of spread(eligible, pool).slice(0, wanted).entries()) {
       members.push({ id: firstId + index, pool: pool.name, nodeName: node.name, address: node.address, zone: zoneOf(node, pool) });
     }

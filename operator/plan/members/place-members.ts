@@ -4,9 +4,12 @@
  * Member IDs and layout are decided once, because data placement depends on them. They come from the status or, if that was lost, from the
  * identity Secret. For a new cluster they are selected now and written to the status; pods follow in the next pass, after it was read back.
  */
+import { MOST_MOVES } from '../../../node/layout/moves.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { Children } from '../../desired/desired.ts';
+import { withPlacedPools } from '../../desired/layout.ts';
+import { guardName } from '../../desired/names.ts';
 import type { PeerTlsSettings } from '../../desired/peer-tls.ts';
 import type { S3TlsSettings } from '../../desired/s3-tls.ts';
 import { no, yes } from '../conditions.ts';
@@ -20,7 +23,7 @@ import { lastTemplates } from '../templates.ts';
 import { whyAmbiguous } from './adoption.ts';
 import { takenNodes } from './check-members.ts';
 import { settleClaims } from './claims.ts';
-import { type ClusterPlan, planCluster } from './plan-cluster.ts';
+import { type ClusterPlan, planCluster, whyTooLarge } from './plan-cluster.ts';
 import { chooseRdma, resourcesByPool } from './rdma.ts';
 
 type ClusterInput = KnownSecrets & {
@@ -32,21 +35,28 @@ type ClusterInput = KnownSecrets & {
 
 /** A cluster whose members and layout are recorded in its status, with its desired children. */
 export type PlacedCluster = {
+  /** Without the pools that have no members. */
   readonly resource: OpenLakeCluster;
   readonly identity: Identity;
   readonly members: readonly MemberStatus[];
   readonly layout: LayoutStatus;
   readonly children: Children;
   readonly devices: RdmaDevices;
+  /** Why its children could not be applied with more pools; undefined if they could. */
+  readonly whyImpossible: (grown: Pick<PlacedCluster, 'members' | 'layout'>) => string | undefined;
 };
+
+/** The most that one weight of a move adds to the configuration. */
+const WEIGHT_BYTES = 9;
 
 /** The placed cluster; undefined while its nodes are not selected yet, or are unusable. */
 export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster | undefined {
-  const { resource, identity } = input;
+  const { identity } = input;
   const { isRecorded, ...known } = recordedMembers(draft, identity);
+  const resource = withPlacedPools(input.resource, known.layout);
   if (isRecorded ? isDisputed(draft, known.members) : !isFree(draft, { resource, identity, members: known.members })) return undefined;
   const devices = chooseDevices(draft, { resource, known });
-  const result = planChildren(draft, { ...input, known, devices });
+  const result = planChildren(draft, { ...input, resource, known, devices });
   draft.status.clusterId = identity.clusterId;
   draft.status.bootstrapped = known.bootstrapped;
   if (result.kind === 'blocked') {
@@ -57,7 +67,11 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
   draft.status.members = gatherMembers(members, draft.snapshot);
   const isGuess = resource.spec.adopt !== undefined && known.members.length === 0;
   draft.status.layout = isGuess ? { ...layout, provisional: true } : layout;
-  if (isRecorded) return { resource, identity, members, layout, children, devices };
+  const whyImpossible: PlacedCluster['whyImpossible'] = (grown) => {
+    const plan = planChildren(draft, { ...input, known: { ...known, members: grown.members, layout: grown.layout }, devices });
+    return plan.kind === 'blocked' ? plan.message : whyTooLarge(plan, grown.layout.sets.length * MOST_MOVES * WEIGHT_BYTES);
+  };
+  if (isRecorded) return { resource, identity, members, layout, children, devices, whyImpossible };
   reportChosen(draft, { resource, identity, plan: result });
   return undefined;
 }
@@ -122,6 +136,7 @@ function planChildren({ snapshot }: Draft, input: ClusterInput & { readonly know
     platform: snapshot.platform,
     templates: lastTemplates(resource, snapshot),
     secrets: { peerSecrets: identity.peerSecrets, adminToken: identity.adminToken, credentials, kms, peerTls, s3Tls, masterKeys },
+    hasUnnamedGuard: snapshot.children.some(({ kind, name }) => kind === 'Deployment' && name === guardName(resource, undefined)),
     rdmaResources: devices.asked,
     omittedResources: devices.leftOut,
     recorded: { clusterId: identity.clusterId, ...known },

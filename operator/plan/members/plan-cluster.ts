@@ -4,15 +4,15 @@
  * Used by both the operator and `openlake up`. Recorded members and slots are an input and never change.
  */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
+import { type LayoutStatus, MAXIMUM_SETS, type MemberStatus } from '../../api/status.ts';
 import { bytesOf, type ClusterSecrets, type PortOffsets, type ResourcesByPool } from '../../desired/config.ts';
 import { type Children, desiredChildren } from '../../desired/desired.ts';
-import { desiredLayout } from '../../desired/layout.ts';
+import { desiredLayout, withPlacedPools } from '../../desired/layout.ts';
 import type { Platform } from '../../desired/platform.ts';
 import type { LastTemplate } from '../../desired/revision.ts';
 import { applyWriteOff } from '../../desired/write-off.ts';
 import type { Candidate } from '../snapshot.ts';
-import { chooseMembers, type Rejection } from './choose-members.ts';
+import { chooseMembers, type Membership, type Rejection } from './choose-members.ts';
 
 export type PlanInput = {
   readonly cluster: OpenLakeCluster;
@@ -27,6 +27,7 @@ export type PlanInput = {
   /** Of the pools that have pods already. */
   readonly templates?: ReadonlyMap<string, LastTemplate> | undefined;
   readonly portOffsets?: PortOffsets | undefined;
+  readonly hasUnnamedGuard?: boolean | undefined;
   /** The recorded decisions. A new cluster has an ID, but no members or layout yet. */
   readonly recorded: {
     readonly clusterId: string;
@@ -60,17 +61,11 @@ function maximumConfigBytes(members: number): number {
 const NAMED_NODES = 5;
 
 export function planCluster(input: PlanInput): ClusterPlan {
-  const { cluster, recorded } = input;
+  const { recorded } = input;
+  const cluster = withPlacedPools(input.cluster, recorded.layout);
   const membership = chooseMembers(cluster, { candidates: input.candidates, members: recorded.members });
-  if (membership.kind === 'short') {
-    const { pool, found, wanted } = membership;
-    return {
-      kind: 'blocked',
-      reason: 'NodesNotEligible',
-      message: `pool ${pool} needs ${wanted} nodes, ${found} are eligible${list(membership.rejected)}`,
-      rejected: membership.rejected,
-    };
-  }
+  if (membership.kind === 'short')
+    return { kind: 'blocked', reason: 'NodesNotEligible', message: describeShortage(membership), rejected: membership.rejected };
   const { pools, adopt } = cluster.spec;
   const isAdopting = adopt !== undefined && recorded.members.length === 0;
   const layout = desiredLayout({ pools, members: membership.members, isAdopting }, applyWriteOff(cluster.spec, recorded.layout));
@@ -86,18 +81,29 @@ export function planCluster(input: PlanInput): ClusterPlan {
     platform: input.platform,
     templates: input.templates,
     portOffsets: input.portOffsets,
+    hasUnnamedGuard: input.hasUnnamedGuard,
     ...(input.rdmaResources === undefined ? {} : { rdmaResources: input.rdmaResources }),
     ...(input.omittedResources === undefined ? {} : { omittedResources: input.omittedResources }),
   });
-  const bytes = bytesOf(children.config.stringData);
-  const limit = maximumConfigBytes(membership.members.length);
-  if (recorded.layout === undefined && bytes > limit) {
-    const message =
-      `the configuration of ${membership.members.length} nodes and ${layout.layout.sets.length} sets has ${bytes} bytes, but the limit for a Secret ` +
-      `is ${limit}: use larger sets (erasure.setSize) or fewer drives per node`;
-    return { kind: 'blocked', reason: 'LayoutImpossible', message, rejected: [] };
-  }
-  return { kind: 'apply', members: membership.members, layout: layout.layout, children, warnings: layout.warnings };
+  const plan = { kind: 'apply', members: membership.members, layout: layout.layout, children, warnings: layout.warnings } as const;
+  const message = recorded.layout === undefined ? whyTooLarge(plan) : undefined;
+  return message === undefined ? plan : { kind: 'blocked', reason: 'LayoutImpossible', message, rejected: [] };
+}
+
+/** Why the configuration, with `spareBytes` more, does not fit into a Secret or the layout not into the status; undefined if both do. */
+export function whyTooLarge({ members, layout, children }: Extract<ClusterPlan, { kind: 'apply' }>, spareBytes = 0): string | undefined {
+  const bytes = bytesOf(children.config.stringData) + spareBytes;
+  const limit = maximumConfigBytes(members.length);
+  const advice = 'use larger sets (erasure.setSize) or fewer drives per node';
+  if (bytes > limit)
+    return `the configuration of ${members.length} nodes and ${layout.sets.length} sets has ${bytes} bytes, but the limit for a Secret is ${limit}: ${advice}`;
+  return layout.sets.length > MAXIMUM_SETS
+    ? `the layout has ${layout.sets.length} sets, but the limit is ${MAXIMUM_SETS}: ${advice}`
+    : undefined;
+}
+
+export function describeShortage({ pool, found, wanted, rejected }: Extract<Membership, { kind: 'short' }>): string {
+  return `pool ${pool} needs ${wanted} nodes, ${found} are eligible${list(rejected)}`;
 }
 
 /** Nodes with the same reason in one line, as a message is short. status.candidates has all of them. */

@@ -8,7 +8,7 @@ import { describeLostSets, type Machine, type Recovery, recoverLayout } from '..
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { drivesPerNode } from '../../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
-import { desiredLayout, encodeLayout } from '../../desired/layout.ts';
+import { desiredLayout, encodeLayout, withPlacedPools } from '../../desired/layout.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import type { Draft } from '../draft.ts';
 import { gatherMembers } from '../health/members.ts';
@@ -58,8 +58,8 @@ function recover(cluster: PlacedCluster, machines: readonly Surveyed[]): Recover
   if (mismatch !== undefined) return no('LayoutNotRecovered', mismatch);
   const members = assignMachines(recovery, machines);
   if (typeof members === 'string') return no('LayoutNotRecovered', members);
-  const pools = cluster.resource.spec.pools.filter(({ name }) => recovery.sets.some(({ pool }) => pool === name));
-  const planned = desiredLayout({ pools, members }, encodeLayout(recovery));
+  const layout = encodeLayout(recovery);
+  const planned = desiredLayout({ pools: withPlacedPools(cluster.resource, layout).spec.pools, members }, layout);
   if (planned.kind === 'impossible') return no('LayoutNotRecovered', planned.message);
   return { members, layout: planned.layout, warnings: describeLostSets(recovery) };
 }

@@ -12,7 +12,7 @@ import { BUSY_MS, type Draft } from '../draft.ts';
 import { isUsable } from '../health/sets.ts';
 import { checkPools } from './pools.ts';
 
-/** The resource with defaults and with its active pools; undefined if it must wait or be corrected. */
+/** The resource with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
   const { cluster, applied } = draft.snapshot;
   const validation = validateCluster({
@@ -34,9 +34,10 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
     return undefined;
   }
   draft.status.spec = validation.cluster.spec;
-  const pools = checkPools(validation.cluster, cluster.status);
-  if (pools.finding !== undefined) draft.findings.SpecValid = pools.finding;
-  return pools.kind === 'stop' ? undefined : pools.cluster;
+  const missing = checkPools(validation.cluster, cluster.status);
+  if (missing === undefined) return validation.cluster;
+  draft.findings.SpecValid = missing;
+  return undefined;
 }
 
 /** Puts a new cluster into service without members that never start, if it has write quorum and the progress deadline has passed. */

@@ -196,7 +196,10 @@ const changes: readonly (readonly [Parameters<typeof sampleDocument>[0], string]
     ({ pool }) => Object.assign(pool, { erasure: { setSize: 4, parity: 1 } }),
     'spec.pools[0].erasure = {"setSize":4,"parity":1}: expected no change: erasure is immutable',
   ],
-  [({ pool }) => Object.assign(pool, { name: 'p1' }), 'spec.pools = "without p0": expected every existing pool: pools are append-only'],
+  [
+    ({ pool }) => Object.assign(pool, { name: 'p1' }),
+    'spec.pools = "without p0": expected every pool that is in use: set decommission, and remove the pool once its state is Decommissioned',
+  ],
 ];
 
 for (const [change, message] of changes) {

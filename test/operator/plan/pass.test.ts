@@ -226,16 +226,8 @@ test('a layout that cannot tolerate a node restart is reported from the start', 
   assert.equal(condition(chosen.status, 'UpgradeSafe'), 'True Safe');
 });
 
-test('pools that come are not used yet, pools that go keep running', () => {
+test('a pool that is removed from the spec too early keeps running', () => {
   const running = runningSnapshot();
-  const more = planPass(
-    withSpec(running, (spec) => {
-      const pools = spec['pools'] as object[];
-      pools.push({ ...pools[0], name: 'p1' });
-    }),
-  );
-  assert.equal(condition(more.status, 'SpecValid'), 'False ExpansionNotSupported');
-  assert.ok(kinds(more).includes('apply DaemonSet sample-p0') && !kinds(more).includes('apply DaemonSet sample-p1'));
   const gone = planPass(withSpec(running, (spec) => Object.assign((spec['pools'] as { name: string }[])[0] ?? {}, { name: 'p9' })));
   assert.equal(condition(gone.status, 'SpecValid'), 'False PoolNotDrained');
   assert.deepEqual(kinds(gone), []);

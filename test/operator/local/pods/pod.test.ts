@@ -6,7 +6,7 @@ import { parseOrder, parseSignal } from '../../../../operator/local/control.ts';
 import { dataPaths } from '../../../../operator/local/directory/paths.ts';
 import { expand, type LocalPod, mapConfig, mapPath, podsOf } from '../../../../operator/local/pods/pod.ts';
 import { countFailure, restartDelayMs } from '../../../../operator/local/process/back-off.ts';
-import { localize, localNodeNames } from '../../../../operator/local/resource/localize.ts';
+import { localize, poolNodeNames } from '../../../../operator/local/resource/localize.ts';
 import { planCluster } from '../../../../operator/plan/members/plan-cluster.ts';
 import { sampleCandidates, sampleCluster, samplePlanInput, wholeConfigs } from '../../sample-cluster.ts';
 
@@ -94,7 +94,7 @@ test('a local cluster reports what it does differently', () => {
     names: ['device0', 'device1'],
     mountCheck: 'Directory',
   });
-  assert.deepEqual(localNodeNames(cluster), ['p0-0', 'p0-1', 'p0-2', 'p0-3']);
+  assert.deepEqual(cluster.spec.pools.flatMap(poolNodeNames), ['p0-0', 'p0-1', 'p0-2', 'p0-3']);
 });
 
 test('restarts back off from 1 s to 30 s, and a steady run forgets', () => {

@@ -116,14 +116,21 @@ test('every field: a change is carried out or refused with nothing changed, and 
   assert.ok(carriedOut > 20 && refused > 20);
 });
 
-test('a further pool, fewer nodes, other drives: refused with field, value and what to do', async (context) => {
+test('a further pool is checked before it is accepted, and joins only once the cluster runs', async (context) => {
+  const { paths, first } = await ranOnce(context);
+  const withPool = (nodes: object): unknown => {
+    const pool = { name: 'p1', nodes, drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } } };
+    return sampleDocument(({ spec }) => Object.assign(spec, { network, pools: [...(spec['pools'] as unknown[]), pool] }));
+  };
+  await assert.rejects(prepare(paths, { document: withPool({ count: 2 }) }), /Cannot add pool p1: 2 nodes x 1 drives have no default/);
+  await assert.rejects(prepare(paths, { document: withPool({ count: 3, names: ['a', 'b', 'p0-1'] }) }), /the name p0-1 is in use/);
+  assert.deepEqual(identityOf(await prepare(paths, { document: withPool({ count: 4 }) })), identityOf(first));
+  latch(paths, {});
+  assert.deepEqual(identityOf(await prepare(paths, { document: original })), identityOf(first), 'a Pending pool can be removed');
+});
+
+test('fewer nodes, other drives: refused with field, value and what to do', async (context) => {
   const { paths } = await ranOnce(context);
-  const pool = { name: 'p1', nodes: { count: 4 }, drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } } };
-  const grown = sampleDocument(({ spec }) => Object.assign(spec, { network, pools: [...(spec['pools'] as unknown[]), pool] }));
-  await assert.rejects(
-    prepare(paths, { document: grown }),
-    /cluster\.yaml: 1 problem\n {2}spec\.pools\[1\] = "p1": expected no pool other than p0: .*\nNothing was changed\. Run this resource in a separate directory/,
-  );
   const other = sampleDocument(({ spec, pool: only }) => {
     Object.assign(spec, { network });
     Object.assign(only, { nodes: { count: 2 }, drives: { directories: { parent: '/mnt/openlake', names: ['d0', 'd1'] } } });

@@ -1,0 +1,138 @@
+/**
+ * The commands of docs/operating/pools.md on a real control plane, under a load that checks every byte. The tests build on each other, in
+ * this order.
+ */
+import assert from 'node:assert/strict';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { stringify } from 'yaml';
+import { type Finished, runProgram } from '../cluster/cluster.ts';
+import { commandsOf } from '../cluster/users-page.ts';
+import { toolPath } from '../provision/go-tools.mjs';
+import { GPU_AND_RDMA } from './fake-node.ts';
+import { FOUR_NODE_POOLS } from './four-nodes.ts';
+import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
+import { root, sharedControlPlane } from './shared.ts';
+import { createLoad, type VerifiedLoad } from './verified-load.ts';
+
+const PAGE = 'docs/operating/pools.md';
+const SPEC = { version: '0.2.0', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const [OLD = {}] = FOUR_NODE_POOLS;
+const NEW = { ...OLD, name: 'p1', nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } };
+const LEAVING = { ...OLD, decommission: true };
+
+let cluster: KubeCluster;
+let load: VerifiedLoad;
+
+const endpointOf = (index: number): string => `http://${cluster.nodes[index]?.address}:9000`;
+const processes = (from: number, to: number): unknown =>
+  cluster.nodes.slice(from, to).map(({ name }) => [cluster.runner.podOn(name).uid, cluster.runner.podOn(name).pid]);
+
+/** Writes the manifest with these pools, and runs commands with the variables of the page. */
+function shell(script: string, pools: readonly object[]): Promise<Finished> {
+  const { plane, namespace } = cluster;
+  const file = join(plane.folder, `${namespace}.yaml`);
+  const manifest = {
+    apiVersion: 'openlake.dev/v1alpha1',
+    kind: 'OpenLakeCluster',
+    metadata: { name: 'minimal' },
+    spec: { ...SPEC, pools },
+  };
+  writeFileSync(file, stringify(manifest, { aliasDuplicateObjects: false }));
+  return runProgram('bash', {
+    args: ['--norc', '-euo', 'pipefail', '-c', script.replaceAll('72h', '4m')],
+    env: {
+      PATH: [join(plane.folder, 'plugins'), dirname(toolPath('kubectl')), dirname(process.execPath), process.env['PATH']].join(':'),
+      KUBECONFIG: plane.adminKubeconfig,
+      HOME: plane.folder,
+      NAMESPACE: namespace,
+      CLUSTER: 'minimal',
+      FILE: file,
+      OLD: 'p0',
+      NEW: 'p1',
+    },
+  });
+}
+
+async function must(script: string, pools: readonly object[]): Promise<string> {
+  const { code, stdout, stderr } = await shell(script, pools);
+  assert.equal(code, 0, `${stdout}\n${stderr}`);
+  return stdout;
+}
+
+const APPLY = 'kubectl -n "$NAMESPACE" apply -f "$FILE"';
+
+describe('pools', () => {
+  before(async () => {
+    const nodes = Array.from({ length: 7 }, () => ({ labels: GPU_AND_RDMA }));
+    cluster = await startKubeCluster(await sharedControlPlane(), { nodes, drives: ['/mnt/openlake/d0'] });
+    mkdirSync(join(cluster.plane.folder, 'plugins'));
+    symlinkSync(join(root, 'operator/cli/kubectl-openlake.mjs'), join(cluster.plane.folder, 'plugins/kubectl-openlake'));
+    await cluster.startOperator();
+    await must(APPLY, [OLD]);
+    await cluster.waitFor('the cluster to serve', allMembersServe);
+    const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
+    const credentials = { accessKey, secretKey };
+    const made = await cluster.aws({ endpoint: endpointOf(1), credentials }, 's3', 'mb', 's3://bucket');
+    assert.equal(made.code, 0, made.stderr);
+    load = createLoad('bucket', credentials);
+    load.start(endpointOf(1));
+    await cluster.waitUntil('some objects', () => load.requests() > 100);
+  });
+  after(async () => {
+    await load?.pause();
+    await cluster?.[Symbol.asyncDispose]();
+  });
+
+  test('a pool without enough nodes waits, harms nothing, and can be removed', async () => {
+    await must(APPLY, [OLD, { ...NEW, name: 'large', nodes: { count: 6 } }]);
+    const status = await cluster.waitFor('the shortage', (seen) => condition(seen, 'Rebalancing').reason === 'NodesNotEligible');
+    assert.deepEqual([status.pools?.[1]?.state, condition(status, 'Ready').status], ['Pending', 'True']);
+    await must(APPLY, [OLD]);
+  });
+
+  test('a pool is added, and no pod restarts', async () => {
+    const earlier = processes(0, 4);
+    const output = await must(commandsOf('Add a pool', PAGE), [OLD, NEW]);
+    assert.match(output, /no pod is restarted\nmembers of pool p1 would be 4: .*Fill pool p1: moves about/s);
+    assert.match(await must(commandsOf('Watch progress', PAGE), [OLD, NEW]), /p1 +Active/);
+    assert.deepEqual(processes(0, 4), earlier);
+    await load.pause();
+    load.start(endpointOf(4));
+  });
+
+  test('the rate is limited without a restart', async () => {
+    const earlier = processes(0, 7);
+    await must(commandsOf('Pause or limit the move', PAGE), [OLD, NEW]);
+    await cluster.waitFor(
+      'the configuration',
+      (seen, { metadata }) => seen.observedGeneration === metadata.generation && condition(seen, 'ConfigApplied').status === 'True',
+    );
+    assert.deepEqual(processes(0, 7), earlier);
+  });
+
+  test('the first pool is decommissioned for good, and only then removed', async () => {
+    const earlier = processes(4, 7);
+    assert.match((await shell(APPLY, [NEW])).stderr, /expected every pool that is in use/);
+    assert.match(await must(commandsOf('Decommission a pool', PAGE), [LEAVING, NEW]), /Decommission pool p0: moves about/);
+    assert.match((await shell(APPLY, [OLD, NEW])).stderr, /a decommission that has begun cannot be canceled/);
+    await must(APPLY, [NEW]);
+    const status = await cluster.waitFor(
+      'one pool',
+      (seen) => seen.pools?.length === 1 && condition(seen, 'Rebalancing').status === 'False',
+    );
+    assert.deepEqual(
+      status.members?.map(({ id }) => id),
+      [4, 5, 6],
+    );
+    assert.deepEqual(processes(4, 7), earlier);
+    assert.match(await must('kubectl -n "$NAMESPACE" get events', [NEW]), /PoolChanged .* pool p0 is Decommissioned/);
+  });
+
+  test('no request failed, and the new pool holds every object', async () => {
+    await load.pause();
+    assert.deepEqual(load.failures, []);
+    assert.deepEqual(await load.verify(endpointOf(5)), []);
+  });
+});
