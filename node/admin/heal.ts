@@ -57,6 +57,6 @@ export function viewHeal(status: Pick<EngineStatus, 'drives'>): HealView {
   return { fullyRedundant, whole: fullyRedundant, drives, hintsHeld: hintsHeld(status) };
 }
 
-function counterOf(drive: Pick<DriveStatus, 'counters'>, name: string): number {
+export function counterOf(drive: Pick<DriveStatus, 'counters'>, name: string): number {
   return drive.counters.find((candidate) => candidate.name === name)?.value ?? 0;
 }

@@ -40,6 +40,8 @@ export type NodeState = {
   memory(): NativeMemory | undefined;
   /** Usage by bucket, at most 30 s old. */
   usage(): Promise<Usage>;
+  /** Undefined before the data plane has started. */
+  primitives?(): Pick<Primitives, 'clusterVersion' | 'listBuckets' | 'headBucket'> | undefined;
   readonly listObjects?: Primitives['listObjects'];
   /** Only where the node's file has the short form. */
   host?(): HostView | undefined;

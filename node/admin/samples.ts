@@ -45,8 +45,22 @@ export function engineSamples(status: EngineStatus): Sample[] {
     ...status.drives.flatMap(driveSamples),
     sample('spareDrives', { state: 'available' }, status.spares.filter(({ problem }) => problem === '').length),
     sample('spareDrives', { state: 'unusable' }, status.spares.filter(({ problem }) => problem !== '').length),
+    ...status.rebalance.flatMap(rebalanceSamples),
     ...rdmaSamples(status.rdma),
     sample('hintsHeld', {}, hintsHeld(status)),
+  ];
+}
+
+function rebalanceSamples(progress: EngineStatus['rebalance'][number]): Sample[] {
+  const set = String(progress.set);
+  return [
+    sample('rebalanceMoved', { set }, progress.movedBytes),
+    sample('rebalancePlanned', { set }, progress.plannedBytes),
+    sample('rebalanceStuck', { set }, progress.stuck.length),
+    ...(progress.waiting ? [sample('rebalanceWaiting', { set, reason: progress.waiting }, 1)] : []),
+    sample('rebalanceSeals', { set }, progress.seals),
+    sample('rebalanceLiftedSeals', { set }, progress.liftedSeals),
+    sample('rebalanceSealed', { set }, progress.sealedMs / 1000),
   ];
 }
 

@@ -4,7 +4,10 @@
  * A renamed field is sent under both names. The new one is optional, because the operator also reads older nodes.
  */
 import { Type } from 'typebox';
+import { HostRecordSchema } from '../config/host/record.ts';
 import { SurveySchema } from '../config/layout-recovery.ts';
+
+export { RebalanceView } from './rebalance-schema.ts';
 
 const closed = { additionalProperties: false } as const;
 const aliasOf = (field: string) => ({ deprecated: true, description: `Use ${field}.` });
@@ -266,20 +269,17 @@ export const ConfigView = Type.Object(
 
 const Texts = Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } });
 
-/** A host's record of its cluster (node/config/host/record.ts). */
-const FormedView = Type.Object({ cluster: Type.String(), whole: Type.Boolean(), served: Type.Boolean(), settings: Texts });
-
 /**
- * GET /v1/host: what hosts without an operator ask each other before they form a cluster (node/main/host-cluster.ts). Unknown keys are
+ * GET /v1/host: what hosts without an operator ask each other to form a cluster and to copy its layout. Unknown keys are
  * allowed, because the caller may be older.
  */
 export const HostView = Type.Object({
   /** Its id: two hosts may have been given one file. */
   node: Type.Integer(),
-  /** Why this host cannot be part of a new cluster, other than waiting for other hosts; empty if it can. */
+  /** Why this host cannot be part of a new cluster or pool, other than waiting for other hosts; empty if it can. */
   problem: Type.String(),
-  /** Absent before a cluster was formed. */
-  formed: Type.Optional(FormedView),
+  /** Its record of the cluster; absent before one was formed. */
+  formed: Type.Optional(HostRecordSchema),
   /** What all hosts have to agree on, secrets as fingerprints. */
   settings: Texts,
 });

@@ -11,6 +11,12 @@ import { writtenOffSets } from '../layout/write-off.ts';
 import { healStates } from './heal.ts';
 import type { SetState, SetView, SlotView } from './schemas.ts';
 
+/** Without the peers that the layout lacks. A node that is about to join, or has left, is not a member that is down. */
+export function amongMembers(status: EngineStatus, { nodes }: NodeConfig): EngineStatus {
+  const members = new Set(nodes.map(({ id }) => id));
+  return { ...status, peers: status.peers.filter(({ node }) => members.has(node)) };
+}
+
 /** One view for each set of the layout that is not written off. */
 export function viewSets(config: NodeConfig, status: Pick<EngineStatus, 'drives' | 'peers'>): SetView[] {
   const writtenOff = writtenOffSets(config.layout.write_offs);

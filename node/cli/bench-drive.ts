@@ -1,10 +1,12 @@
 /** `openlake bench drive`: benchmarks a scratch drive on a local disk, and compares it with the raw disk in the same run. */
+
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { type DriveBenchReport, runDriveBench } from '../engine/bench.ts';
 import { messageOf } from '../text/message-of.ts';
-import { formatBytes, formatLatency, formatTable } from './bench-report.ts';
+import { formatSize } from '../text/size.ts';
+import { formatLatency, formatTable } from './bench-report.ts';
 import { numberOption, sizeOption } from './option-values.ts';
 
 const HELP = `Usage: openlake bench drive DIR [OPTIONS]
@@ -96,7 +98,7 @@ function format(report: DriveBenchReport): string {
       isBaseline ? `(${figures.name})` : figures.name,
       String(figures.count),
       perSecond.toFixed(0),
-      figures.count === 0 ? '-' : `${formatBytes((perSecond * figures.bytes) / figures.count)}/s`,
+      figures.count === 0 ? '-' : `${formatSize((perSecond * figures.bytes) / figures.count)}/s`,
       formatLatency(processorUs),
       formatLatency(figures.p50Us),
       formatLatency(figures.p99Us),
@@ -106,7 +108,7 @@ function format(report: DriveBenchReport): string {
   });
   return [
     ...formatTable([header, ...rows]),
-    `${report.keys} keys in ${formatBytes(report.usedBytes)}, ${report.recordsPerBatch.toFixed(1)} records per durable write, ` +
+    `${report.keys} keys in ${formatSize(report.usedBytes)}, ${report.recordsPerBatch.toFixed(1)} records per durable write, ` +
       `durability class ${report.durabilityClass}, index ${(report.indexUsedBytes / Math.max(report.keys, 1)).toFixed(0)} B of memory per key`,
     `start ${formatLatency(report.openCleanMs * 1000)} after a clean stop, ${formatLatency(report.openCrashedMs * 1000)} after a crash`,
   ].join('\n');

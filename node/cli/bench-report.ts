@@ -1,13 +1,8 @@
 /** Formats the results of a benchmark run. Pure. */
-import type { BenchFigures, BenchProgress, BenchReport } from '../engine/bench.ts';
-import { type BenchRequest, OPERATIONS } from './bench-options.ts';
 
-/** Bytes in the largest binary unit that keeps a digit before the point. */
-export function formatBytes(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
-}
+import type { BenchFigures, BenchProgress, BenchReport } from '../engine/bench.ts';
+import { formatSize } from '../text/size.ts';
+import { type BenchRequest, OPERATIONS } from './bench-options.ts';
 
 /** Microseconds, milliseconds from 1 ms on, or seconds from 10 s on. */
 export function formatLatency(microseconds: number): string {
@@ -17,12 +12,12 @@ export function formatLatency(microseconds: number): string {
 
 /** The status line on a terminal. `last`: the totals of a second earlier. */
 export function formatProgress({ checkpoint, sizeBytes, count }: BenchRequest, now: BenchProgress, last: BenchProgress): string {
-  const rate = `${formatBytes(now.bytes - last.bytes)}/s, ${now.errors} errors`;
+  const rate = `${formatSize(now.bytes - last.bytes)}/s, ${now.errors} errors`;
   if (checkpoint === undefined) return `${now.operations} operations, ${now.operations - last.operations}/s, ${rate}`;
   const phases = (['save', 'restore'] as const).filter((phase) => checkpoint[phase]);
   const step = Math.min(Math.floor(now.bytes / sizeBytes), phases.length * (count ?? 1) - 1);
   const doneBytes = now.bytes - step * sizeBytes;
-  const done = `${formatBytes(doneBytes)} of ${formatBytes(sizeBytes)} (${Math.floor((100 * doneBytes) / sizeBytes)} %)`;
+  const done = `${formatSize(doneBytes)} of ${formatSize(sizeBytes)} (${Math.floor((100 * doneBytes) / sizeBytes)} %)`;
   return `checkpoint ${Math.floor(step / phases.length) + 1} of ${count}: ${phases[step % phases.length]} ${done}, ${rate}`;
 }
 
@@ -54,7 +49,7 @@ export function formatBenchReport(run: FinishedRun): string {
       String(figures.errors),
       String(figures.retries),
       rate === undefined ? '-' : rate.toFixed(rate < 10 ? 2 : 0),
-      rate === undefined || figures.count === 0 ? '-' : `${formatBytes((rate * figures.bytes) / figures.count)}/s`,
+      rate === undefined || figures.count === 0 ? '-' : `${formatSize((rate * figures.bytes) / figures.count)}/s`,
       ...[figures.meanUs, figures.p50Us, figures.p90Us, figures.p99Us, figures.p999Us, figures.maxUs].map(formatLatency),
     ];
   });

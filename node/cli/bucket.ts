@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readInteger } from '../text/number.ts';
-import { formatBytes } from './bench-report.ts';
+import { formatSize } from '../text/size.ts';
 import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
 import { numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
@@ -80,7 +80,7 @@ async function readAll(access: S3Access): Promise<readonly BucketSummary[]> {
   return await mapConcurrently(names, (name) => readBucket(access, name));
 }
 
-const size = (bytes: number | null): string => (bytes === null ? '-' : formatBytes(bytes));
+const size = (bytes: number | null): string => (bytes === null ? '-' : formatSize(bytes));
 const count = (objects: number | null): string => (objects === null ? '-' : String(objects));
 
 function describe(buckets: readonly BucketSummary[]): string {

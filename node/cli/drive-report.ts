@@ -1,6 +1,7 @@
 /** Formats the reports of `openlake drive`. */
+
 import type { DriveInspection, DrivePlace, DriveRebuilt, DriveVerification } from '../engine/addon.ts';
-import { formatBytes } from './bench-report.ts';
+import { formatSize } from '../text/size.ts';
 
 /** The identity and state of the drive at `path`, or what else the path contains. */
 export function formatPlace(path: string, place: DrivePlace): string {
@@ -30,14 +31,14 @@ export function formatInspection(found: DriveInspection): string {
     `set ${found.set}, slot ${found.slot}, generation ${found.generation}, set epoch ${found.setEpoch}`,
     found.state === 'Healthy' ? 'state: Healthy' : `state: ${found.state}: ${found.reason}`,
     `boot ${found.boot}, minimum ballot ${found.driveFloor}, ${typeof found.dirty === 'string' ? `dirty up to ${found.dirty}` : 'clean'}`,
-    `space: ${formatBytes(found.usedBytes)} of ${formatBytes(found.capacityBytes)} used (${share} %)`,
-    `  segments of ${formatBytes(found.segmentBytes)}, granules of ${formatBytes(found.granuleBytes)}, ` +
-      `containers of ${formatBytes(found.containerBytes)}; ${found.madeSegments} of ${found.segments} segments exist`,
-    `  log: ${found.logSegments} segments, ${formatBytes(found.liveLogBytes)} live`,
-    `  bulk: ${found.bulkSegments} segments, ${formatBytes(found.bulkBytes)} in use`,
+    `space: ${formatSize(found.usedBytes)} of ${formatSize(found.capacityBytes)} used (${share} %)`,
+    `  segments of ${formatSize(found.segmentBytes)}, granules of ${formatSize(found.granuleBytes)}, ` +
+      `containers of ${formatSize(found.containerBytes)}; ${found.madeSegments} of ${found.segments} segments exist`,
+    `  log: ${found.logSegments} segments, ${formatSize(found.liveLogBytes)} live`,
+    `  bulk: ${found.bulkSegments} segments, ${formatSize(found.bulkBytes)} in use`,
     `index: ${found.keys} keys, ${found.runs.length} runs`,
     ...found.runs.map(
-      (run) => `  run ${run.id}: level ${run.level}, ${run.entries} entries, ${formatBytes(run.bytes)} in ${run.extents} extents`,
+      (run) => `  run ${run.id}: level ${run.level}, ${run.entries} entries, ${formatSize(run.bytes)} in ${run.extents} extents`,
     ),
     `log: ${found.replayedSegments} segments replayed after the checkpoint, up to batch ${found.lastSequence}`,
     'roots:',

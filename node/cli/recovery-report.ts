@@ -14,6 +14,7 @@ export function formatRecovery(recovery: Recovery): string {
   const notes = [
     ...replaced.map(({ drives }) => `outdated, because another machine has their member: ${drives.map((drive) => drive.path).join(' ')}`),
     ...describeLostSets(recovery),
+    ...(recovery.moves ?? []).map((move) => `the move that began in epoch ${move.epoch} continues once the cluster runs`),
   ];
   return [
     `cluster ${cluster.id} (${cluster.name}), region ${cluster.region}, layout epoch ${epoch}`,
@@ -24,10 +25,11 @@ export function formatRecovery(recovery: Recovery): string {
 }
 
 /** An OpenLakeCluster with everything that the drives know. Throws if the drives of a pool are unknown. */
-export function adoptingResource({ cluster, members, sets }: Recovery, version: string): object {
+export function adoptingResource({ cluster, members, sets, placementEpoch, retiredSets = [] }: Recovery, version: string): object {
   const pools = [...Map.groupBy(sets, ({ pool }) => pool)].map(([name, ownSets]) => {
+    const [set] = ownSets;
     // One that was written off has weight 0.
-    const [set] = ownSets.toSorted((left, right) => right.weight - left.weight);
+    const weight = Math.max(...ownSets.map((one) => one.weight));
     const own = members.filter(({ pool }) => pool === name);
     // A member whose machine is unknown gets a name that no node has, which the resource's status then points out.
     const names = own.map(({ id, machine }) => machine?.name || `machine-of-member-${id}`);
@@ -36,7 +38,9 @@ export function adoptingResource({ cluster, members, sets }: Recovery, version: 
       nodes: { count: own.length, names },
       drives: drivesOf(name, own),
       erasure: { setSize: set?.slots.length, parity: set?.parity },
-      weight: set?.weight,
+      // The weights of added pools follow from their capacity, and are adopted with the sets.
+      ...(placementEpoch === undefined && weight > 0 && { weight }),
+      ...(ownSets.some(({ id }) => retiredSets.includes(id)) && { decommission: true }),
     };
   });
   return {

@@ -1,24 +1,25 @@
 /**
- * `openlake write-off`: names what is lost with erasure sets, and prints the field that writes them off. It changes nothing.
+ * `openlake write-off`: names what is lost with erasure sets, and prints the setting that writes them off. It changes nothing.
  *
  * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
  */
 import { parseArgs } from 'node:util';
 import { askNode } from '../admin/ask-node.ts';
-import type { BucketsView, ConfigView, RemainsView, SetsView } from '../admin/schemas.ts';
+import type { BucketsView, ConfigView, RebalanceView, RemainsView, SetsView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
-import { loadNodeConfig } from '../config/load.ts';
 import type { NodeConfig } from '../config/schema.ts';
 import { setsWithKeys } from '../layout/placement.ts';
+import { newestProgress } from '../layout/progress.ts';
 import { quorums } from '../layout/quorum.ts';
 import { whyNotWrittenOff, writeOffConfirmation } from '../layout/write-off.ts';
 import { messageOf } from '../text/message-of.ts';
+import { loadRunningConfig } from './running-config.ts';
 import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake write-off SET [SET ...] [--config FILE]
 
-Names what is lost with erasure sets that will never regain their read quorum, and prints the spec.writeOff that gives them
-up. It changes nothing. Run it on a node that is ready.
+Names what is lost with erasure sets that will never regain their read quorum, and prints the spec.writeOff, or the [write_off]
+of hosts, that gives them up. It changes nothing. Run it on a node that is ready.
 
 Standard output has one line of JSON for each lost object, with its bucket, key and size. The summary is on standard error.
 
@@ -53,6 +54,15 @@ async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promis
   }
 }
 
+/** The keys of a lost set fall to the others, where a copy that a move left behind would reappear. */
+async function checkPurged(config: NodeConfig, lost: readonly number[]): Promise<void> {
+  if (config.layout.placement_epoch === undefined) return;
+  const views = await Promise.all(config.nodes.map((member) => ask<RebalanceView>(config, member, '/v1/rebalance').catch(() => undefined)));
+  const progress = newestProgress(views.flatMap((view) => view ?? []));
+  const unpurged = setsWithKeys(config.sets).find(({ id }) => !lost.includes(id) && progress.get(id)?.needsPurge !== false);
+  if (unpurged !== undefined) throw new Error(`all drives of set ${unpurged.id} must first purge the objects that have moved`);
+}
+
 /** Prints the objects that the remaining drives of a set know of; returns a row of the summary. */
 async function nameObjects(get: <View>(route: string) => Promise<View>, of: { set: number; bucket: string }): Promise<string[]> {
   const { set, bucket } = of;
@@ -67,7 +77,8 @@ async function nameObjects(get: <View>(route: string) => Promise<View>, of: { se
   return [set, bucket, objects, bytes].map(String);
 }
 
-async function report(config: NodeConfig, lost: readonly number[]): Promise<void> {
+async function report(file: string, lost: readonly number[]): Promise<void> {
+  const { config, wishes } = await loadRunningConfig(file);
   const layout = layoutOf(config);
   const misfit = whyNotWrittenOff(layout, lost);
   if (misfit !== undefined) throw new Error(misfit);
@@ -79,6 +90,7 @@ async function report(config: NodeConfig, lost: readonly number[]): Promise<void
   if (epoch !== layout.epoch)
     throw new Error(`this node serves epoch ${epoch}, and its configuration has ${layout.epoch}: try again later`);
   await checkQuorums(config, lost);
+  await checkPurged(config, lost);
   // This list succeeds only if the records of the lost sets have complete copies, and all sets with those copies answer.
   const { buckets } = await get<BucketsView>('/v1/buckets').catch((error: unknown) => {
     throw new Error(`the buckets and users in these sets cannot be restored from their copies (${messageOf(error)})`);
@@ -94,13 +106,15 @@ async function report(config: NodeConfig, lost: readonly number[]): Promise<void
   const weightOf = (ids: readonly number[]): number =>
     layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
   const percent = (100 * weightOf(lost)) / weightOf(layout.sets.map(({ id }) => id));
-  const patch = { spec: { writeOff: { sets: lost, confirmation: writeOffConfirmation(layout.hash, lost) } } };
+  const confirmation = writeOffConfirmation(layout.hash, lost);
+  const setting =
+    wishes === undefined
+      ? `the resource:\n\n${JSON.stringify({ spec: { writeOff: { sets: lost, confirmation } } })}`
+      : `the file of every host:\n\n[write_off]\nsets = [${lost.join(', ')}]\nconfirmation = "${confirmation}"`;
   console.error(`${textTable(rows)}
 
 About ${percent.toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
-Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to the resource:
-
-${JSON.stringify(patch)}`);
+Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
 }
 
 function parse(): { readonly file: string; readonly sets: number[] } | string {
@@ -123,7 +137,7 @@ if (process.argv.includes('--help') || process.argv.includes('-h')) {
   process.exitCode = 2;
 } else {
   try {
-    await report(loadNodeConfig(request.file), request.sets);
+    await report(request.file, request.sets);
   } catch (error) {
     console.error(`openlake write-off: ${messageOf(error)}`);
     process.exitCode = 1;

@@ -11,16 +11,16 @@ import type { Layout } from '../layout/succession.ts';
 import { check, describeProblem } from './check.ts';
 import type { NodeConfig } from './schema.ts';
 
-const FORMAT = 1;
+/** A release that knows no moves would misread the weights of a record that has a placement epoch. */
+const FORMATS = { plain: 1, moved: 2 } as const;
 /** Far above the 8,192 slots of the largest configuration. */
 const MAXIMUM_JSON_BYTES = 16 * 1024 * 1024;
 
 const Count = Type.Integer({ minimum: 0, maximum: 4294967295 });
 const Text = Type.String({ maxLength: 4096 });
 
-export const LayoutRecordSchema = Type.Object({
-  format: Type.Integer({ minimum: FORMAT, maximum: FORMAT }),
-  cluster: Type.Object({ id: Type.String({ pattern: '^[0-9a-f]{32}$' }), name: Text, region: Text }),
+/** The fields of a `Layout`. */
+export const layoutFields = {
   epoch: Count,
   hash: Text,
   sets: Type.Array(
@@ -35,6 +35,15 @@ export const LayoutRecordSchema = Type.Object({
     { minItems: 1 },
   ),
   writeOffs: Type.Optional(Type.Array(Type.Object({ epoch: Count, sets: Type.Array(Count) }))),
+  placementEpoch: Type.Optional(Count),
+  moves: Type.Optional(Type.Array(Type.Object({ epoch: Count, weights: Type.Array(Count) }), { minItems: 1 })),
+  retiredSets: Type.Optional(Type.Array(Count)),
+};
+
+export const LayoutRecordSchema = Type.Object({
+  format: Type.Integer({ minimum: FORMATS.plain, maximum: FORMATS.moved }),
+  cluster: Type.Object({ id: Type.String({ pattern: '^[0-9a-f]{32}$' }), name: Text, region: Text }),
+  ...layoutFields,
   members: Type.Array(Type.Object({ id: Count, address: Text, incarnation: Count })),
   /** The member that had the drive. A node knows the name and the drive paths of no other member. */
   writer: Type.Object({ id: Count, name: Text, incarnation: Count, drives: Type.Array(Text), spares: Type.Optional(Type.Array(Text)) }),
@@ -42,22 +51,43 @@ export const LayoutRecordSchema = Type.Object({
 
 export type LayoutRecord = Type.Static<typeof LayoutRecordSchema>;
 
-export function layoutOf({ layout, sets }: NodeConfig): Layout {
-  return { epoch: layout.epoch, hash: layout.hash, sets, writeOffs: layout.write_offs };
+export function layoutOf({ layout, sets, moves }: Pick<NodeConfig, 'layout' | 'sets' | 'moves'>): Layout {
+  const { epoch, hash, write_offs: writeOffs, placement_epoch: placementEpoch, retired_sets: retiredSets } = layout;
+  return { epoch, hash, sets, writeOffs, placementEpoch, moves, retiredSets };
+}
+
+/** The inverse of `layoutOf`. Absent fields are left out. */
+export function layoutKeysOf(layout: Layout): Pick<NodeConfig, 'layout' | 'sets' | 'moves'> {
+  const { epoch, hash, sets, writeOffs, placementEpoch, moves, retiredSets } = storable(layout);
+  return {
+    layout: {
+      epoch,
+      hash,
+      ...(writeOffs && { write_offs: writeOffs }),
+      ...(placementEpoch !== undefined && { placement_epoch: placementEpoch }),
+      ...(retiredSets && { retired_sets: retiredSets }),
+    },
+    sets,
+    ...(moves && { moves }),
+  };
+}
+
+/** A copy of only the layout's own fields, as JSON has them. */
+export function storable(layout: Layout): Pick<LayoutRecord, keyof typeof layoutFields> {
+  const { epoch, hash, sets, writeOffs, placementEpoch, moves, retiredSets } = layout;
+  return JSON.parse(JSON.stringify({ epoch, hash, sets, writeOffs, placementEpoch, moves, retiredSets }));
 }
 
 /** The record that a node with this configuration stores on its drives. */
-export function layoutRecordOf({ cluster, layout, sets, nodes, node, drives }: NodeConfig): LayoutRecord {
+export function layoutRecordOf(config: NodeConfig): LayoutRecord {
+  const { cluster, layout, nodes, node, drives } = config;
   const pathsOf = (isSpare: boolean): string[] =>
     drives.filter(({ spare = false }) => spare === isSpare).map((drive) => drive.path ?? drive.device ?? '');
   const [paths, spares] = [pathsOf(false), pathsOf(true)];
   return {
-    format: FORMAT,
+    format: layout.placement_epoch === undefined ? FORMATS.plain : FORMATS.moved,
     cluster: { id: cluster.id, name: cluster.name, region: cluster.region },
-    epoch: layout.epoch,
-    hash: layout.hash,
-    sets,
-    ...(layout.write_offs === undefined ? {} : { writeOffs: layout.write_offs }),
+    ...storable(layoutOf(config)),
     members: nodes.map(({ id, address, incarnation = 0 }) => ({ id, address, incarnation })),
     writer: { id: node.id, name: node.name, incarnation: node.incarnation ?? 0, drives: paths, ...(spares.length > 0 && { spares }) },
   };

@@ -4,9 +4,9 @@
  * `openlake recover` and `spec.adopt` both use it. It guesses nothing: a member whose drives were not found has no machine.
  */
 import { Type } from 'typebox';
+import { setsInUse } from '../layout/moves.ts';
 import type { Layout } from '../layout/succession.ts';
-import { writtenOffSets } from '../layout/write-off.ts';
-import { type LayoutRecord, LayoutRecordSchema } from './layout-record.ts';
+import { type LayoutRecord, LayoutRecordSchema, storable } from './layout-record.ts';
 
 const SurveyedDrive = Type.Object({
   path: Type.String(),
@@ -66,10 +66,10 @@ export function recoverLayout(clusterId: string, machines: readonly Machine[]): 
   });
   const isCurrent = ({ machine }: Claim): boolean => members.some((member) => member.machine === machine);
   const found = claims.filter(isCurrent).flatMap(({ slots }) => slots);
-  const { cluster, epoch, hash, sets, writeOffs } = newest;
+  const { cluster, sets } = newest;
   const foundSlots = new Map(sets.map(({ id }) => [id, new Set(found.filter(({ set }) => set === id).map(({ slot }) => slot)).size]));
   const replaced = claims.filter((claim) => !isCurrent(claim)).map(({ machine }) => machine);
-  return { kind: 'recovered', recovery: { cluster, epoch, hash, sets, writeOffs, members, replaced, foundSlots } };
+  return { kind: 'recovered', recovery: { cluster, ...storable(newest), members, replaced, foundSlots } };
 }
 
 /** The member to whose slots most drives of the machine belong. */
@@ -92,10 +92,9 @@ function machineOf(member: LayoutRecord['members'][number], claims: readonly Cla
 }
 
 /** One sentence for each set of which fewer drives were found than it has data shards. */
-export function describeLostSets({ sets, writeOffs, foundSlots }: Recovery): string[] {
-  return sets.flatMap(({ id, data, slots }) => {
-    if (writtenOffSets(writeOffs).includes(id)) return [];
-    const found = foundSlots.get(id) ?? 0;
+export function describeLostSets(recovery: Recovery): string[] {
+  return setsInUse(recovery).flatMap(({ id, data, slots }) => {
+    const found = recovery.foundSlots.get(id) ?? 0;
     return found >= data ? [] : [`set ${id} is unreadable: ${found} of its ${slots.length} drives were found, and it needs ${data}`];
   });
 }

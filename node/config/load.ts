@@ -10,6 +10,7 @@ import { DEFAULT_ADMIN_PORT, DEFAULT_PEER_PORT, DEFAULT_S3_PORT } from './defaul
 import { readConfigText } from './file.ts';
 import { configHash } from './hash.ts';
 import { expandHostFile, inShortForm, isHostFile } from './host/file.ts';
+import type { HostWishes } from './host/pools.ts';
 import { changedSettings, type HostRecord, hostRecordPath, readHostRecord } from './host/record.ts';
 import { addLaterKeys, hashOfLaterKeys, type LaterKeys } from './later-keys.ts';
 import { checkRules } from './rules.ts';
@@ -22,6 +23,8 @@ export type ParseResult =
       readonly config: NodeConfig;
       /** There where the file has the short form (host/file.ts): keys of it that are ignored, as sentences. */
       readonly hostWarnings?: readonly string[];
+      /** Also only for the short form. */
+      readonly wishes?: HostWishes;
       /** Present if the operator wrote keys that were added after 0.1.0. */
       readonly later?: LaterKeys & { /** Of the configuration without them. */ readonly ownHash: string };
     }
@@ -52,12 +55,14 @@ export function parseNodeConfig(text: string, record?: HostRecord): ParseResult 
   if (document['include'] !== undefined) return { kind: 'invalid', problems: [notIncluded(document['include'])] };
   if (Object.keys(document).length === 0) return { kind: 'invalid', problems: [nothing] };
   if (!isHostFile(document)) return parsed.later === undefined ? checkDocument(document) : checkWithLaterKeys(document, parsed.later);
-  const expanded = expandHostFile(document, record?.cluster);
+  const expanded = expandHostFile(document, record);
   if (expanded.kind === 'invalid') return expanded;
   const result = checkDocument(expanded.document);
   if (result.kind === 'invalid') return { kind: 'invalid', problems: result.problems.map(inShortForm) };
   const changed = record === undefined ? [] : changedSettings(result.config, record);
-  return changed.length > 0 ? { kind: 'invalid', problems: changed } : { ...result, hostWarnings: expanded.warnings };
+  return changed.length > 0
+    ? { kind: 'invalid', problems: changed }
+    : { ...result, hostWarnings: expanded.warnings, wishes: expanded.wishes };
 }
 
 /** Invalid later keys never invalidate the rest of the configuration. */
@@ -66,7 +71,7 @@ function checkWithLaterKeys(
   later: { readonly document: Readonly<Record<string, unknown>>; readonly text: string },
 ): ParseResult {
   const own = checkDocument(document);
-  // The hash also covers layout.write_offs, which is a later key.
+  // The hash also covers write-offs and moves, which are later keys.
   if (own.kind === 'invalid' && own.problems.some(({ path }) => path !== 'layout.hash')) return own;
   const base = own.kind === 'ok' ? own.config : (check(NodeConfigSchema, withListenDefaults(document)).value as NodeConfig);
   const hashes = { hash: hashOfLaterKeys(later.text), ownHash: configHash(base) };

@@ -31,10 +31,10 @@ export function changeOf(path: string): Change {
 /** Compares the applied configuration with a newly read one. */
 export function compareConfigs(current: NodeConfig, next: NodeConfig): ReloadDecision {
   const decision = { live: [] as string[], restart: [] as string[], refused: [] as string[] };
-  // Epoch, hash and sets apply together.
+  // Epoch, hash, sets and moves apply together.
   const layoutWaits = !areSetsLive(current, next);
   for (const key of changedKeys(current, next)) {
-    const change = layoutWaits && /^(sets|layout)\b/.test(key) ? 'restart' : changeOf(key);
+    const change = layoutWaits && /^(sets|moves|layout)\b/.test(key) ? 'restart' : changeOf(key);
     decision[change === 'never' ? 'refused' : change].push(key);
   }
   return decision;
@@ -54,10 +54,9 @@ export function writesOff(current: NodeConfig, next: NodeConfig): boolean {
   return (current.layout.write_offs ?? []).length !== (next.layout.write_offs ?? []).length;
 }
 
-/** Drives are opened at startup, and the data plane refers to a set by its position while it works on it. */
+/** Drives are opened at startup. */
 function areSetsLive(current: NodeConfig, next: NodeConfig): boolean {
-  const keepsPositions = next.sets.every(({ id }, position) => id === (current.sets[position]?.id ?? id));
-  return keepsPositions && !writesOff(current, next) && isDeepStrictEqual(ownSlots(current), ownSlots(next));
+  return !writesOff(current, next) && isDeepStrictEqual(ownSlots(current), ownSlots(next));
 }
 
 /** Set, slot and drive of each slot of this node. */

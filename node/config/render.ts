@@ -23,8 +23,25 @@ export function renderOwnPart({ node, listen, drives }: Pick<NodeConfig, 'node' 
 /** What all nodes of a cluster share. */
 export function renderSharedPart(config: Omit<NodeConfig, 'node' | 'listen' | 'drives'>): string {
   const { cluster, layout, s3, secrets, peer_tls, s3_tls, encryption, io, network, limits, log, credentials, nodes, sets } = config;
+  const { moves, rebalance } = config;
   return [
-    renderTables({ cluster, layout, s3, secrets, peer_tls, s3_tls, encryption, io, network, limits, log, credentials, nodes }),
+    renderTables({
+      cluster,
+      layout,
+      s3,
+      secrets,
+      peer_tls,
+      s3_tls,
+      encryption,
+      io,
+      network,
+      limits,
+      log,
+      credentials,
+      nodes,
+      moves,
+      rebalance,
+    }),
     ...sets.map(renderSet),
   ].join('\n');
 }

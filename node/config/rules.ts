@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { layoutHash } from '../layout/hash.ts';
 import { type Problem, splitEndpoint, Unshown } from './check.ts';
+import { layoutOf } from './layout-record.ts';
 import { MASTER_KEY_ID_TEXT, readMasterKey } from './master-keys.ts';
 import type { NodeConfig } from './schema.ts';
 
@@ -22,6 +23,7 @@ const rules: readonly Rule[] = [
   vaultIsEnteredOneWay,
   peerNameIsAName,
   websitesHaveTheirOwnDomains,
+  movesFitTheLayout,
   layoutHashMatches,
 ];
 
@@ -207,8 +209,28 @@ function vaultIsEnteredOneWay({ encryption }: NodeConfig): Problem[] {
   return [...problems, { path: 'encryption.kms', value: new Unshown(' has ca and ca_file'), expected: 'one of them' }];
 }
 
+function movesFitTheLayout({ layout, sets, moves = [] }: NodeConfig): Problem[] {
+  const { epoch, placement_epoch: placed, retired_sets: retired = [] } = layout;
+  const problems = moves.flatMap(({ epoch: began, weights }, index): Problem[] => {
+    if (weights.length !== sets.length || weights.every((weight) => weight === 0)) {
+      const expected = `one weight for each of the ${sets.length} [[sets]], not all 0`;
+      return [{ path: `moves[${index}].weights`, value: new Unshown(` = ${weights.length} entries`), expected }];
+    }
+    const before = moves[index - 1]?.epoch ?? 0;
+    return began > before ? [] : [{ path: `moves[${index}].epoch`, value: began, expected: `more than ${before}` }];
+  });
+  const last = moves.at(-1)?.epoch;
+  if (last !== undefined && placed !== last) {
+    problems.push({ path: 'layout.placement_epoch', value: placed, expected: `${last}, the epoch of the last move` });
+  }
+  if ((placed ?? 0) > epoch) problems.push({ path: 'layout.placement_epoch', value: placed, expected: `at most layout.epoch, ${epoch}` });
+  const revived = sets.findIndex(({ id, weight }) => weight > 0 && retired.includes(id));
+  if (revived >= 0) problems.push({ path: `sets[${revived}].weight`, value: sets[revived]?.weight, expected: '0, as the set is retired' });
+  return problems;
+}
+
 function layoutHashMatches(config: NodeConfig): Problem[] {
-  const expected = layoutHash({ epoch: config.layout.epoch, sets: config.sets, writeOffs: config.layout.write_offs });
+  const expected = layoutHash(layoutOf(config));
   if (config.layout.hash === expected) return [];
   return [
     {

@@ -8,6 +8,7 @@
  *     fallback   the default of an optional key. Unlike `default` it is never rendered, because older nodes reject keys they do not know
  */
 import { Type } from 'typebox';
+import { MOST_MOVES } from '../layout/moves.ts';
 import {
   DEFAULT_ADMIN_PORT,
   DEFAULT_PEER_PORT,
@@ -54,16 +55,15 @@ const Cluster = Type.Object(
   closed,
 );
 
-const WriteOff = Type.Object(
-  { epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }), sets: Type.Array(Type.Integer({ minimum: 0, maximum: 65535 })) },
-  closed,
-);
+const Epoch = Type.Integer({ minimum: 1, maximum: 4294967295 });
+const SetId = Type.Integer({ minimum: 0, maximum: 65535 });
+const WriteOff = Type.Object({ epoch: Epoch, sets: Type.Array(SetId) }, closed);
 
 const Layout = Type.Object(
   {
-    /** Increases with each change of `[[sets]]`. Only sets of weight 0 can be added or removed. */
-    epoch: Type.Integer({ minimum: 1, maximum: 4294967295 }),
-    /** SHA-256 of the epoch and the sets, which ensures that an epoch identifies one layout. */
+    /** Increases with each change of `[[sets]]` or `[[moves]]`. Only sets of weight 0 can be added or removed. */
+    epoch: Epoch,
+    /** SHA-256 of the epoch, sets and moves, which ensures that an epoch identifies one layout. */
     hash: Hex64,
     /**
      * If `true`, the node opens no drive. It reports the layout that its drives store, and waits for another configuration. The operator
@@ -72,6 +72,30 @@ const Layout = Type.Object(
     provisional: Type.Optional(Type.Boolean({ change: 'restart' })),
     /** The `{ epoch, sets }` of each [write-off](docs/operating/recovery.md#write-off-a-lost-set). A node restarts itself for a new one. */
     write_offs: Type.Optional(Type.Array(WriteOff, { maxItems: 4096, change: 'restart' })),
+    /** The epoch in which weights or `[[moves]]` last changed. Absent until the first move. */
+    placement_epoch: Type.Optional(Epoch),
+    /** The IDs of all sets whose decommission has begun. They never get a weight again, and are not reused. */
+    retired_sets: Type.Optional(Type.Array(SetId, { maxItems: 65536 })),
+  },
+  live,
+);
+
+const Move = Type.Object(
+  {
+    /** The layout epoch in which the move began. */
+    epoch: Epoch,
+    /** The weight of each entry of `[[sets]]` before the move. */
+    weights: Type.Array(Type.Integer({ minimum: 0, maximum: 1_000_000 }), { maxItems: 4096 }),
+  },
+  live,
+);
+
+export const Rebalance = Type.Object(
+  {
+    /** If `true`, no objects move between pools. Clients are served as usual. */
+    paused: Type.Optional(Type.Boolean({ fallback: false })),
+    /** The limit for the whole cluster, without parity. If absent, only the latency of clients limits the move. */
+    rate_bytes_per_second: Type.Optional(Type.Integer({ minimum: 1, maximum: 2 ** 50, unit: 'bytes' })),
   },
   live,
 );
@@ -89,6 +113,8 @@ const Node = Type.Object(
      * A change makes the process restart.
      */
     incarnation: Type.Optional(Incarnation),
+    /** Allows the blank drives of an added pool to be formatted, while their sets have never had a weight. Read when the node starts. */
+    joining: Type.Optional(Type.Boolean({ change: 'live' })),
   },
   closed,
 );
@@ -285,7 +311,7 @@ const ErasureSet = Type.Object(
     data: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
     /** m, the number of parity shards. k + m is at most 16. */
     parity: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
-    /** The set's share in object placement. A set with weight 0 holds no objects. Immutable. */
+    /** The set's share in object placement. A set with weight 0 holds no objects. Only a move changes it. */
     weight: Type.Integer({ minimum: 0, maximum: 1_000_000, default: DEFAULT_WEIGHT }),
     /** The `{ node, drive }` of each slot, data slots first. */
     slots: Type.Array(Slot, { minItems: 2, maxItems: MAXIMUM_SET_SIZE }),
@@ -308,6 +334,8 @@ export const NodeConfigSchema = Type.Object(
     drives: Type.Array(Drive, { minItems: 1, maxItems: 72 }),
     nodes: Type.Array(Member, { minItems: 1, maxItems: 256 }),
     sets: Type.Array(ErasureSet, { minItems: 1, maxItems: 4096 }),
+    moves: Type.Optional(Type.Array(Move, { minItems: 1, maxItems: MOST_MOVES })),
+    rebalance: Type.Optional(Rebalance),
     io: Io,
     network: Type.Optional(Network),
     limits: Limits,

@@ -33,6 +33,7 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
     node: config.node.id,
     incarnation: config.node.incarnation ?? 0,
     bootstrap: config.cluster.bootstrap,
+    joining: config.node.joining,
     ...liveConfig(config, { peerTls, s3Tls }),
     listenS3: config.listen.s3,
     listenS3Also,
@@ -54,7 +55,8 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
 /** The part that can be reloaded. */
 export function liveConfig(config: NodeConfig, { peerTls, s3Tls }: Pick<Surroundings, 'peerTls' | 's3Tls'>): LiveConfig {
   const masterKeys = masterKeysOf(config.encryption?.keys).map(({ id, secret }) => ({ id, secret: secret.toString('hex') }));
-  return { peerSecrets: config.secrets.peer_secrets, peerTls, s3Tls, masterKeys, layout: layoutConfig(config) };
+  const rebalance = { paused: config.rebalance?.paused ?? false, rateBytesPerSecond: config.rebalance?.rate_bytes_per_second };
+  return { peerSecrets: config.secrets.peer_secrets, peerTls, s3Tls, masterKeys, layout: layoutConfig(config), rebalance };
 }
 
 function layoutConfig(config: NodeConfig): LayoutConfig {
@@ -62,6 +64,8 @@ function layoutConfig(config: NodeConfig): LayoutConfig {
     epoch: config.layout.epoch,
     hash: config.layout.hash,
     writeOffs: config.layout.write_offs ?? [],
+    placementEpoch: config.layout.placement_epoch,
+    moves: config.moves,
     sets: config.sets.map(({ id, data, parity, weight, slots }) => ({ id, data, parity, weight, slots })),
     nodes: config.nodes.map(({ id, address, peer_port, incarnation = 0 }) => ({
       id,

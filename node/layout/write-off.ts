@@ -3,7 +3,8 @@
  * keys fall to the other sets and no other key moves.
  */
 import { createHash } from 'node:crypto';
-import { layoutHash, type WriteOff } from './hash.ts';
+import type { WriteOff } from './hash.ts';
+import { withHash } from './moves.ts';
 import { setsWithKeys } from './placement.ts';
 import { type Layout, WRITE_OFF_EPOCHS } from './succession.ts';
 
@@ -18,7 +19,9 @@ export function writeOffConfirmation(hash: string, sets: readonly number[]): str
 }
 
 /** Why these sets cannot be written off; undefined if they can. */
-export function whyNotWrittenOff(layout: Pick<Layout, 'sets'>, sets: readonly number[]): string | undefined {
+export function whyNotWrittenOff(layout: Pick<Layout, 'sets' | 'moves'>, sets: readonly number[]): string | undefined {
+  // Objects that the set has handed off could no longer be found.
+  if (layout.moves !== undefined) return 'a set cannot be written off while objects move between pools';
   const used = setsWithKeys(layout.sets);
   const unused = sets.find((id) => !used.some((set) => set.id === id));
   if (unused !== undefined) return `set ${unused} does not exist, or holds no objects`;
@@ -30,5 +33,6 @@ export function writeOff(layout: Omit<Layout, 'hash'>, lost: readonly number[]):
   const epoch = layout.epoch + WRITE_OFF_EPOCHS;
   const sets = layout.sets.map((set) => (lost.includes(set.id) ? { ...set, weight: 0 } : set));
   const writeOffs = [...(layout.writeOffs ?? []), { epoch, sets: [...new Set(lost)] }];
-  return { epoch, hash: layoutHash({ epoch, sets, writeOffs }), sets, writeOffs };
+  // Drives that have taken part in a move admit keys by the weights of their placement epoch.
+  return withHash({ ...layout, epoch, sets, writeOffs, placementEpoch: layout.placementEpoch === undefined ? undefined : epoch });
 }

@@ -30,10 +30,15 @@ export function checkFiles(files: readonly string[]): { readonly text: string; r
   problems.push(...disagreements(good));
   const [first] = good;
   if (first !== undefined) {
-    const { sets } = first[1].config;
-    for (const pool of Map.groupBy(sets, (set) => set.pool).values()) {
+    const { config, wishes } = first[1];
+    const { sets } = config;
+    const pools = new Map([
+      ...Map.groupBy(sets, (set) => set.pool),
+      ...(wishes?.pools ?? []).map((pool) => [pool.name, pool.sets] as const),
+    ]);
+    for (const [name, pool] of pools) {
       const { summary, warnings } = describeLosses(pool);
-      lines.push(...summary, ...warnings.map((warning) => `warning: ${warning}`));
+      lines.push(...(pools.size > 1 ? [`pool ${name}:`] : []), ...summary, ...warnings.map((warning) => `warning: ${warning}`));
     }
     if (files.length === 1) lines.push(...sets.map(describeSlots));
   }
@@ -50,12 +55,12 @@ function describeFile(file: string, { config, hostWarnings = [] }: Loaded): stri
 function disagreements(files: readonly (readonly [string, Loaded])[]): string[] {
   const [first, ...others] = files;
   if (first === undefined) return [];
-  const settings = hostSettings(first[1].config);
+  const settings = hostSettings(first[1].config, first[1].wishes);
   const seen = new Map([[first[1].config.node.id, first[0]]]);
-  return others.flatMap(([file, { config }]) => {
+  return others.flatMap(([file, { config, wishes }]) => {
     const same = seen.get(config.node.id);
     seen.set(config.node.id, file);
-    const differences = compareSettings(settings, hostSettings(config)).map(describeDifference);
+    const differences = compareSettings(settings, hostSettings(config, wishes)).map(describeDifference);
     return [
       ...(same === undefined ? [] : [`${file} and ${same} both configure node ${config.node.id}`]),
       ...(differences.length === 0 ? [] : [`${file} disagrees with ${first[0]}: ${differences.join(', ')}`]),

@@ -1,15 +1,20 @@
-/** Queries the other hosts of a cluster without an operator (GET /v1/host), and reports disagreements. */
-import { askNode } from '../admin/ask-node.ts';
-import type { HostView } from '../admin/schemas.ts';
-import { HostView as HostViewSchema } from '../admin/schemas.ts';
+/** Queries the other hosts of a cluster without an operator, and reports disagreements. */
+import type { Type } from 'typebox';
+import { askNode, type NodeReply } from '../admin/ask-node.ts';
+import { HostView } from '../admin/schemas.ts';
 import { check, joinEndpoint } from '../config/check.ts';
+import type { HostWishes } from '../config/host/pools.ts';
+import type { HostRecord } from '../config/host/record.ts';
 import { deriveSecrets } from '../config/host/secrets.ts';
 import { compareSettings, describeDifference, hostSettings } from '../config/host/settings.ts';
 import type { NodeConfig } from '../config/schema.ts';
 
 const TIMEOUT_MS = 3_000;
 
+type Host = NodeConfig['nodes'][number];
+
 export type HostAnswer = {
+  readonly id: number;
   readonly name: string;
   /** Absent: it did not answer, or not to us. */
   readonly view?: HostView;
@@ -17,9 +22,22 @@ export type HostAnswer = {
   readonly problem: string;
 };
 
+/** The members, and the other hosts of the file. */
+export function knownHosts({ nodes }: NodeConfig, { hosts }: HostWishes): Host[] {
+  const members = new Set(nodes.map(({ id }) => id));
+  return [...nodes, ...hosts.filter(({ id }) => !members.has(id))];
+}
+
 /** All hosts but this one, at once. */
-export function askHosts(config: NodeConfig): Promise<HostAnswer[]> {
-  return Promise.all(config.nodes.filter((node) => node.id !== config.node.id).map((node) => askHost(config, node)));
+export function askHosts(config: NodeConfig, wishes: HostWishes): Promise<HostAnswer[]> {
+  const others = knownHosts(config, wishes).filter(({ id }) => id !== config.node.id);
+  return Promise.all(others.map((host) => askHost(config, host, wishes)));
+}
+
+/** The record with the latest layout among those of a cluster that is fully formed. */
+export function newestRecord(answers: readonly HostAnswer[]): HostRecord | undefined {
+  const records = answers.flatMap(({ view }) => (view?.formed?.whole === true ? [view.formed] : []));
+  return records.toSorted((left, right) => (right.layout?.epoch ?? 1) - (left.layout?.epoch ?? 1))[0];
 }
 
 /** The IDs of the hosts that are ready and fully redundant. Uses the route that older hosts have too. */
@@ -33,30 +51,36 @@ export async function redundantHosts(config: NodeConfig): Promise<ReadonlySet<nu
   return new Set(replies.filter(({ status }) => status === 200).map(({ id }) => id));
 }
 
-async function askHost(config: NodeConfig, node: NodeConfig['nodes'][number]): Promise<HostAnswer> {
-  const place = joinEndpoint(node.address, node.admin_port);
-  const name = `node ${node.id} (${place})`;
-  // During a credential rotation, the other host may list a different one first.
-  const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
-  for (const token of tokens) {
-    const call = { address: node.address, port: node.admin_port, route: '/v1/host', token, timeoutMs: TIMEOUT_MS };
-    const reply = await askNode(call, { prefersTls: config.s3_tls !== undefined });
-    if (reply.status === 401) continue;
-    if (reply.status !== 200) return { name, problem: `${name} does not answer: ${reply.text}` };
-    const view = readView(reply.text);
-    if (view === undefined) return { name, problem: `${name} returned an invalid response` };
-    if (view.node !== node.id) return { name, problem: `${name} identifies as node ${view.node}: its self_id is wrong` };
-    const differences = compareSettings(hostSettings(config), view.settings).map(describeDifference);
-    if (differences.length > 0) return { name, view, problem: `${name} disagrees with this host: ${differences.join(', ')}` };
-    return { name, view, problem: view.problem === '' ? '' : `${name}: ${view.problem}` };
-  }
-  return { name, problem: `${name} disagrees with this host: other credentials there than here` };
+/** GET /v1/host */
+export async function askHost(config: NodeConfig, host: Host, wishes: HostWishes): Promise<HostAnswer> {
+  const who = { id: host.id, name: `node ${host.id} (${joinEndpoint(host.address, host.admin_port)})` };
+  const { name } = who;
+  const reply = await askRoute(config, host, '/v1/host');
+  if (reply.status === 401) return { ...who, problem: `${name} disagrees with this host: other credentials there than here` };
+  if (reply.status !== 200) return { ...who, problem: `${name} does not answer: ${reply.text}` };
+  const view = readView(HostView, reply.text);
+  if (view === undefined) return { ...who, problem: `${name} returned an invalid response` };
+  if (view.node !== host.id) return { ...who, problem: `${name} identifies as node ${view.node}: its self_id is wrong` };
+  const differences = compareSettings(hostSettings(config, wishes), view.settings).map(describeDifference);
+  if (differences.length > 0) return { ...who, view, problem: `${name} disagrees with this host: ${differences.join(', ')}` };
+  return { ...who, view, problem: view.problem === '' ? '' : `${name}: ${view.problem}` };
 }
 
-function readView(text: string): HostView | undefined {
+/** Tries each token, because during a credential rotation the other host may list a different one first. */
+export async function askRoute(config: NodeConfig, { address, admin_port: port }: Host, route: string): Promise<NodeReply> {
+  const tokens = new Set([config.secrets.admin_token, ...config.credentials.slice(0, 2).map((each) => deriveSecrets(each).adminToken)]);
+  for (const token of tokens) {
+    const reply = await askNode({ address, port, route, token, timeoutMs: TIMEOUT_MS }, { prefersTls: config.s3_tls !== undefined });
+    if (reply.status !== 401) return reply;
+  }
+  return { status: 401, text: '' };
+}
+
+/** Undefined if the text is not JSON of this schema. */
+export function readView<Schema extends Type.TSchema>(schema: Schema, text: string): Type.Static<Schema> | undefined {
   try {
-    const { value, problems } = check(HostViewSchema, JSON.parse(text));
-    return problems.length === 0 ? (value as HostView) : undefined;
+    const { value, problems } = check(schema, JSON.parse(text));
+    return problems.length === 0 ? (value as Type.Static<Schema>) : undefined;
   } catch {
     return undefined;
   }

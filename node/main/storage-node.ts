@@ -10,6 +10,7 @@ import type { Server } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { type ConfigState, type NodeState, NotStartedError } from '../admin/node-state.ts';
 import { createAdminServer } from '../admin/server.ts';
+import { amongMembers } from '../admin/sets.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
 import { layoutOf } from '../config/layout-record.ts';
@@ -31,8 +32,10 @@ import { messageOf } from '../text/message-of.ts';
 import { type Certificates, certificateSamples, changedCertificates, warnOfExpired } from './certificates.ts';
 import { controlRouter } from './control-router.ts';
 import type { FirstFiles } from './first-files.ts';
-import type { HostCluster, Opening } from './host-cluster.ts';
+import type { HostCluster } from './host-cluster.ts';
 import { maintainIdentities } from './identity-maintenance.ts';
+import { endForLayout, type HostedNode, NO_WISHES } from './layout-follower.ts';
+import { letClientsLeave } from './let-clients-leave.ts';
 import type { Log } from './log.ts';
 import { openLoopback } from './loopback.ts';
 import { restartDelayMs } from './lost-core.ts';
@@ -66,9 +69,9 @@ export type NodeOptions = {
   readonly onFatal: (reason: string) => void;
   /** Called when the node still serves, but needs a restart: to recover a data core, take a new incarnation or write off a set. */
   readonly onRestartNeeded: () => void;
-  /** Called when the admin API requests a shutdown. */
+  /** Called when the admin API requests a shutdown, or the pool of a host has left the cluster. */
   readonly onDrain: () => void;
-  /** Only in a cluster without an operator: classifies blank disks. */
+  /** Only in a cluster without an operator: classifies blank disks, and follows the layout. */
   readonly hosts?: HostCluster | undefined;
 };
 
@@ -81,7 +84,9 @@ export class StorageNode {
   #config: NodeConfig;
   /** Its source files; undefined while the last valid ones of an earlier run are in use. */
   #files: NodeFiles | undefined;
-  #certificates: Certificates;
+  /** The last valid files, with their certificates. */
+  #good: GoodFiles;
+  #opensDrives = false;
   #configState: ConfigState;
   #phase: keyof typeof waitingFor = 'starting';
   /** Why this machine no longer holds its member; empty while it does. */
@@ -102,7 +107,7 @@ export class StorageNode {
     const { config, files, refusal, later: laterKeys } = options.first;
     this.#config = config;
     this.#layout = new StoredLayout({ config: () => this.#config, isWanted: () => !this.#isEnding(), log: options.log });
-    this.#certificates = options.first;
+    this.#good = options.first;
     this.#files = refusal === '' ? files : undefined;
     this.#configState = { hash: laterKeys?.ownHash ?? configHash(config), restartKeys: [], refusal, later: laterKeys };
   }
@@ -129,10 +134,11 @@ export class StorageNode {
     const loopback = this.#options.loopback ? await openLoopback(listen, { admin: this.#admin.server, log }) : undefined;
     this.#adminLoopback = loopback?.admin;
     await this.#layout.awaitDefiniteConfig();
-    const opening = await this.#settleHosts();
+    const opening = (await hosts?.settle(this.#hosted())) ?? this.#config;
+    this.#opensDrives = true;
     if (this.#isEnding()) return;
     const config = this.#config;
-    const [certificates, configState] = [this.#certificates, this.#configState];
+    const [certificates, configState] = [this.#good, this.#configState];
     const nics = readNics();
     const { links, reason } = rdmaLinks(config, nics);
     log.info(links === undefined ? 'links between nodes without RDMA' : 'links between nodes with RDMA', { reason });
@@ -178,10 +184,10 @@ export class StorageNode {
     if (this.#isEnding()) return;
     try {
       // What changed while the drives were opened.
-      if (this.#config !== config) this.#reloadEngine(this.#config, this.#certificates);
+      if (this.#config !== config) this.#reloadEngine(this.#config, this.#good);
       if (this.#files !== undefined) this.#keep(this.#files);
     } catch (error) {
-      [this.#config, this.#certificates, this.#configState] = [config, certificates, configState];
+      [this.#config, this.#good, this.#configState] = [config, certificates, configState];
       this.refuse(messageOf(error));
     }
     this.#watch = await watchStatus(this.#engine, this.#config, log);
@@ -189,7 +195,7 @@ export class StorageNode {
     if (this.#isEnding()) return;
     this.#phase = 'joining';
     log.info('joining the cluster', { cluster: config.cluster.name, bootstrap: opening.cluster.bootstrap });
-    const watching = hosts?.watchOthers(() => this.#config);
+    const watching = hosts?.watchOthers(this.#hosted());
     await this.#engine.join().finally(() => watching?.[Symbol.dispose]());
     if (this.#isEnding()) return;
     this.#layout.keepCurrent(this.#engine);
@@ -223,16 +229,18 @@ export class StorageNode {
     void engine?.stop().catch((error: unknown) => log.error(messageOf(error)));
   }
 
-  /** The id of a cluster without an operator is that of its record, even if its files now imply another. */
-  async #settleHosts(): Promise<Opening> {
-    const { hosts } = this.#options;
-    if (hosts === undefined) return this.#config;
-    const opening = await hosts.settle(
-      () => this.#config,
-      () => !this.#isEnding(),
-    );
-    this.#config = { ...this.#config, cluster: { ...this.#config.cluster, id: opening.cluster.id } };
-    return opening;
+  #hosted(): HostedNode {
+    return {
+      config: () => this.#config,
+      file: () => ({ text: this.#good.files.text, wishes: this.#good.wishes ?? NO_WISHES }),
+      isWanted: () => !this.#isEnding(),
+      setLayout: (next) => {
+        const needsRestart = this.#opensDrives && compareConfigs(this.#config, next).restart.length > 0;
+        if (needsRestart) return endForLayout(next, this.#options);
+        this.#reloadEngine(next, this.#good);
+        this.#config = next;
+      },
+    };
   }
 
   /** Applies the live changes in new files atomically. If they are invalid, the node keeps its configuration and reports why. */
@@ -264,11 +272,11 @@ export class StorageNode {
     if (lowered.length > 0) throw new Error(lowered.map(describeProblem).join('; '));
     const misfit = whyNotSuccessor(layoutOf(current), layoutOf(next));
     if (misfit !== undefined && this.#phase !== 'starting') throw new Error(misfit);
-    const live = [...new Set([...decision.live, ...changedCertificates(this.#certificates, good)])];
+    const live = [...new Set([...decision.live, ...changedCertificates(this.#good, good)])];
     const config = takeLiveKeys(current, next, decision.live);
     if (live.length > 0) this.#reloadEngine(config, good);
     this.#config = config;
-    this.#certificates = good;
+    this.#good = good;
     warnOfExpired(good, { log, nowMs: wallMs() });
     const hash = laterKeys?.ownHash ?? configHash(next);
     this.#configState = { hash, restartKeys: decision.restart, refusal: '', later: laterKeys };
@@ -313,7 +321,7 @@ export class StorageNode {
     const engine = this.#engine;
     if (engine !== undefined) {
       log.info('draining');
-      if (wasServing) await this.#letClientsLeave(engine);
+      if (wasServing) await letClientsLeave(engine, { limits: this.#config.limits, hurry: this.#hurry.promise, log });
       const stopped = await within(
         STOP_TIMEOUT_MS,
         engine.stop().catch((error: unknown) => log.error(messageOf(error))),
@@ -325,18 +333,6 @@ export class StorageNode {
     this.#adminLoopback?.close();
     await this.#admin?.close();
     log.info('stopped');
-  }
-
-  /** Requests that come while clients learn that the node is unready are answered; then the port is closed. */
-  async #letClientsLeave(engine: Engine): Promise<void> {
-    const { drain_delay_ms: delayMs, drain_timeout_ms: timeoutMs } = this.#config.limits;
-    engine.leave();
-    const hasTime = (await within(delayMs, this.#hurry.promise)) === 'timeout';
-    const drained = await within(
-      timeoutMs,
-      engine.drain(hasTime ? delayMs : 0).catch(() => undefined),
-    );
-    if (drained === 'timeout') this.#options.log.warn('requests were still in flight when the drain timeout expired');
   }
 
   #isEnding(): boolean {
@@ -375,23 +371,24 @@ export class StorageNode {
       version: this.#options.version,
       config: () => this.#config,
       configState: () => this.#configState,
-      s3Tls: () => this.#certificates.s3Tls.tls,
+      s3Tls: () => this.#good.s3Tls.tls,
       readiness: () => ({ ready: this.#phase === 'serving', reason: this.#reason() }),
       isBootstrapped: () => this.#phase === 'serving' || this.#phase === 'draining',
       uptimeSeconds: () => (monotonicMs() - this.#startMs) / 1000,
-      status: async () => await started().status(),
+      status: async () => amongMembers(await started().status(), this.#config),
+      primitives: () => this.#engine?.primitives,
       memory: () => this.#engine?.memory(),
       usage: async () => await started().primitives.usage(),
       listObjects: async (query) => await started().primitives.listObjects(query),
       samples: () => [
         ...this.#counters.samples(),
-        ...certificateSamples(this.#certificates),
+        ...certificateSamples(this.#good),
         { metric: 'replaced', labels: {}, value: this.#replaced === '' ? 0 : 1 },
         { metric: 'configRefused', labels: {}, value: this.#configState.refusal === '' ? 0 : 1 },
       ],
       drain: () => this.#options.onDrain(),
       surveys: () => this.#layout.surveys,
-      host: () => this.#options.hosts?.view(this.#config),
+      host: () => this.#options.hosts?.view(this.#config, this.#good.wishes),
     };
   }
 }

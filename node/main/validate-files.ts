@@ -16,6 +16,7 @@ export type GoodFiles = {
   readonly config: NodeConfig;
   /** As parseNodeConfig has them. */
   readonly hostWarnings?: readonly string[];
+  readonly wishes?: Parsed['wishes'];
   readonly later?: Parsed['later'];
   readonly peerTls: PeerTlsResult & { readonly kind: 'ok' };
   readonly s3Tls: S3TlsResult & { readonly kind: 'ok' };

@@ -204,6 +204,29 @@ export const metricDefinitions = {
     [],
     "Expiry of the node's mTLS certificate, in Unix time. Absent without mTLS.",
   ),
+  rebalanceMoved: gauge(
+    'openlake_rebalance_moved_bytes',
+    ['set'],
+    'Bytes that the set has handed off in the current moves. Reported by the node that leads it.',
+  ),
+  rebalancePlanned: gauge('openlake_rebalance_planned_bytes', ['set'], 'Estimated bytes that the current moves take from the set in all.'),
+  rebalanceStuck: gauge(
+    'openlake_rebalance_stuck_objects',
+    ['set'],
+    'Objects that hold up the move because they cannot be read, up to 100.',
+  ),
+  rebalanceWaiting: gauge(
+    'openlake_rebalance_waiting',
+    ['set', 'reason'],
+    "1 while the set's mover waits: Paused, WaitingForNodes, TargetFull, TargetDegraded, SourceUnavailable or Stuck.",
+  ),
+  rebalanceSeals: counter('openlake_rebalance_seals_total', ['set'], 'Ranges of keys that were sealed for their handoff.'),
+  rebalanceLiftedSeals: counter(
+    'openlake_rebalance_lifted_seals_total',
+    ['set'],
+    'Seals that ended without a handoff. Their range is retried.',
+  ),
+  rebalanceSealed: counter('openlake_rebalance_sealed_seconds_total', ['set'], 'Time during which requests for a sealed range waited.'),
   replaced: gauge('openlake_replaced', [], '1 if the member was given to another machine, so that this one serves nothing.'),
   spareDrives: gauge('openlake_spare_drives', ['state'], 'Spare drives of the node, by state: `available` or `unusable`.'),
   configRefused: gauge(

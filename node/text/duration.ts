@@ -1,4 +1,4 @@
-/** Parses the durations in options, files and resources. */
+/** Parses the durations in options, files and resources, and formats them. */
 
 /** For error messages. */
 export const DURATION_FORMS = 'a duration such as 500ms, 10s, 1h30m or 90d';
@@ -27,4 +27,12 @@ export function readDuration(duration: string): number | undefined {
     length += term.length;
   }
   return length > 0 && length === text.length && Number.isFinite(totalMs) ? Math.round(totalMs) : undefined;
+}
+
+/** The two largest units, as in 45s, 12m30s, 5h20m and 3d4h. */
+export function formatDuration(seconds: number): string {
+  const whole = Math.ceil(seconds);
+  const counts = [Math.floor(whole / 86_400), Math.floor(whole / 3600) % 24, Math.floor(whole / 60) % 60, whole % 60];
+  const first = counts.findIndex((count) => count > 0);
+  return counts.map((count, unit) => (count > 0 && unit <= first + 1 ? `${count}${'dhms'[unit]}` : '')).join('') || '0s';
 }

@@ -1,4 +1,4 @@
-/** Parses the byte sizes in options, files and resources. */
+/** Parses the byte sizes in options, files and resources, and formats them. */
 import { readWholeNumber } from './number.ts';
 
 /** For error messages. */
@@ -16,4 +16,11 @@ export function readSize(size: string | number): number | undefined {
   if (digits === undefined) return readWholeNumber(text) ?? readWholeNumber(/^([\d._]+)\s*(?:b|bytes?)$/.exec(text)?.[1] ?? '');
   const bytes = Math.round(Number(digits) * (binary === 'i' ? 1024 : 1000) ** (PREFIXES.indexOf(prefix) + 1));
   return Number.isSafeInteger(bytes) ? bytes : undefined;
+}
+
+/** Bytes in the largest binary unit that keeps a digit before the point. */
+export function formatSize(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }

@@ -5,9 +5,11 @@ import { masterKeysOf } from '../../config/master-keys.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
+import { BucketNames } from '../bucket-names.ts';
 import { hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';
+import { viewRebalance } from '../rebalance.ts';
 import {
   BucketsView,
   ConfigView,
@@ -19,6 +21,7 @@ import {
   InfoView,
   LifecycleView,
   type RdmaView,
+  RebalanceView,
   RemainsView,
   SetsView,
   SurveyView,
@@ -35,7 +38,7 @@ const RemainsQuery = Type.Object({
 const security = [{ token: [] }];
 const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorView } => ({ 200: view, 401: ErrorView });
 
-/** /info, /sets, /heal, /buckets, /lifecycle, /config, /host, /survey, /remains, /drain */
+/** /info, /sets, /heal, /rebalance, /buckets, /lifecycle, /config, /host, /survey, /remains, /drain */
 export function addViewRoutes(server: TypedServer, state: NodeState): void {
   server.get(
     '/info',
@@ -52,7 +55,7 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
         uptimeSeconds: state.uptimeSeconds(),
         ready: state.readiness().ready,
         drives: viewDrives(state, status).filter(({ index }) => config.drives[index]?.spare !== true),
-        ...(status.spares.length === 0 ? {} : { spares: status.spares }),
+        ...(status.spares.length === 0 ? {} : { spares: [...status.spares] }),
         cluster: { id: config.cluster.id, name: config.cluster.name, bootstrapped: state.isBootstrapped() },
       };
     },
@@ -70,6 +73,13 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
 
   server.get('/heal', { schema: { summary: 'Healing progress by drive', security, response: responses(HealView) } }, async () =>
     viewHeal(await state.status()),
+  );
+
+  const names = new BucketNames(() => state.primitives?.());
+  server.get(
+    '/rebalance',
+    { schema: { summary: 'Progress of moves between pools', security, response: responses(RebalanceView) } },
+    async () => await viewRebalance(state, names),
   );
 
   server.get('/buckets', { schema: { summary: 'Usage and quota by bucket', security, response: responses(BucketsView) } }, async () => {

@@ -1,20 +1,21 @@
 /**
  * Expands the short form of a node's file (schema.ts) into the full form, which is then validated like any other.
  *
- * Every host derives the same result from the same `[[nodes]]`, in any order, without contacting the others. Settings that the short form
+ * Every host derives the same result from the same `[[nodes]]`, in any order, and from its record of the cluster. Settings that the short form
  * lacks get safe values: this file alone never formats a blank disk, for a new cluster or as a replacement.
  */
 
 import { createHash } from 'node:crypto';
 import { totalmem } from 'node:os';
 import path from 'node:path';
-import { layoutHash } from '../../layout/hash.ts';
-import { layoutNodes } from '../../layout/uneven.ts';
 import { readWholeNumber } from '../../text/number.ts';
 import { check, joinEndpoint, type Problem, splitEndpoint, Unshown } from '../check.ts';
-import { DEFAULT_WEIGHT, MINIMUM_MEMORY_BYTES } from '../defaults.ts';
+import { MINIMUM_MEMORY_BYTES } from '../defaults.ts';
+import { layoutKeysOf } from '../layout-record.ts';
 import type { NodeConfig } from '../schema.ts';
 import { defaultMemoryBytes, driveBytesOf } from './memory.ts';
+import { changedPools, firstLayout, type HostWishes, membersOf, wishesOf } from './pools.ts';
+import type { HostRecord } from './record.ts';
 import { adminPort, checkHostRules } from './rules.ts';
 import { type HostFile, HostFileSchema } from './schema.ts';
 import { deriveSecrets } from './secrets.ts';
@@ -22,7 +23,7 @@ import { deriveSecrets } from './secrets.ts';
 type Table = Readonly<Record<string, unknown>>;
 
 export type ExpandedFile =
-  | { readonly kind: 'ok'; readonly document: Table; readonly warnings: readonly string[] }
+  | { readonly kind: 'ok'; readonly document: Table; readonly warnings: readonly string[]; readonly wishes: HostWishes }
   | { readonly kind: 'invalid'; readonly problems: readonly Problem[] };
 
 /** Any of these top-level keys identifies the short form; the full form has only tables there. */
@@ -52,8 +53,8 @@ export function isHostFile(document: Table): boolean {
   return MARKS.some((key) => document[key] !== undefined);
 }
 
-/** The full form. `cluster`: the id that the cluster got when it was formed. */
-export function expandHostFile(document: Table, cluster?: string): ExpandedFile {
+/** The full form. `record` has the cluster's id, and its layout if that has changed since it was formed. */
+export function expandHostFile(document: Table, record?: HostRecord): ExpandedFile {
   const { given, warnings, problems } = normalize(document);
   const checked = check(HostFileSchema, given);
   problems.push(...checked.problems);
@@ -61,6 +62,12 @@ export function expandHostFile(document: Table, cluster?: string): ExpandedFile 
   const file = checked.value as HostFile;
   problems.push(...checkHostRules(file));
   if (problems.length > 0) return { kind: 'invalid', problems };
+  const wishes = wishesOf(file, hostsOf(file));
+  if (record?.layout !== undefined) problems.push(...changedPools(record.layout, wishes));
+  if (problems.length > 0) return { kind: 'invalid', problems };
+  for (const name of new Set(record?.layout?.sets.map(({ pool }) => pool))) {
+    if (!wishes.pools.some((pool) => pool.name === name)) warnings.push(`pool ${name} is in the cluster, but not in this file`);
+  }
   if (file.rpc_tls !== undefined && file.nodes.length === 1) warnings.push('rpc_tls is ignored: the cluster has only one node');
   if (file.s3_tls?.client_ca !== undefined) warnings.push('s3_tls.client_ca is ignored: clients authenticate with request signatures');
   for (const folder of file.data_dirs.filter((place) => /[,;:]\s*\.{0,2}\/|\s\/|\{\d+\.{2,3}\d+\}|\*/.test(place))) {
@@ -68,7 +75,7 @@ export function expandHostFile(document: Table, cluster?: string): ExpandedFile 
       `data_dirs has the single folder ${JSON.stringify(folder)}: for several disks, write a list such as ["/data/disk0", "/data/disk1"]`,
     );
   }
-  return { kind: 'ok', document: longForm(file, cluster), warnings };
+  return { kind: 'ok', document: longForm(file, wishes, record), warnings, wishes };
 }
 
 /** Translates a problem of the full form to the key names of the short form. */
@@ -118,42 +125,46 @@ function normalize(document: Table): { readonly given: Table; readonly warnings:
   return { given, warnings, problems };
 }
 
-function longForm(file: HostFile, cluster: string | undefined): Table {
-  const { self_id: id, set_drive_count: size, default_parity_count: parity, nodes } = file;
-  const drives = nodes.map((node) => ({ id: node.id, drives: node.disk_count }));
-  const sets = layoutNodes({ pool: 'hosts', nodes: drives, data: size - parity, parity, weight: DEFAULT_WEIGHT });
-  const s3Port = splitEndpoint(file.s3_addr)?.port;
-  const members = nodes.map((node) => {
-    const place = splitEndpoint(node.rpc_addr);
+function hostsOf({ self_id: id, s3_addr, nodes }: HostFile): HostWishes['hosts'] {
+  const s3Port = splitEndpoint(s3_addr)?.port ?? 0;
+  return nodes.map((node) => {
+    const { address = '', port = 0 } = splitEndpoint(node.rpc_addr) ?? {};
     const s3_port = node.id === id ? s3Port : (node.s3_port ?? s3Port);
-    const ports = { s3_port, peer_port: place?.port, admin_port: adminPort(node, nodes) };
-    return { id: node.id, address: place?.address, ...ports, ...incarnationOf(node.incarnation) };
+    return { id: node.id, address, s3_port, peer_port: port, admin_port: adminPort(node, nodes), ...incarnationOf(node.incarnation) };
   });
+}
+
+function longForm(file: HostFile, wishes: HostWishes, record: HostRecord | undefined): Table {
+  const { self_id: id } = file;
+  const layout = record?.layout ?? firstLayout(wishes);
+  const slotted = membersOf(layout.sets);
+  // The file has the current addresses, and the record those of the members that the file lacks.
+  const known = new Map([...(record?.layout?.members ?? []), ...wishes.hosts].map((host) => [host.id, host]));
+  const members = [...known.values()].filter((host) => host.id === id || slotted.has(host.id));
   const self = members.find((member) => member.id === id);
   const listen = {
     s3: file.s3_addr,
     peer: file.rpc_addr,
     admin: joinEndpoint(splitEndpoint(file.rpc_addr)?.address ?? '', self?.admin_port ?? 0),
   };
-  const { region, cluster: named, s3, encryption, network, limits, log } = file;
+  const { region, cluster: named, s3, encryption, network, limits, log, rebalance } = file;
   return {
-    cluster: { id: cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
-    layout: { epoch: 1, hash: layoutHash({ epoch: 1, sets }) },
+    cluster: { id: record?.cluster ?? clusterId(file), name: 'openlake', ...named, region, bootstrap: false },
+    ...layoutKeysOf(layout),
     node: { id, name: `node-${id}`, address: self?.address, ...incarnationOf(file.self_incarnation) },
     listen,
     secrets: secretsOf(file),
     credentials: file.credentials,
     drives: drivesOf(file),
     nodes: members.toSorted((left, right) => left.id - right.id),
-    sets,
     io: ioOf(file),
     ...peerTlsOf(file),
     ...s3TlsOf(file),
-    ...Object.fromEntries(Object.entries({ s3, encryption, network, limits, log }).filter(([, table]) => table !== undefined)),
+    ...Object.fromEntries(Object.entries({ s3, encryption, network, limits, log, rebalance }).filter(([, table]) => table !== undefined)),
   };
 }
 
-function incarnationOf(incarnation = 0): Table {
+function incarnationOf(incarnation = 0): { readonly incarnation?: number } {
   return incarnation === 0 ? {} : { incarnation };
 }
 

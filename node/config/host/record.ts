@@ -1,5 +1,5 @@
 /**
- * A host's record of its cluster: a small state file that is written when the cluster is formed.
+ * A host's record of its cluster: a small state file that is written when the cluster is formed, and with each later layout.
  *
  * The short form describes the desired cluster, but not whether it already exists. Without the record, disks that all failed to mount would
  * look like a new cluster, and an edited file like a new layout. It must be readable when the disks are not, so it is stored in systemd's
@@ -8,16 +8,28 @@
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Type } from 'typebox';
+import type { Layout } from '../../layout/succession.ts';
 import { messageOf } from '../../text/message-of.ts';
 import { readTextFile } from '../../text/text-file.ts';
 import { check, describeProblem, type Problem } from '../check.ts';
+import { layoutFields, storable } from '../layout-record.ts';
 import type { NodeConfig } from '../schema.ts';
 import { stateFile } from '../state-file.ts';
+import { membersOf } from './pools.ts';
 import { compareSettings, fixedSettings, hostSettings } from './settings.ts';
 
-const MAXIMUM_BYTES = 1024 * 1024;
+const MAXIMUM_BYTES = 8 * 1024 * 1024;
 
-const HostRecordSchema = Type.Object({
+const Member = Type.Object({
+  id: Type.Integer(),
+  address: Type.String(),
+  s3_port: Type.Integer(),
+  peer_port: Type.Integer(),
+  admin_port: Type.Integer(),
+  incarnation: Type.Optional(Type.Integer()),
+});
+
+export const HostRecordSchema = Type.Object({
   /** 32 hex digits. Derived from the initial addresses and credentials, and unchanged when those change. */
   cluster: Type.String({ pattern: '^[0-9a-f]{32}$' }),
   /** Every disk of every host has served at least once, so a blank disk on any host is a lost one. */
@@ -26,9 +38,17 @@ const HostRecordSchema = Type.Object({
   served: Type.Boolean({ default: false }),
   /** What can never change (fixedSettings). */
   settings: Type.Unsafe<Readonly<Record<string, string>>>({ type: 'object', additionalProperties: { type: 'string' } }),
+  /** The current layout, unless it is still the first. It then replaces all of `settings` but the region. */
+  layout: Type.Optional(Type.Object({ ...layoutFields, members: Type.Array(Member) })),
 });
 
 export type HostRecord = Type.Static<typeof HostRecordSchema>;
+
+/** The record with a later layout, which only a fully formed cluster has. `hosts` includes its members. */
+export function withLayout(record: HostRecord, layout: Layout, hosts: NodeConfig['nodes']): HostRecord {
+  const members = membersOf(layout.sets);
+  return { ...record, whole: true, layout: { ...storable(layout), members: hosts.filter(({ id }) => members.has(id)) } };
+}
 
 /** The path of the record for a configuration file. */
 export function hostRecordPath(file: string): string {
@@ -46,10 +66,13 @@ export function readHostRecord(file: string): HostRecord | undefined {
 
 /** The differences between a configuration and the cluster that was formed. */
 export function changedSettings(config: NodeConfig, record: HostRecord): Problem[] {
-  const problems = compareSettings(fixedSettings(hostSettings(config)), record.settings).map(({ key, here, there }): Problem => {
-    if (there === undefined) return { path: key, value: here, expected: 'no such node: hosts cannot be added to an existing cluster' };
-    return { path: key, value: here, expected: `${there}, with which the cluster was formed` };
-  });
+  const differences = compareSettings(fixedSettings(hostSettings(config)), record.settings);
+  const problems = differences
+    .filter(({ key }) => record.layout === undefined || key === 'region')
+    .map(({ key, here, there }): Problem => {
+      if (there === undefined) return { path: key, value: here, expected: 'no such node: hosts can only be added as a new pool' };
+      return { path: key, value: here, expected: `${there}, with which the cluster was formed` };
+    });
   const { id } = config.cluster;
   if (id !== record.cluster)
     problems.push({ path: 'cluster.id', value: id, expected: `${record.cluster}, the id of the cluster that was formed` });

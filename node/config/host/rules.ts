@@ -1,5 +1,6 @@
 /** Cross-field validation of the short form (schema.ts). Each rule is a function from a schema-valid file to its problems. */
 import { type Problem, splitEndpoint, Unshown } from '../check.ts';
+import { DEFAULT_POOL, poolsOf } from './pools.ts';
 import type { HostFile, HostFileNode } from './schema.ts';
 
 type Rule = (file: HostFile) => Problem[];
@@ -7,6 +8,7 @@ type Rule = (file: HostFile) => Problem[];
 const rules: readonly Rule[] = [
   parityIsBelowSetSize,
   nodesAreDistinct,
+  poolsAreListed,
   disksFillSets,
   selfIsListed,
   selfIsWhereItIsListed,
@@ -33,9 +35,25 @@ export function adminPort(node: HostFileNode, nodes: readonly HostFileNode[]): n
   return port + step > 65535 ? port - step : port + step;
 }
 
-function parityIsBelowSetSize({ set_drive_count: size, default_parity_count: parity }: HostFile): Problem[] {
-  if (parity < size) return [];
-  return [{ path: 'default_parity_count', value: parity, expected: `fewer than set_drive_count, ${size}: the others hold data` }];
+function parityIsBelowSetSize(file: HostFile): Problem[] {
+  return poolsOf(file).flatMap(({ path, size, parity }): Problem[] => {
+    if (parity < size) return [];
+    return [{ path: `${path}default_parity_count`, value: parity, expected: `fewer than set_drive_count, ${size}: the others hold data` }];
+  });
+}
+
+function poolsAreListed({ nodes, pools = [], layout_host: host }: HostFile): Problem[] {
+  const names = pools.map(({ name }) => name);
+  const unlisted = nodes.flatMap(({ pool = DEFAULT_POOL }, index): Problem[] =>
+    pool === DEFAULT_POOL || names.includes(pool) ? [] : [{ path: `nodes[${index}].pool`, value: pool, expected: 'a name in [[pools]]' }],
+  );
+  const unused = names.flatMap((name, index): Problem[] => {
+    const place = { path: `pools[${index}].name`, value: name };
+    if (names.indexOf(name) < index) return [{ ...place, expected: `a name that pools[${names.indexOf(name)}] does not have` }];
+    return nodes.some(({ pool = DEFAULT_POOL }) => pool === name) ? [] : [{ ...place, expected: 'the pool of some entry of [[nodes]]' }];
+  });
+  const isKnown = host === undefined || nodes.some(({ id }) => id === host);
+  return [...unlisted, ...unused, ...(isKnown ? [] : [{ path: 'layout_host', value: host, expected: 'an id listed in [[nodes]]' }])];
 }
 
 function nodesAreDistinct({ nodes }: HostFile): Problem[] {
@@ -52,12 +70,15 @@ function nodesAreDistinct({ nodes }: HostFile): Problem[] {
   });
 }
 
-function disksFillSets({ nodes, set_drive_count: size }: HostFile): Problem[] {
-  const disks = nodes.reduce((sum, node) => sum + node.disk_count, 0);
-  if (disks % size === 0) return [];
-  const fitting = Array.from({ length: 15 }, (_, index) => index + 2).filter((candidate) => disks % candidate === 0);
-  const choice = fitting.length === 0 ? 'no number from 2 to 16 does' : fitting.join(' or ');
-  return [{ path: 'set_drive_count', value: size, expected: `a number that divides the ${disks} disks of all [[nodes]]: ${choice}` }];
+function disksFillSets(file: HostFile): Problem[] {
+  return poolsOf(file).flatMap(({ name, path, size, nodes }): Problem[] => {
+    const disks = nodes.reduce((sum, node) => sum + node.disk_count, 0);
+    if (disks % size === 0) return [];
+    const fitting = Array.from({ length: 15 }, (_, index) => index + 2).filter((candidate) => disks % candidate === 0);
+    const choice = fitting.length === 0 ? 'no number from 2 to 16 does' : fitting.join(' or ');
+    const whose = nodes.length === file.nodes.length ? 'all [[nodes]]' : `pool ${name}`;
+    return [{ path: `${path}set_drive_count`, value: size, expected: `a number that divides the ${disks} disks of ${whose}: ${choice}` }];
+  });
 }
 
 function selfIsListed({ self_id: id, nodes }: HostFile): Problem[] {

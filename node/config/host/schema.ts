@@ -1,7 +1,7 @@
 /**
  * The short form of a node's file, which a user writes for each host of a cluster without an operator.
  *
- *     self_id  data_dirs  s3_addr  rpc_addr  set_drive_count  default_parity_count  region      [[credentials]]  [[nodes]]
+ *     self_id  data_dirs  s3_addr  rpc_addr  set_drive_count  default_parity_count  region      [[credentials]]  [[nodes]]  [[pools]]
  *
  * Layout, cluster id, peer secrets and the remaining ports are derived from these (file.ts). Tables of the full form that do not affect
  * them may be added. Files of the original OpenLake project are accepted unchanged: the schema lists the keys that have no effect here, so
@@ -9,7 +9,8 @@
  */
 import { Type } from 'typebox';
 import { MAXIMUM_SET_SIZE, MINIMUM_CAPACITY_BYTES } from '../defaults.ts';
-import { Credential, Endpoint, Incarnation, Port, Region } from '../schema.ts';
+import { Credential, Endpoint, Incarnation, Port, Rebalance, Region } from '../schema.ts';
+import { Name } from '../settings.ts';
 
 const closed = { additionalProperties: false } as const;
 
@@ -29,6 +30,31 @@ const HostNode = Type.Object(
     s3_port: Type.Optional(Port),
     admin_port: Type.Optional(Port),
     incarnation: Type.Optional(Incarnation),
+    /** Absent: `hosts`. */
+    pool: Type.Optional(Name),
+  },
+  closed,
+);
+
+const SetSize = Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE });
+const Parity = Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 });
+
+const HostPool = Type.Object(
+  {
+    name: Name,
+    /** Absent: as at the top of the file. */
+    set_drive_count: Type.Optional(SetSize),
+    default_parity_count: Type.Optional(Parity),
+    weight: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000_000 })),
+    decommission: Type.Optional(Type.Boolean()),
+  },
+  closed,
+);
+
+const WriteOff = Type.Object(
+  {
+    sets: Type.Array(Type.Integer({ minimum: 0, maximum: 65535 }), { minItems: 1, maxItems: 4096 }),
+    confirmation: Type.String({ pattern: '^[0-9a-f]{16}$', expected: 'the 16 hex digits that `openlake write-off` prints' }),
   },
   closed,
 );
@@ -59,11 +85,16 @@ export const HostFileSchema = Type.Object(
     spare_dirs: Type.Optional(Type.Array(Place, { maxItems: 8, expected: 'the folder of each spare disk' })),
     s3_addr: Endpoint,
     rpc_addr: Endpoint,
-    set_drive_count: Type.Integer({ minimum: 2, maximum: MAXIMUM_SET_SIZE }),
-    default_parity_count: Type.Integer({ minimum: 1, maximum: MAXIMUM_SET_SIZE - 1 }),
+    set_drive_count: SetSize,
+    default_parity_count: Parity,
     region: Region,
     credentials: Type.Array(Credential, { minItems: 1, maxItems: 16 }),
     nodes: Type.Array(HostNode, { minItems: 1, maxItems: 128 }),
+    pools: Type.Optional(Type.Array(HostPool, { maxItems: 32 })),
+    /** The host that decides the next layout. Absent: the lowest ID among those that hold objects. */
+    layout_host: Type.Optional(HostId),
+    rebalance: Type.Optional(Rebalance),
+    write_off: Type.Optional(WriteOff),
     /** Of each disk; absent: all there is. */
     capacity_bytes: Type.Optional(Type.Integer({ minimum: MINIMUM_CAPACITY_BYTES, unit: 'bytes' })),
     /** Lets a blank plain folder replace a lost disk. A blank mounted filesystem does so automatically. */

@@ -4,8 +4,10 @@
  * One flat list serves three comparisons: with another host, another file, and the cluster record. Secrets appear as fingerprints.
  */
 import { joinEndpoint } from '../check.ts';
+import { DEFAULT_WEIGHT } from '../defaults.ts';
 import { masterKeysOf, writeMasterKey } from '../master-keys.ts';
 import type { NodeConfig } from '../schema.ts';
+import { DEFAULT_POOL, describeShape, type HostWishes } from './pools.ts';
 import { fingerprint } from './secrets.ts';
 
 export type HostSettings = Readonly<Record<string, string>>;
@@ -18,7 +20,7 @@ const SECRET_KEYS = ['credentials', 'secrets.peer_secrets', 'encryption.keys'];
 const CONSEQUENCES = ['layout', 'secrets.peer_secrets'];
 
 /** The settings of a configuration that was made from a short file. */
-export function hostSettings(config: NodeConfig): HostSettings {
+export function hostSettings(config: NodeConfig, wishes?: HostWishes): HostSettings {
   const [set] = config.sets;
   const [first] = config.credentials;
   if (set === undefined || first === undefined) return {};
@@ -27,7 +29,7 @@ export function hostSettings(config: NodeConfig): HostSettings {
     (slot) => slot.node,
   );
   const keys = masterKeysOf(config.encryption?.keys);
-  const nodes = config.nodes.toSorted((left, right) => left.id - right.id);
+  const nodes = config.nodes.filter(({ id }) => disks.has(id)).toSorted((left, right) => left.id - right.id);
   return {
     region: config.cluster.region,
     set_drive_count: String(set.slots.length),
@@ -45,7 +47,27 @@ export function hostSettings(config: NodeConfig): HostSettings {
     ),
     'secrets.peer_secrets': fingerprint(config.secrets.peer_secrets, first),
     ...(keys.length === 0 ? {} : { 'encryption.keys': fingerprint(keys.map(writeMasterKey), first) }),
+    ...(wishes && wishSettings(wishes)),
   };
+}
+
+/** What the file asks of the layout. Empty for a file that earlier releases accept, whose settings must equal theirs. */
+export function wishSettings({ pools, layoutHost, writeOff }: HostWishes): HostSettings {
+  const isPlain = pools.every(({ name, weight, decommission }) => name === DEFAULT_POOL && weight === DEFAULT_WEIGHT && !decommission);
+  const described = (isPlain ? [] : pools).map(({ name, sets, weight, decommission }) => [
+    `pool ${name}`,
+    `${describeShape(sets)} with weight ${weight}${decommission ? ', to be decommissioned' : ''}`,
+  ]);
+  return {
+    ...Object.fromEntries(described),
+    ...(layoutHost !== undefined && { layout_host: String(layoutHost) }),
+    ...(writeOff !== undefined && { write_off: writeOff.confirmation }),
+  };
+}
+
+/** The `wishSettings` among another host's settings. */
+export function wishesAmong(settings: HostSettings): HostSettings {
+  return Object.fromEntries(Object.entries(settings).filter(([key]) => /^(pool .+|layout_host|write_off)$/.test(key)));
 }
 
 /** Those that can never change once the cluster holds data. */

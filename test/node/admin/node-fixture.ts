@@ -34,6 +34,7 @@ export function healthyStatus(): EngineStatus {
     controlWaiting: 0,
     controlRefused: 0,
     spares: [],
+    rebalance: [],
     drives: [
       {
         index: 0,

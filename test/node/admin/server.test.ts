@@ -61,9 +61,7 @@ for (const [name, header] of [
     for (const [method, url] of [
       ['GET', '/v1/info'],
       ['GET', '/v1/sets'],
-      ['GET', '/v1/heal'],
-      ['GET', '/v1/buckets'],
-      ['GET', '/v1/lifecycle'],
+      ...['/v1/heal', '/v1/buckets', '/v1/lifecycle'].map((route) => ['GET', route] as const),
       ['GET', '/v1/config'],
       ['GET', '/v1/openapi.json'],
       ['POST', '/v1/drain'],
@@ -351,6 +349,7 @@ test('the OpenAPI document names every route', async () => {
     '/v1/host',
     '/v1/info',
     '/v1/lifecycle',
+    '/v1/rebalance',
     '/v1/remains',
     '/v1/sets',
     '/v1/survey',

@@ -261,7 +261,7 @@ test('files that disagree are told apart, and no secret is', () => {
 test('a cluster that was formed stays as it is', () => {
   const record = recordOf(configOf(hostText()));
   assert.deepEqual(problemsOf(hostText({ disks: [2, 2, 2, 2, 4] }), record), [
-    'disk_count of node 4 = "4": expected no such node: hosts cannot be added to an existing cluster',
+    'disk_count of node 4 = "4": expected no such node: hosts can only be added as a new pool',
   ]);
   assert.deepEqual(problemsOf(hostText({ top: { default_parity_count: '1' } }), record), [
     'default_parity_count = "1": expected 2, with which the cluster was formed',

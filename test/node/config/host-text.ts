@@ -11,6 +11,8 @@ export type HostText = {
   readonly address?: (id: number) => string;
   /** By id. */
   readonly incarnations?: Readonly<Record<number, number>>;
+  /** By id. */
+  readonly pools?: Readonly<Record<number, string>>;
   /** Whatever follows. */
   readonly tables?: string;
 };
@@ -24,6 +26,7 @@ export function hostText({
   order = disks.map((_, id) => id),
   address = (id) => `10.0.0.${id + 1}:9100`,
   incarnations = {},
+  pools = {},
   tables = '',
 }: HostText = {}): string {
   const folders = Array.from({ length: disks[self] ?? 1 }, (_, disk) => `"/data/disk${disk}"`);
@@ -39,7 +42,10 @@ export function hostText({
   };
   const pairs = credentials.map(([access, secret]) => `[[credentials]]\naccess_key = "${access}"\nsecret_key = "${secret}"\n`);
   const incarnation = (id: number): string => (id in incarnations ? `incarnation = ${incarnations[id]}\n` : '');
-  const nodes = order.map((id) => `[[nodes]]\nid = ${id}\nrpc_addr = "${address(id)}"\ndisk_count = ${disks[id]}\n${incarnation(id)}`);
+  const pool = (id: number): string => (id in pools ? `pool = "${pools[id]}"\n` : '');
+  const nodes = order.map(
+    (id) => `[[nodes]]\nid = ${id}\nrpc_addr = "${address(id)}"\ndisk_count = ${disks[id]}\n${incarnation(id)}${pool(id)}`,
+  );
   const first = Object.entries(lines).flatMap(([key, value]) => (value === '' ? [] : [`${key} = ${value}\n`]));
   return [...first, ...pairs, ...nodes, tables].join('');
 }

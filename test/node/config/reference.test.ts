@@ -13,11 +13,16 @@ const rows = [...page.matchAll(/^\| `(\w+\.\w+)` \|.*?\| (live|restart|never) \|
 function wholeSample(): NodeConfig {
   const peer_tls = { mode: 'require', certificate_file: '/tls.crt', key_file: '/tls.key', ca_file: '/ca.crt' } as const;
   const s3_tls = { mode: 'require', certificate_file: '/s3.crt', key_file: '/s3.key' } as const;
+  const config = sampleConfig();
   return {
-    ...sampleConfig(),
+    ...config,
+    // A change of a set with a drive of this node would wait for a restart.
+    sets: config.sets.map((set) => ({ ...set, slots: set.slots.filter(({ node }) => node !== config.node.id) })),
     peer_tls,
     s3_tls,
     encryption: {},
+    moves: [{ epoch: 1, weights: [100] }],
+    rebalance: {},
     network: {},
     s3: { domains: ['s3.example.com'], website_domains: ['web.example.com'] },
   };
@@ -29,7 +34,8 @@ function changed(key: string): NodeConfig {
   const [table = '', field = ''] = key.split('.');
   const target = config[table] as Record<string, unknown> | Record<string, unknown>[];
   const entry = Array.isArray(target) ? target[0] : target;
-  if (entry !== undefined) entry[field] = typeof entry[field] === 'boolean' ? !entry[field] : 'changed';
+  const value = entry?.[field];
+  if (entry !== undefined) entry[field] = typeof value === 'boolean' ? !value : Array.isArray(value) ? [] : 'changed';
   return config as unknown as NodeConfig;
 }
 

@@ -21,6 +21,12 @@ export type HostWish = {
   readonly credentials?: readonly Credential[];
   /** By id. Each incarnation has its own address. */
   readonly incarnations?: Readonly<Record<number, number>>;
+  /** By id. */
+  readonly pools?: Readonly<Record<number, string>>;
+  /** Further tables, as TOML. */
+  readonly tables?: string;
+  /** Another place than the host's own file. */
+  readonly file?: string;
 };
 
 const addressOf = (id: number, incarnation = 0): string => `${NETWORK}.${id + 1 + 10 * incarnation}`;
@@ -48,18 +54,21 @@ export class Host implements AsyncDisposable {
   }
 
   /** Writes the file of this host. */
-  write({ top = {}, order = [0, 1, 2, 3], credentials = [FIRST_CREDENTIAL], incarnations = {} }: HostWish = {}): void {
+  write(wish: HostWish = {}): void {
+    const { top = {}, order = [0, 1, 2, 3], credentials = [FIRST_CREDENTIAL], incarnations = {}, pools = {}, tables = '' } = wish;
     const own = { data_dirs: JSON.stringify([this.disk(0), this.disk(1)]), capacity_bytes: '268435456' };
     const text = hostText({
       self: this.id,
+      disks: Array(8).fill(2),
       order,
+      pools,
       address: (id) => `${addressOf(id, incarnations[id])}:9100`,
       incarnations,
       top: { ...own, ...top },
       credentials,
-      tables: '[io]\ncores = 1\nmemory_bytes = 134217728\nspare_delay_ms = 0\n[limits]\ndrain_delay_ms = 0\n',
+      tables: `[io]\ncores = 1\nmemory_bytes = 134217728\nspare_delay_ms = 0\n[limits]\ndrain_delay_ms = 0\n${tables}`,
     });
-    writeFileSync(this.file, text);
+    writeFileSync(wish.file ?? this.file, text);
   }
 
   start(): void {

@@ -12,12 +12,14 @@
 //! no secrets. A reader ignores unknown fields, and refuses an unknown `format`.
 //!
 //! ```text
-//! format    1
+//! format    1; 2 with a placement epoch
 //! cluster   id, name, region
 //! epoch     of the layout
-//! hash      of the epoch and the sets
+//! hash      of the epoch, the sets and the following four fields
 //! sets      for each: id, pool, data, parity, weight, and its slots as node and drive
 //! writeOffs if sets were written off: for each time, the epoch and their ids
+//! placementEpoch, moves   once objects have moved; for each unfinished move, its epoch and the sets' weights before it
+//! retiredSets             the ids of sets whose decommission has begun
 //! members   for each: id, address, incarnation
 //! writer    the member that had this drive: id, name, incarnation, the paths of its drives and, if it has any, of its spares
 //! ```

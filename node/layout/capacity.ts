@@ -1,0 +1,77 @@
+/** The weights of added sets, and whether the objects fit into a placement. Bytes of a set are those of its data shards. */
+import type { ErasureSet } from './layout.ts';
+import { setsInUse } from './moves.ts';
+import type { DriveReport } from './progress.ts';
+import type { Layout } from './succession.ts';
+
+/** The mover stops at 90 %. The difference is for what clients write meanwhile. */
+export const MOST_FULL_PERCENT = 85;
+const MAXIMUM_WEIGHT = 1_000_000;
+
+/** Of one drive of a set: every object takes the same space on each, so the smallest and the fullest count. */
+export type SetSpace = { readonly capacityBytes: number; readonly usedBytes: number };
+export type Space = ReadonlyMap<number, SetSpace>;
+
+/** By set ID. Sets without a serving drive are absent. */
+export function spaceOf(drives: readonly DriveReport[]): Space {
+  const serving = drives.filter(({ serving, capacityBytes }) => serving && capacityBytes > 0);
+  return new Map(
+    [...Map.groupBy(serving, ({ setId }) => setId)].map(([id, own]) => [
+      id,
+      {
+        capacityBytes: Math.min(...own.map(({ capacityBytes }) => capacityBytes)),
+        usedBytes: Math.max(...own.map(({ usedBytes }) => usedBytes)),
+      },
+    ]),
+  );
+}
+
+/** An upper bound while objects move, because those that are not purged yet count twice. */
+export function storedBytes(layout: Layout, space: Space): number {
+  return setsInUse(layout).reduce((sum, { id, data }) => sum + data * (space.get(id)?.usedBytes ?? 0), 0);
+}
+
+/**
+ * The weights that fill the drives of added sets as fast as those of the first set in use, scaled by the weights that the user gave their
+ * pools. All sets of a pool get the same one, which keeps the handoff records small.
+ */
+export function weightsOfAdded(
+  layout: Layout,
+  added: readonly ErasureSet[],
+  { space, pools }: { readonly space: Space; readonly pools: readonly { readonly name: string; readonly weight: number }[] },
+): Map<number, number> {
+  const reference = layout.sets.find(({ weight }) => weight > 0);
+  if (reference === undefined) return new Map();
+  const sizeOf = (pool: string, sets: readonly ErasureSet[]): number => {
+    const usable = sets.filter((set) => set.pool === pool).map(({ id, data }) => data * (space.get(id)?.capacityBytes ?? Infinity));
+    return Math.min(...usable) * (pools.find(({ name }) => name === pool)?.weight || 100);
+  };
+  const perByte = reference.weight / sizeOf(reference.pool, layout.sets);
+  const weights = [...Map.groupBy(added, ({ pool }) => pool)].flatMap(([pool, sets]) => {
+    const weight = Math.min(MAXIMUM_WEIGHT, Math.max(1, Math.round(perByte * sizeOf(pool, sets))));
+    return sets.map(({ id }) => [id, weight] as const);
+  });
+  return new Map(weights);
+}
+
+/** The target whose drives would be fullest once the layout's sets hold `bytes` by their weights. */
+export function fullestTarget(
+  { sets }: Pick<Layout, 'sets'>,
+  isTarget: (set: ErasureSet) => boolean,
+  { space, bytes }: { readonly space: Space; readonly bytes: number },
+): { readonly pool: string; readonly percent: number } {
+  const total = sets.reduce((sum, { weight }) => sum + weight, 0);
+  return sets
+    .filter((set) => set.weight > 0 && isTarget(set))
+    .map(({ id, pool, data, weight }) => ({
+      pool,
+      percent: Math.ceil((100 * bytes * weight) / total / data / (space.get(id)?.capacityBytes ?? Infinity)),
+    }))
+    .reduce((fullest, other) => (other.percent > fullest.percent ? other : fullest), { pool: '', percent: 0 });
+}
+
+/** Why a move with this fullest target is refused; undefined if it fits. */
+export function whyNoRoom({ pool, percent }: ReturnType<typeof fullestTarget>): string | undefined {
+  if (percent <= MOST_FULL_PERCENT) return undefined;
+  return `the drives of pool ${pool} would be ${percent}% full: expected at most ${MOST_FULL_PERCENT}%. Add another pool, or delete objects`;
+}

@@ -1,0 +1,104 @@
+/** What the nodes report about rebalancing (GET /v1/rebalance), and what follows from it for the whole cluster. */
+import { setsInUse, sourcesOf } from './moves.ts';
+import type { Layout } from './succession.ts';
+
+/** Why a set's mover waits, the most serious reason first. */
+export const WAITING_REASONS = ['Stuck', 'TargetFull', 'SourceUnavailable', 'TargetDegraded', 'Paused', 'WaitingForNodes'] as const;
+export type WaitingReason = (typeof WAITING_REASONS)[number];
+
+export type StuckObject = { readonly bucket: string; readonly key: string; readonly kind: string; readonly reason: string };
+
+export type SetProgress = {
+  readonly id: number;
+  readonly sequence: number;
+  readonly placementEpoch: number;
+  readonly complete: boolean;
+  readonly needsPurge: boolean;
+  readonly waiting?: WaitingReason | undefined;
+  readonly message: string;
+  readonly movedBytes: number;
+  readonly plannedBytes: number;
+  readonly bytesPerSecond: number;
+  readonly stuck: readonly StuckObject[];
+};
+
+export type DriveReport = {
+  readonly setId: number;
+  readonly slot: number;
+  readonly serving: boolean;
+  readonly capacityBytes: number;
+  readonly usedBytes: number;
+};
+
+/** The response of one reachable node. */
+export type NodeReport = {
+  readonly node: number;
+  readonly epoch: number;
+  readonly clusterVersion: number;
+  readonly sets: readonly SetProgress[];
+  readonly drives: readonly DriveReport[];
+};
+
+export type RebalanceSummary = {
+  readonly state: 'Moving' | 'Purging' | WaitingReason;
+  /** What it waits for, if anything. */
+  readonly message: string;
+  readonly movedBytes: number;
+  readonly plannedBytes: number;
+  readonly bytesPerSecond: number;
+  /** At the current rate; absent while nothing moves. */
+  readonly secondsLeft?: number;
+  /** The first ten. */
+  readonly stuck: readonly StuckObject[];
+};
+
+const MOST_STUCK = 10;
+
+/** The newest report of each set, by its ID. Two nodes may both believe that they lead a set. */
+export function newestProgress(reports: readonly NodeReport[]): ReadonlyMap<number, SetProgress> {
+  const ascending = reports.flatMap(({ sets }) => sets).toSorted((left, right) => left.sequence - right.sequence);
+  return new Map(ascending.map((set) => [set.id, set]));
+}
+
+/** Whether the set has handed off everything that the layout's moves take from it. */
+export function isComplete(layout: Layout, progress: SetProgress | undefined): boolean {
+  return progress !== undefined && progress.placementEpoch === layout.placementEpoch && progress.complete;
+}
+
+/** The progress of the whole cluster; undefined if nothing is moved or purged. */
+export function summarizeRebalance(layout: Layout, reports: readonly NodeReport[]): RebalanceSummary | undefined {
+  const progress = newestProgress(reports);
+  const used = setsInUse(layout).flatMap(({ id }) => progress.get(id) ?? []);
+  if (layout.moves === undefined) {
+    const purging = used.filter(({ needsPurge }) => needsPurge).map(({ id }) => id);
+    if (purging.length === 0) return undefined;
+    const message = `sets that still hold copies of moved objects: ${purging.slice(0, MOST_STUCK).join(', ')}`;
+    return { state: 'Purging', message, movedBytes: 0, plannedBytes: 0, bytesPerSecond: 0, stuck: [] };
+  }
+  const sourceIds = sourcesOf(layout);
+  // The counters of an earlier series of moves do not belong to this one.
+  const sources = used.filter(({ id, placementEpoch }) => sourceIds.has(id) && placementEpoch >= (layout.moves?.[0]?.epoch ?? 0));
+  const sum = (of: (set: SetProgress) => number): number => Math.round(sources.reduce((total, set) => total + of(set), 0));
+  const movedBytes = sum((set) => set.movedBytes);
+  const plannedBytes = sum((set) => (isComplete(layout, set) ? set.movedBytes : Math.max(set.movedBytes, set.plannedBytes)));
+  const bytesPerSecond = sum((set) => set.bytesPerSecond);
+  return {
+    ...stateOf(
+      used,
+      [...sourceIds].find((id) => !progress.has(id)),
+    ),
+    movedBytes,
+    plannedBytes,
+    bytesPerSecond,
+    ...(bytesPerSecond > 0 && { secondsLeft: Math.ceil((plannedBytes - movedBytes) / bytesPerSecond) }),
+    stuck: sources.flatMap(({ stuck }) => stuck).slice(0, MOST_STUCK),
+  };
+}
+
+function stateOf(sets: readonly SetProgress[], silent: number | undefined): Pick<RebalanceSummary, 'state' | 'message'> {
+  for (const reason of WAITING_REASONS) {
+    const set = sets.find(({ waiting }) => waiting === reason);
+    if (set !== undefined) return { state: reason, message: set.message === '' ? '' : `set ${set.id}: ${set.message}` };
+  }
+  return silent === undefined ? { state: 'Moving', message: '' } : { state: 'WaitingForNodes', message: `no node reports set ${silent}` };
+}
