@@ -3,8 +3,10 @@
 //! A request makes a few hundred small allocations, and many requests run concurrently. With the C library's allocator, that takes an
 //! eighth of a request's CPU time. JavaScript has an allocator of its own.
 //!
-//! mimalloc trades memory for speed. It uses huge pages, and a free block stays resident while any block of its page (up to 4 MiB) is in
-//! use. Close to the budget, free memory therefore goes back to the kernel immediately, at the cost of page faults.
+//! mimalloc trades memory for speed: a free block stays resident while any block of its page (up to 4 MiB) is in use. Close to the budget,
+//! free memory therefore goes back to the kernel immediately, at the cost of page faults.
+//!
+//! The heap grows while cores serve, so it uses no huge pages: faulting one in can stall a core for milliseconds.
 
 use mimalloc::MiMalloc;
 use napi_derive::napi;
@@ -12,13 +14,15 @@ use openlake_io::{CountingAllocator, residency};
 use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::{c_int, c_long, c_void};
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 /// Smaller blocks share pages of 64 KiB, which become free soon enough.
 const SMALLEST_DISCARDED_BYTES: usize = 10 << 10;
-/// `mi_option_purge_delay`, and its default.
+/// `mi_option_purge_delay`.
 const PURGE_DELAY_OPTION: c_int = 15;
-const PURGE_DELAY_MS: c_long = 1000;
+/// Each purge returns all free pages, which a busy node then faults in again. mimalloc's default is a second. Without any purging, it would
+/// not track the pages that a forced collection returns.
+const PURGE_DELAY_MS: c_long = 60_000;
 /// The headroom covers what the allocator can add between two calls of [`trim`]: this, or an eighth of the budget.
 const LEAST_HEADROOM_BYTES: u64 = 64 << 20;
 
@@ -28,6 +32,8 @@ static ALLOCATOR: CountingAllocator<Trimming> = CountingAllocator(Trimming);
 /// Resident memory above which free memory is returned.
 static THRESHOLD_BYTES: AtomicU64 = AtomicU64::new(u64::MAX);
 static IS_ABOVE_THRESHOLD: AtomicBool = AtomicBool::new(false);
+/// How many of mimalloc's arenas have refused huge pages.
+static ADVISED_ARENAS: AtomicUsize = AtomicUsize::new(0);
 
 // mimalloc 3, which the `mimalloc` crate links statically. Its public header has no way to enumerate arenas, so the last two functions are
 // internal ones.
@@ -99,17 +105,24 @@ pub fn set_budget(budget_bytes: u64) {
     trim();
 }
 
+/// Keeps free pages for reuse, instead of returning them to the kernel every second.
+pub fn delay_purges() {
+    mi_option_set(PURGE_DELAY_OPTION, PURGE_DELAY_MS);
+}
+
 /// Returns free memory to the kernel if the budget requires it. Call it every second.
 pub fn trim() {
     let threshold_bytes = THRESHOLD_BYTES.load(Ordering::Relaxed);
     // The counter of the whole process is an upper bound that needs no walk of page tables.
     let is_above = residency::anonymous_bytes().is_some_and(|bytes| bytes > threshold_bytes) && resident_bytes() > threshold_bytes;
-    if is_above {
-        // Otherwise the kernel fills the holes again when it collapses pages.
-        arenas().for_each(residency::refuse_huge_pages);
+    // With the feature `no_thp`, mimalloc does not ask for huge pages, but a kernel may use them by default.
+    let unadvised = arenas().skip(ADVISED_ARENAS.load(Ordering::Relaxed));
+    for arena in unadvised.take_while(|arena| !arena.is_empty()) {
+        residency::refuse_huge_pages(arena);
+        ADVISED_ARENAS.fetch_add(1, Ordering::Relaxed);
     }
     // mimalloc purges expired pages only while it is being used, so an idle node needs the call too. It does nothing without a delay.
-    mi_option_set(PURGE_DELAY_OPTION, PURGE_DELAY_MS);
+    delay_purges();
     mi_collect(is_above);
     if is_above {
         // A page that is reused before its purge stays resident in full, however few blocks it then holds.

@@ -75,7 +75,6 @@ impl Registrations {
             let (start, length) = arena.memory();
             // SAFETY: `self.arenas` keeps the memory mapped. Only transfers use the registration, each within a buffer that it owns.
             if let Ok(registration) = unsafe { self.register(start, length, MemoryKind::Host, abi::READ | abi::WRITE) } {
-                arena.note_pinned();
                 self.arenas.push((arena, registration.descriptor));
             }
         }

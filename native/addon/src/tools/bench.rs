@@ -1,5 +1,6 @@
 //! The load generator and the benchmark of a drive.
 
+use crate::allocator;
 use crate::tools::runtime::{Blocking, blocking};
 use napi::bindgen_prelude::{AsyncTask, Function};
 use napi::threadsafe_function::ThreadsafeFunctionCallMode;
@@ -128,6 +129,8 @@ fn operation(name: &str, figures: &OperationReport) -> BenchFigures {
 /// Runs the load generator. `progress` is called with the totals now and then.
 #[napi(ts_return_type = "Promise<BenchReport>")]
 pub fn run_bench(config: BenchConfig, progress: Function<'_, BenchProgress, ()>) -> Result<AsyncTask<Blocking<BenchReport>>> {
+    // Each PUT allocates its body, and page faults would count as latency.
+    allocator::delay_purges();
     let progress = progress
         .build_threadsafe_function::<BenchProgress>()
         .callee_handled::<false>()

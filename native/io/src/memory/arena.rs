@@ -1,5 +1,8 @@
 //! One mapping per core for large buffers. Its memory is zeroed only once, serves buffers of any length, and returns to its core from
 //! whichever thread drops the buffer. Its pages never change, so a ring (`uring/registered.rs`) or a NIC can register them.
+//!
+//! All pages are faulted in at the start. A huge page can take milliseconds if the kernel must compact memory or a hypervisor must supply
+//! it, and every request of the core would wait.
 
 use std::cell::RefCell;
 use std::io;
@@ -13,6 +16,8 @@ pub(crate) const HUGE_PAGE_BYTES: usize = 2 << 20;
 
 /// Smaller buffers would fragment the arena, and are cheap to zero and to pin.
 pub(crate) const SMALLEST_BYTES: usize = 64 << 10;
+
+const SMALLEST_PAGE_BYTES: usize = 4 << 10;
 
 static RESIDENT_BYTES: AtomicUsize = AtomicUsize::new(0);
 static ARENAS: Mutex<Vec<Weak<Arena>>> = Mutex::new(Vec::new());
@@ -28,7 +33,7 @@ pub(crate) struct Arena {
     padding: usize,
     pub(crate) bytes: usize,
     /// Contended only if another thread drops a buffer.
-    space: Mutex<Space>,
+    free: Mutex<FreeRanges>,
 }
 
 // SAFETY: the mapping belongs to no thread, and its bytes are reached only through chunks, which do not overlap.
@@ -36,26 +41,8 @@ unsafe impl Send for Arena {}
 // SAFETY: as above; all other mutable state is behind the mutex.
 unsafe impl Sync for Arena {}
 
-struct Space {
-    /// Sorted offsets. No two ranges are adjacent.
-    free: Vec<Range<usize>>,
-    /// The end of the highest chunk so far. Pages above it are not resident.
-    high_water: usize,
-}
-
-impl Space {
-    fn resident_bytes(&self) -> usize {
-        self.high_water.next_multiple_of(HUGE_PAGE_BYTES)
-    }
-
-    fn raise_high_water(&mut self, end: usize) {
-        if end > self.high_water {
-            let before = self.resident_bytes();
-            self.high_water = end;
-            RESIDENT_BYTES.fetch_add(self.resident_bytes() - before, Ordering::Relaxed);
-        }
-    }
-}
+/// Sorted offsets. No two ranges are adjacent.
+type FreeRanges = Vec<Range<usize>>;
 
 /// Keeps an arena mapped while a device has it registered.
 pub struct SharedArena(Arc<Arena>);
@@ -74,11 +61,6 @@ impl SharedArena {
     /// Its start and length.
     pub fn memory(&self) -> (*mut u8, usize) {
         (self.0.start(), self.0.bytes)
-    }
-
-    /// Records that a registration has made all its pages resident.
-    pub fn note_pinned(&self) {
-        self.0.space().raise_high_water(self.0.bytes);
     }
 }
 
@@ -112,19 +94,9 @@ pub fn arena_bytes() -> u64 {
     RESIDENT_BYTES.load(Ordering::Relaxed) as u64
 }
 
-/// Resident bytes of the calling thread's arena that no buffer uses.
+/// Bytes of the calling thread's arena that no buffer uses.
 pub(crate) fn idle_bytes() -> usize {
-    ARENA.with_borrow(|arena| {
-        arena.as_ref().map_or(0, |arena| {
-            let space = arena.space();
-            let resident = space.resident_bytes();
-            space
-                .free
-                .iter()
-                .map(|free| free.end.min(resident).saturating_sub(free.start))
-                .sum()
-        })
-    })
+    ARENA.with_borrow(|arena| arena.as_ref().map_or(0, |arena| arena.free().iter().map(Range::len).sum()))
 }
 
 impl Arena {
@@ -137,10 +109,7 @@ impl Arena {
             mapping: mapping.ok_or_else(io::Error::last_os_error)?,
             padding: address.addr().wrapping_neg() % HUGE_PAGE_BYTES,
             bytes,
-            space: Mutex::new(Space {
-                free: std::iter::once(0..bytes).collect(),
-                high_water: 0,
-            }),
+            free: Mutex::new(std::iter::once(0..bytes).collect()),
         };
         // In a huge page, a buffer is one DMA segment instead of one per 4 KiB. Small pages work too, so a refusal is ignored.
         #[cfg(target_os = "linux")]
@@ -148,6 +117,11 @@ impl Arena {
         unsafe {
             libc::madvise(arena.start().cast(), bytes, libc::MADV_HUGEPAGE)
         };
+        for offset in (0..bytes).step_by(SMALLEST_PAGE_BYTES) {
+            // SAFETY: the byte is inside the mapping, and no chunk exists yet.
+            unsafe { arena.start().add(offset).write_volatile(0) };
+        }
+        RESIDENT_BYTES.fetch_add(bytes, Ordering::Relaxed);
         Ok(arena)
     }
 
@@ -162,20 +136,19 @@ impl Arena {
         offset.checked_add(vector.iov_len).filter(|end| *end <= self.bytes)
     }
 
-    fn space(&self) -> MutexGuard<'_, Space> {
-        self.space.lock().unwrap_or_else(PoisonError::into_inner)
+    fn free(&self) -> MutexGuard<'_, FreeRanges> {
+        self.free.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// First fit, which keeps the resident part small and reuses memory that is still in the CPU cache.
+    /// First fit, which reuses memory that is still in the CPU cache.
     fn take(self: &Arc<Arena>, length: usize) -> Option<Chunk> {
-        let mut space = self.space();
-        let index = space.free.iter().position(|free| free.len() >= length)?;
-        let start = space.free[index].start;
-        space.free[index].start += length;
-        if space.free[index].is_empty() {
-            space.free.remove(index);
+        let mut free = self.free();
+        let index = free.iter().position(|range| range.len() >= length)?;
+        let start = free[index].start;
+        free[index].start += length;
+        if free[index].is_empty() {
+            free.remove(index);
         }
-        space.raise_high_water(start + length);
         Some(Chunk {
             arena: self.clone(),
             offsets: start..start + length,
@@ -185,7 +158,7 @@ impl Arena {
 
 impl Drop for Arena {
     fn drop(&mut self) {
-        RESIDENT_BYTES.fetch_sub(self.space().resident_bytes(), Ordering::Relaxed);
+        RESIDENT_BYTES.fetch_sub(self.bytes, Ordering::Relaxed);
         // SAFETY: this is the whole mapping, and no chunk is left, since each holds the arena.
         unsafe { libc::munmap(self.mapping.as_ptr().cast(), self.bytes + HUGE_PAGE_BYTES) };
     }
@@ -205,7 +178,7 @@ impl Chunk {
 
 impl Drop for Chunk {
     fn drop(&mut self) {
-        let free = &mut self.arena.space().free;
+        let mut free = self.arena.free();
         let mut freed = self.offsets.clone();
         let index = free.partition_point(|other| other.start < freed.start);
         if free.get(index).is_some_and(|next| next.start == freed.end) {
@@ -249,16 +222,24 @@ mod tests {
         assert!(arena.take(4 * MIB).is_some());
     }
 
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_new_arena_is_resident() {
+        let arena = Arena::map(4 * MIB).expect("there is memory");
+        let start = arena.start().addr();
+        assert_eq!(crate::residency::resident_bytes(start..start + 4 * MIB), 4 * MIB as u64);
+    }
+
     #[test]
     fn memory_that_another_thread_drops_is_reused_without_zeroing() {
         on_new_thread(|| {
             install(8 * MIB).expect("there is memory");
             let mut first = AlignedBuffer::with_stale_capacity(3 * MIB);
             first.append(&vec![9; 3 * MIB]);
-            let (in_use, kept) = (3 * MIB as i64, MIB as u64);
+            let (in_use, kept) = (3 * MIB as i64, 5 * MIB as u64);
             assert_eq!(buffer_memory(), BufferMemory { in_use, kept });
             on_new_thread(move || drop(first.freeze()));
-            assert_eq!(buffer_memory().kept, 4 * MIB as u64);
+            assert_eq!(buffer_memory().kept, 8 * MIB as u64);
             let mut second = AlignedBuffer::with_stale_capacity(100 << 10);
             assert!(second.spare_mut().iter().all(|byte| *byte == 9));
             assert!(AlignedBuffer::with_capacity(MIB).spare_mut().iter().all(|byte| *byte == 0));

@@ -1,7 +1,7 @@
 //! Registers the core's arena with its ring, so that direct reads and writes do not pin and unpin their pages each time
 //! (docs/internals/decisions/0051-zero-copy-and-registered-buffers.md).
 //!
-//! The table has one entry, which covers the arena from its start. It grows with use, because registration makes pages resident.
+//! The table has one entry, which covers the arena from its start. It grows with use, because registered pages count as locked memory.
 
 use crate::memory::arena::{Arena, HUGE_PAGE_BYTES};
 use crate::process::limits::{is_locked_memory_unlimited, locked_memory_limit};
