@@ -108,6 +108,17 @@ pub(crate) trait Engine {
     fn kind(&self) -> EngineKind;
     /// Starts an operation. It completes in a later `wait`.
     fn submit(&mut self, token: Token, operation: Operation);
+    /// Whether the engine implements [`Engine::submit_quietly`].
+    fn has_quiet_sends(&self) -> bool {
+        false
+    }
+    /// Starts a `Send` whose immediate success does not end a sleep: `wait` reports it together with the next event. If the send fails, the
+    /// engine shuts the connection down, because nobody may be waiting for the result.
+    fn submit_quietly(&mut self, token: Token, send: Operation) {
+        self.submit(token, send);
+    }
+    /// Makes `wait` report a quiet send as promptly as any other operation.
+    fn expedite(&mut self, _token: Token) {}
     /// Asks to end an operation early. It completes with an error, or as if it had not been cancelled.
     fn cancel(&mut self, token: Token);
     /// Submits what is queued and appends completed operations. It sleeps until there is one, until someone wakes it, or until `until`

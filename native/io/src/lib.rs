@@ -47,7 +47,7 @@ pub use process::workers::Workers;
 pub use runtime::RemoteHandle;
 pub use runtime::executor::Runtime;
 pub use runtime::file::File;
-pub use runtime::socket::{DetachedSocket, Listener, Socket};
+pub use runtime::socket::{DetachedSocket, Listener, Socket, WRITE_BEHIND_BYTES};
 pub use runtime::watch::Watch;
 #[cfg(feature = "simulation")]
 pub use sim::fault_counts::DeviceFaults;

@@ -3,11 +3,14 @@
 //! Since Linux 6.1 the ring can belong to one thread (SINGLE_ISSUER) and complete operations only when that thread asks (DEFER_TASKRUN).
 //! Sockets are blocking, so that the kernel waits until they are ready.
 
+mod quiet_sends;
 mod registered;
 pub(crate) mod slot;
 #[cfg(test)]
 mod transfer_tests;
 pub(crate) mod wake;
+#[cfg(test)]
+mod write_behind_tests;
 mod zero_copy;
 
 use crate::engine::time::Instant;
@@ -17,6 +20,7 @@ use crate::system::System;
 use crate::work::count_ring_enter;
 use io_uring::types::{SubmitArgs, Timespec};
 use io_uring::{IoUring, Probe, opcode, squeue};
+use quiet_sends::QuietSends;
 use registered::Registered;
 use slot::{Progress, Slot};
 use std::io;
@@ -50,6 +54,7 @@ pub(crate) struct UringEngine {
     /// Declared after `ring`, so that it is dropped after it.
     registered: Option<Registered>,
     zero_copy: ZeroCopy,
+    quiet_sends: QuietSends,
 }
 
 impl UringEngine {
@@ -57,7 +62,11 @@ impl UringEngine {
     pub(crate) fn new() -> io::Result<UringEngine> {
         match deferred_ring() {
             Err(error) if error.raw_os_error() == Some(libc::EINVAL) => UringEngine::over(plain_ring()?),
-            result => UringEngine::over(result?),
+            result => {
+                let mut engine = UringEngine::over(result?)?;
+                engine.quiet_sends.is_supported = true;
+                Ok(engine)
+            }
         }
     }
 
@@ -73,6 +82,7 @@ impl UringEngine {
             wake: Box::new(WakeEvent::new()?),
             registered: None,
             zero_copy: ZeroCopy::default(),
+            quiet_sends: QuietSends::default(),
         };
         engine.listen_for_wakes();
         Ok(engine)
@@ -110,6 +120,8 @@ impl UringEngine {
 
     /// Handles all completions. Partial operations continue; the others are appended to `completions`.
     fn reap(&mut self, completions: &mut Vec<Completion>) {
+        // Asked first, because handling completions queues entries.
+        let are_attempted = quiet_sends::are_attempted(&mut self.ring);
         self.copy_completions();
         let mut harvest = std::mem::take(&mut self.harvest);
         for (data, code, flags) in harvest.drain(..) {
@@ -127,6 +139,9 @@ impl UringEngine {
         if self.harvest.is_empty() {
             self.harvest = harvest;
         }
+        while are_attempted && let Some((token, bytes)) = self.quiet_sends.pop_succeeded(&self.slots) {
+            self.advance(token, bytes as i32, completions);
+        }
     }
 
     fn advance(&mut self, token: Token, code: i32, completions: &mut Vec<Completion>) {
@@ -137,6 +152,19 @@ impl UringEngine {
                 completions.push(Completion { token, result });
             }
         }
+    }
+
+    /// Whether the operation needs the kernel.
+    fn prepare(&mut self, token: Token, operation: Operation) -> bool {
+        while self.slots.len() <= token {
+            self.slots.push(Box::default());
+        }
+        if let Progress::Ended(result) = self.slots[token].prepare(operation) {
+            self.finished.push(Completion { token, result });
+            return false;
+        }
+        self.active += 1;
+        true
     }
 
     fn start(&mut self, token: Token) {
@@ -206,16 +234,25 @@ impl Engine for UringEngine {
     }
 
     fn submit(&mut self, token: Token, operation: Operation) {
-        while self.slots.len() <= token {
-            self.slots.push(Box::default());
+        if self.prepare(token, operation) {
+            self.start(token);
         }
-        match self.slots[token].prepare(operation) {
-            Progress::Again => {
-                self.active += 1;
-                self.start(token);
-            }
-            Progress::Ended(result) => self.finished.push(Completion { token, result }),
+    }
+
+    fn has_quiet_sends(&self) -> bool {
+        self.quiet_sends.is_supported
+    }
+
+    fn submit_quietly(&mut self, token: Token, send: Operation) {
+        if self.prepare(token, send) {
+            self.slots[token].make_quiet();
+            self.start(token);
+            self.quiet_sends.tokens.push(token);
         }
+    }
+
+    fn expedite(&mut self, token: Token) {
+        self.quiet_sends.is_awaited |= self.slots[token].quiet_bytes().is_some();
     }
 
     fn cancel(&mut self, token: Token) {
@@ -231,7 +268,7 @@ impl Engine for UringEngine {
     fn wait(&mut self, until: Option<Instant>, completions: &mut Vec<Completion>) {
         completions.append(&mut self.finished);
         self.reap(completions);
-        let sleep = if completions.is_empty() {
+        let sleep = if completions.is_empty() && !self.quiet_sends.is_awaited {
             until.map(|until| until.since(self.system.now()))
         } else {
             Some(Duration::ZERO)

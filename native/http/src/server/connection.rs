@@ -26,7 +26,7 @@ use crate::transport::output::{Output, SendError};
 use crate::transport::read_buffer::ReadBuffer;
 use crate::transport::stream::Stream;
 use bytes::Bytes;
-use openlake_io::Socket;
+use openlake_io::{Socket, WRITE_BEHIND_BYTES};
 use smallvec::SmallVec;
 use std::rc::Rc;
 use std::time::Duration;
@@ -81,6 +81,7 @@ pub(crate) async fn serve<O: Objects>(state: Rc<ServerState<O>>, socket: Socket)
         let next = match arrived {
             Ok(()) => serve_request(&state, &mut input, &output, &mut head, excess).await,
             Err(HeadEnd::Quiet) => {
+                output.flush().await;
                 input.end_session().await;
                 Next::Close
             }
@@ -179,6 +180,8 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
     let mut memory = input.memory + reply.memory_wait();
     output.sending.set(Duration::ZERO);
     let common = common_lines(state, id, close);
+    // After a small reply, one system call can send it and wait for the next request.
+    output.set_write_behind(!close && input.is_done() && batch.is_none() && response_bytes <= WRITE_BEHIND_BYTES as u64);
     let sent = match batch {
         None => output.send(reply, &common).await,
         Some(batch) => {
@@ -189,6 +192,10 @@ async fn serve_request<O: Objects>(state: &ServerState<O>, input: &mut Input, ou
             sent
         }
     };
+    output.set_write_behind(false);
+    if sent == Err(SendError::Content) {
+        output.flush().await;
+    }
     let ended = state.runtime.now();
     if kind != RequestKind::Live {
         state.drain.last_reply.set(ended);

@@ -65,6 +65,25 @@ impl Output {
         }
     }
 
+    /// Lets small sends return before the kernel has their bytes. Another send or [`Output::flush`] must precede the close.
+    pub(crate) fn set_write_behind(&self, is_enabled: bool) {
+        self.stream.socket().set_write_behind(is_enabled);
+    }
+
+    /// Waits until the kernel has all that was sent, or the client has taken too long.
+    pub(crate) async fn flush(&self) {
+        // An evicted connection is beyond the limit of connections, and must not stay for long.
+        let timeout = if self.timer.has_place() {
+            self.timer.body_timeout.get()
+        } else {
+            STALL
+        };
+        let _ = self
+            .timer
+            .limit(self.runtime.now().after(timeout), self.stream.socket().flush())
+            .await;
+    }
+
     /// Sends `head` and bytes that cannot be read again. If the client pauses, `on_pause` returns the lease on their memory.
     pub(crate) async fn send_parts(&self, head: Bytes, parts: Vec<Bytes>, on_pause: impl FnOnce() -> Weak<Lease>) -> Result<(), SendError> {
         let mut unsent = Unsent::new(head);

@@ -77,6 +77,11 @@ impl Timer {
         result
     }
 
+    /// Whether the connection counts toward the limit of connections.
+    pub(crate) fn has_place(&self) -> bool {
+        self.place.borrow().is_some()
+    }
+
     fn expire(&self) {
         self.expired.set(true);
         if let Some(waker) = self.waker.borrow_mut().take() {
@@ -112,7 +117,7 @@ impl Timers {
     /// Gives a connection one of `limit` places, unless it has one. If all are taken, the connection that has been idle longest loses its own
     /// and is closed. False: all others are busy.
     pub(crate) fn give_place(&self, timer: &Timer, limit: u64, now: Instant) -> bool {
-        if timer.place.borrow().is_some() {
+        if timer.has_place() {
             return true;
         }
         while self.places.get() >= limit {

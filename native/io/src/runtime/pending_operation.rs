@@ -1,6 +1,6 @@
 //! The future of one operation.
 
-use crate::engine::{Operation, Output, Token};
+use crate::engine::{Engine, Operation, Output, Token};
 use crate::runtime::executor::Executor;
 use crate::runtime::operations::Slot;
 use crate::work::count_submission;
@@ -19,12 +19,28 @@ pub(crate) struct PendingOperation {
 impl PendingOperation {
     /// Starts an operation.
     pub(crate) fn submit(executor: &Rc<Executor>, operation: Operation) -> PendingOperation {
+        PendingOperation::start(executor, |engine, token| engine.submit(token, operation))
+    }
+
+    /// Starts a send that nobody waits for yet. Call [`PendingOperation::expedite`] before waiting.
+    pub(crate) fn submit_quietly(executor: &Rc<Executor>, send: Operation) -> PendingOperation {
+        PendingOperation::start(executor, |engine, token| engine.submit_quietly(token, send))
+    }
+
+    fn start(executor: &Rc<Executor>, submit: impl FnOnce(&mut dyn Engine, Token)) -> PendingOperation {
         count_submission();
         let token = executor.operations.borrow_mut().insert();
-        executor.engine.borrow_mut().submit(token, operation);
+        submit(executor.engine.borrow_mut().as_mut(), token);
         PendingOperation {
             executor: executor.clone(),
             token: Some(token),
+        }
+    }
+
+    /// Tells the engine that a task waits for this quiet send.
+    pub(crate) fn expedite(&self) {
+        if let Some(token) = self.token {
+            self.executor.engine.borrow_mut().expedite(token);
         }
     }
 

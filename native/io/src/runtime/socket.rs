@@ -8,9 +8,10 @@ use crate::engine::{Operation, Output, mismatch};
 use crate::memory::buffer::AlignedBuffer;
 use crate::runtime::executor::Executor;
 use crate::runtime::pending_operation::PendingOperation;
+use crate::system::files::total_bytes;
 use bytes::{Buf, Bytes};
 use futures_util::future::{Either, select};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
@@ -18,6 +19,9 @@ use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Poll, ready};
 use std::time::Duration;
+
+/// The largest send that [`Socket::set_write_behind`] applies to. It bounds the memory that a connection holds outside of any budget.
+pub const WRITE_BEHIND_BYTES: usize = 16 << 10;
 
 /// A listening socket; closed when dropped.
 pub struct Listener {
@@ -92,6 +96,9 @@ struct State {
     abandoned: RefCell<Option<PendingOperation>>,
     /// What a cancelled receive got.
     unread: RefCell<Bytes>,
+    is_write_behind: Cell<bool>,
+    /// A send that has returned, and whose result is unknown.
+    unflushed: RefCell<Option<PendingOperation>>,
 }
 
 impl Socket {
@@ -102,6 +109,8 @@ impl Socket {
                 handle,
                 abandoned: RefCell::default(),
                 unread: RefCell::default(),
+                is_write_behind: Cell::new(false),
+                unflushed: RefCell::default(),
             }),
         }
     }
@@ -132,8 +141,37 @@ impl Socket {
         }
     }
 
+    /// Lets sends of up to [`WRITE_BEHIND_BYTES`] return before the kernel has their bytes, where that saves a system call. The next send
+    /// waits for such a send and returns its error; a failure also ends a receive. Await [`Socket::flush`] before an orderly close.
+    pub fn set_write_behind(&self, is_enabled: bool) {
+        let state = &self.state;
+        state
+            .is_write_behind
+            .set(is_enabled && state.executor.engine.borrow().has_quiet_sends());
+    }
+
+    /// Waits until the kernel has the bytes of all sends that have returned. It counts as a send. Dropping the future loses nothing.
+    pub async fn flush(&self) -> io::Result<()> {
+        poll_fn(|context| {
+            let mut unflushed = self.state.unflushed.borrow_mut();
+            let Some(pending) = unflushed.as_mut() else {
+                return Poll::Ready(Ok(()));
+            };
+            pending.expedite();
+            let output = ready!(Future::poll(Pin::new(pending), context));
+            *unflushed = None;
+            Poll::Ready(output.map(drop))
+        })
+        .await
+    }
+
     /// Sends all bytes of `buffers` in their order. If the future is dropped, it is unknown how many were sent.
     pub async fn send(&self, buffers: Vec<Bytes>) -> io::Result<()> {
+        self.flush().await?;
+        if self.state.may_write_behind(&buffers) {
+            self.state.write_behind(buffers);
+            return Ok(());
+        }
         let socket = self.state.handle.clone();
         match PendingOperation::submit(&self.state.executor, Operation::Send { socket, buffers }).await? {
             Output::Done => Ok(()),
@@ -145,9 +183,17 @@ impl Socket {
     /// are any, or 0 if `given_up` completed first. So a sender knows where a stalled peer stopped. If the future is dropped, the count is
     /// unknown.
     pub async fn send_some(&self, buffers: Vec<Bytes>, given_up: impl Future<Output = ()>) -> io::Result<usize> {
+        let mut given_up = pin!(given_up);
+        match select(pin!(self.flush()), given_up.as_mut()).await {
+            Either::Left((flushed, _)) => flushed?,
+            Either::Right(_) => return Ok(0),
+        }
+        if self.state.may_write_behind(&buffers) {
+            return Ok(self.state.write_behind(buffers));
+        }
         let socket = self.state.handle.clone();
         let sending = PendingOperation::submit(&self.state.executor, Operation::SendSome { socket, buffers });
-        let output = match select(sending, pin!(given_up)).await {
+        let output = match select(sending, given_up).await {
             Either::Left((output, _)) => output,
             Either::Right(((), sending)) => {
                 sending.cancel();
@@ -201,6 +247,7 @@ impl Socket {
     /// Detaches the connection from its runtime, so that another one can take it over. `ResourceBusy` if there are other handles, or an
     /// operation is running.
     pub async fn detach(self) -> io::Result<DetachedSocket> {
+        self.flush().await?;
         self.state.settle_abandoned().await?;
         let busy = || io::Error::new(io::ErrorKind::ResourceBusy, "a socket in use cannot be detached");
         let state = Rc::try_unwrap(self.state).map_err(|_| busy())?;
@@ -226,6 +273,18 @@ impl Socket {
 }
 
 impl State {
+    fn may_write_behind(&self, buffers: &[Bytes]) -> bool {
+        self.is_write_behind.get() && total_bytes(buffers) <= WRITE_BEHIND_BYTES
+    }
+
+    /// Starts a send on a flushed socket, and returns its length.
+    fn write_behind(&self, buffers: Vec<Bytes>) -> usize {
+        let (socket, length) = (self.handle.clone(), total_bytes(&buffers));
+        let sending = PendingOperation::submit_quietly(&self.executor, Operation::Send { socket, buffers });
+        self.unflushed.replace(Some(sending));
+        length
+    }
+
     /// Waits for the end of a cancelled receive and keeps what it got.
     async fn settle_abandoned(&self) -> io::Result<()> {
         if self.abandoned.borrow().is_none() {

@@ -31,6 +31,8 @@ enum Access {
     Registered,
     /// With the entry's `user_data`.
     ZeroCopy(u64),
+    /// Plain, for the first attempt of a quiet send (`quiet_sends.rs`).
+    Quiet,
     /// Plain for the rest of the operation, because the kernel refused another way.
     Fallback,
 }
@@ -44,6 +46,8 @@ pub(crate) struct Slot {
     done: usize,
     total: usize,
     cancel_asked: bool,
+    /// The operation began as a quiet send.
+    is_unattended: bool,
     access: Access,
     vectors: Vec<libc::iovec>,
     message: libc::msghdr,
@@ -58,6 +62,7 @@ impl Default for Slot {
             done: 0,
             total: 0,
             cancel_asked: false,
+            is_unattended: false,
             access: Access::Plain,
             vectors: Vec::new(),
             // SAFETY: msghdr is plain old data, for which all zeros (null pointers, zero counts) is a valid value.
@@ -72,6 +77,7 @@ impl Slot {
     pub(crate) fn prepare(&mut self, operation: Operation) -> Progress {
         self.done = 0;
         self.cancel_asked = false;
+        self.is_unattended = false;
         self.access = Access::Plain;
         let handle = match &operation {
             Operation::Read { file, .. } | Operation::Write { file, .. } | Operation::Flush { file } | Operation::Allocate { file, .. } => {
@@ -108,6 +114,17 @@ impl Slot {
         Progress::Again
     }
 
+    /// Makes the prepared send a quiet one.
+    pub(super) fn make_quiet(&mut self) {
+        self.access = Access::Quiet;
+        self.is_unattended = true;
+    }
+
+    /// The length of the send, if it is quiet and has had no completion.
+    pub(super) fn quiet_bytes(&self) -> Option<usize> {
+        (self.operation.is_some() && self.access == Access::Quiet).then_some(self.total)
+    }
+
     /// Whether the kernel must be asked to cancel it.
     pub(crate) fn ask_to_cancel(&mut self) -> bool {
         let first = self.operation.is_some() && !self.cancel_asked;
@@ -135,11 +152,11 @@ impl Slot {
             unreachable!("an entry is built only while an operation is in flight")
         };
         let target = types::Fd(handle.raw());
-        let is_fallback = self.access == Access::Fallback;
-        if !is_fallback {
+        let is_plain = matches!(self.access, Access::Quiet | Access::Fallback);
+        if !is_plain {
             self.access = Access::Plain;
         }
-        let registered = registered.filter(|_| handle.direct && !is_fallback);
+        let registered = registered.filter(|_| handle.direct && !is_plain);
         // With WAITALL, the kernel continues after a partial send. If that is then cancelled, not every kernel reports how much was sent.
         let wait_all = if matches!(operation, Operation::SendSome { .. }) {
             0
@@ -193,7 +210,7 @@ impl Slot {
             Operation::Watch { .. } => opcode::PollAdd::new(target, libc::POLLIN as u32).build(),
             Operation::Send { buffers, .. } | Operation::SendSome { buffers, .. } => {
                 fill_vectors(&mut self.vectors, buffers, self.done);
-                if !is_fallback && let Some(data) = zero_copy.begin(token, handle, buffers, self.done) {
+                if !is_plain && let Some(data) = zero_copy.begin(token, handle, buffers, self.done) {
                     self.access = Access::ZeroCopy(data);
                 }
                 self.message.msg_iov = self.vectors.as_mut_ptr();
@@ -213,6 +230,11 @@ impl Slot {
             Access::ZeroCopy(_) => zero_copy::is_refusal(code),
             // Repeating a read or write at the same offset is harmless.
             Access::Registered => matches!(-code, libc::EFAULT | libc::EINVAL | libc::ENOMEM | libc::EOPNOTSUPP),
+            Access::Quiet => {
+                // If the socket was full, the rest waits for room like any other send.
+                self.access = Access::Plain;
+                false
+            }
             Access::Plain | Access::Fallback => false,
         };
         if is_refused {
@@ -223,7 +245,7 @@ impl Slot {
             return match -code {
                 libc::EINTR | libc::EAGAIN if !self.cancel_asked => Progress::Again,
                 libc::EINTR | libc::EAGAIN | libc::ECANCELED => self.end(Err(cancelled())),
-                error => self.end(Err(io::Error::from_raw_os_error(error))),
+                error => self.fail(error),
             };
         }
         let count = code as usize;
@@ -264,6 +286,14 @@ impl Slot {
         let operation = self.operation.take();
         let result = self.output(operation, code);
         self.end(result)
+    }
+
+    fn fail(&mut self, error: i32) -> Progress {
+        // The sender has moved on, and may be waiting for a response to the bytes that were lost.
+        if let Some(socket) = self.handle.as_ref().filter(|_| self.is_unattended) {
+            sockets::shut_down(socket.raw(), libc::SHUT_RDWR);
+        }
+        self.end(Err(io::Error::from_raw_os_error(error)))
     }
 
     fn again(&mut self) -> Progress {
@@ -332,6 +362,9 @@ fn send_entry(target: types::Fd, vectors: &[libc::iovec], message: &libc::msghdr
             .flags(flags as u32)
             .ioprio(REPORT_USAGE)
             .build(),
+        (Access::Quiet, _) => {
+            send_entry(target, vectors, message, flags | libc::MSG_DONTWAIT, Access::Plain).flags(squeue::Flags::SKIP_SUCCESS)
+        }
         (_, [only]) => opcode::Send::new(target, only.iov_base.cast(), length(only)).flags(flags).build(),
         _ => opcode::SendMsg::new(target, message).flags(flags as u32).build(),
     }

@@ -60,7 +60,7 @@ fn set_option(socket: &impl AsRawFd, level: i32, option: i32, value: usize) -> b
 }
 
 /// A connection whose sender buffers a few hundred KiB, and whose receiver buffers much less.
-fn loopback() -> (Arc<SystemHandle>, TcpStream) {
+pub(super) fn loopback() -> (Arc<SystemHandle>, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback works");
     assert!(set_option(&listener, libc::SOL_SOCKET, libc::SO_RCVBUF, 16 * KIB));
     let sender = TcpStream::connect(listener.local_addr().expect("it is bound")).expect("it listens");
@@ -75,7 +75,7 @@ fn forced() -> (Arc<SystemHandle>, TcpStream) {
     (sender, receiver)
 }
 
-fn pattern(seed: usize, length: usize) -> Vec<u8> {
+pub(super) fn pattern(seed: usize, length: usize) -> Vec<u8> {
     (0..length).map(|index| (index % 251 + index / 4093 + seed) as u8).collect()
 }
 
@@ -86,7 +86,7 @@ fn pooled(seed: usize, length: usize) -> Bytes {
     buffer.freeze()
 }
 
-fn read_all(mut receiver: impl Read + Send + 'static) -> std::thread::JoinHandle<Vec<u8>> {
+pub(super) fn read_all(mut receiver: impl Read + Send + 'static) -> std::thread::JoinHandle<Vec<u8>> {
     std::thread::spawn(move || {
         let mut all = Vec::new();
         receiver.read_to_end(&mut all).expect("the sender closes in order");

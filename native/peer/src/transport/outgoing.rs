@@ -258,17 +258,20 @@ impl Outgoing {
 
     /// Sends what is queued until `close`, or until the connection breaks.
     pub async fn run(&self, runtime: &Runtime, stream: &Stream) -> io::Result<()> {
+        stream.enable_write_behind();
         loop {
             self.released(runtime).await;
             let work = self.work.wait();
             let (parts, bytes) = self.take();
             if bytes == 0 {
                 if self.closed.get() {
-                    return Ok(());
+                    return stream.flush().await;
                 }
                 work.await;
                 // Every other task that is ready now may add its frames first.
                 runtime.yield_now().await;
+                // Frames that are queued while the previous send is in flight share the next one.
+                stream.flush().await?;
                 continue;
             }
             self.sends.set(self.sends.get() + 1);

@@ -62,6 +62,16 @@ impl Stream {
         }
     }
 
+    /// As [`Socket::set_write_behind`].
+    pub fn enable_write_behind(&self) {
+        self.socket.set_write_behind(true);
+    }
+
+    /// As [`Socket::flush`].
+    pub async fn flush(&self) -> io::Result<()> {
+        self.socket.flush().await
+    }
+
     /// Ends both directions at once.
     pub fn shutdown(&self) {
         self.socket.shutdown();
