@@ -1092,6 +1092,9 @@ spec:
                           allowZoneChange:
                             type: boolean
                             description: Accepts a node in another zone, which may reduce zone fault tolerance.
+                          poweredOff:
+                            type: boolean
+                            description: Confirms that the old node is powered off and stays off. Required if too few members of a set are up to fence it.
                         required:
                           - id
                           - incarnation
@@ -1100,7 +1103,7 @@ spec:
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
                         - id
-                      description: "Members to move to another node: `id`, `nodeName`, `incarnation` (the current one plus 1), and optionally `allowZoneChange`. Each entry takes effect once; removing it reverts nothing."
+                      description: "Members to move to another node: `id`, `nodeName`, `incarnation` (the current one plus 1), and optionally `allowZoneChange` and `poweredOff`. Each entry takes effect once; removing it reverts nothing."
                     automatic:
                       type: object
                       properties:

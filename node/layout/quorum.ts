@@ -35,6 +35,11 @@ export function quorums(coding: Coding): Quorums {
   return { size, write, meet, read: Math.max(coding.data, meet) };
 }
 
+/** Slots with data that a blank drive needs: k to rebuild from, and the ownership quorum (protocol.md, "Slot ownership"). */
+export function slotsToRebuild({ data, parity }: Coding): number {
+  return Math.max(data, Math.ceil((data + parity) / 2));
+}
+
 /** What a set survives; `drivesPerNode` is r, the most slots of the set on one node. */
 export function tolerance(coding: Coding, drivesPerNode: number): Tolerance {
   const { size, write, read } = quorums(coding);

@@ -16,6 +16,11 @@ const MemberReplacement = Type.Object(
     }),
     nodeName: NodeName,
     allowZoneChange: Type.Optional(Type.Boolean({ description: 'Accepts a node in another zone, which may reduce zone fault tolerance.' })),
+    poweredOff: Type.Optional(
+      Type.Boolean({
+        description: 'Confirms that the old node is powered off and stays off. Required if too few members of a set are up to fence it.',
+      }),
+    ),
   },
   closed,
 );
@@ -50,7 +55,7 @@ export const Replacement = Type.Object(
         'x-kubernetes-list-map-keys': ['id'],
         description:
           'Members to move to another node: `id`, `nodeName`, `incarnation` (the current one plus 1), and optionally ' +
-          '`allowZoneChange`. Each entry takes effect once; removing it reverts nothing.',
+          '`allowZoneChange` and `poweredOff`. Each entry takes effect once; removing it reverts nothing.',
       }),
     ),
     automatic: Type.Optional(Automatic),

@@ -10,6 +10,7 @@ const OPTIONS = {
   file: { type: 'string', short: 'f' },
   output: { type: 'string', short: 'o' },
   'allow-zone-change': { type: 'boolean' },
+  'powered-off': { type: 'boolean' },
   'dry-run': { type: 'boolean' },
 } as const;
 
@@ -20,7 +21,7 @@ const VERBS: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['status', { optional: 1, own: [] }],
   ['plan', { own: ['file'] }],
   ['report', { positionals: 1, own: ['output'] }],
-  ['replace', { positionals: 2, own: ['allow-zone-change', 'dry-run'] }],
+  ['replace', { positionals: 2, own: ['allow-zone-change', 'powered-off', 'dry-run'] }],
 ]);
 
 export const kube: Command = {
@@ -29,7 +30,7 @@ export const kube: Command = {
   help: `Usage: kubectl openlake status [NAME]
        kubectl openlake plan --file FILE
        kubectl openlake report NAME [--output DIR]
-       kubectl openlake replace OLD NEW [--allow-zone-change] [--dry-run]
+       kubectl openlake replace OLD NEW [--allow-zone-change] [--powered-off] [--dry-run]
 
 Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands but replace are read-only.
 
@@ -46,6 +47,7 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
   -f, --file FILE       the resource as YAML; - reads standard input
   -o, --output DIR      the directory to create (default: openlake-report-NAME)
   --allow-zone-change   accept a node in another zone than OLD
+  --powered-off         confirm that OLD is powered off and stays off; required if one of its sets has no write quorum
   --dry-run             check NEW and print the entry, without changing the resource
   --help                show this help
 `,
@@ -62,7 +64,11 @@ Manages OpenLakeCluster resources. The same as \`openlake kube\`. All commands b
       if (verb === 'report')
         return await (await import('./kube/report.ts')).writeReport(access, { name: name ?? '', folder: values.output, print });
       if (verb === 'replace') {
-        const flags = { allowZoneChange: values['allow-zone-change'] === true, dryRun: values['dry-run'] === true };
+        const flags = {
+          allowZoneChange: values['allow-zone-change'] === true,
+          poweredOff: values['powered-off'] === true,
+          dryRun: values['dry-run'] === true,
+        };
         return await (await import('./kube/replace.ts')).replaceNode(access, { oldNode: name ?? '', newNode, ...flags, print });
       }
       if (values.file === undefined) throw new UsageError('--file is required: expected the resource to plan');

@@ -165,6 +165,29 @@ fn a_later_blank_drive_of_the_new_machine_waits_for_no_confirmation() {
 }
 
 #[test]
+fn two_lost_machines_heal_once_both_are_replaced() {
+    let mut scene = Scene::new(None);
+    scene.cluster.cut_power(2);
+    scene.cluster.cut_power(3);
+    scene.cluster.replace_machine(3, None);
+    scene.cluster.remove_replaced_machine();
+    scene.configure(&[0, 1, 4]);
+    let healing = scene.cluster.healing(3);
+    assert!(healing.contains("not fenced in set 0: waiting for node 2"), "{healing}");
+
+    scene.cluster.replace_machine(2, None);
+    scene.cluster.remove_replaced_machine();
+    scene.configure(&[0, 1, 3, 4]);
+    // The drives are adopted one after the other.
+    scene.cluster.run_for(SETTLING);
+    for node in [2, 3] {
+        assert!(scene.cluster.is_filled(node), "{}", scene.cluster.healing(node));
+    }
+    assert_eq!(scene.size(scene.node(2)), Some(OLD));
+    assert!(scene.put(scene.node(3), NEW));
+}
+
+#[test]
 fn machines_replaced_all_the_time() {
     for (seed, shape) in (601..).zip([shape(2, 2, 4, 1), shape(1, 2, 3, 1), shape(2, 2, 6, 3), shape(4, 2, 6, 1)]) {
         let report = run(&Plan::of_theme(Theme::Machines, seed, Some(shape)), false);

@@ -22,6 +22,7 @@ export type ReplaceOptions = {
   readonly oldNode: string;
   readonly newNode: string;
   readonly allowZoneChange: boolean;
+  readonly poweredOff: boolean;
   readonly dryRun: boolean;
   readonly print: (text: string) => void;
 };
@@ -41,6 +42,7 @@ export async function replaceNode(access: Access, options: ReplaceOptions): Prom
     incarnation: (member.incarnation ?? 0) + 1,
     nodeName: newNode,
     ...(options.allowZoneChange ? { allowZoneChange: true } : {}),
+    ...(options.poweredOff ? { poweredOff: true } : {}),
   };
   const notes = await checkSuccessor(access, { cluster, member, entry });
   const { name = '', namespace = '', uid } = cluster.metadata ?? {};

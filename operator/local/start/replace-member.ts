@@ -1,6 +1,8 @@
 /** Gives a member of a local cluster to a new node: a new folder with blank drives, at the same address. The old folder stays. */
 import { existsSync, readdirSync } from 'node:fs';
 import { check } from '../../../node/config/check.ts';
+import { slotsToRebuild } from '../../../node/layout/quorum.ts';
+import { writtenOffSets } from '../../../node/layout/write-off.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { NodeName } from '../../api/pool.ts';
 import type { MemberStatus } from '../../api/status.ts';
@@ -54,11 +56,12 @@ function whyUnsafe(member: MemberStatus, state: LocalState, paths: DataPaths): s
   const pool = state.cluster.spec.pools.find(({ name }) => name === member.pool);
   if (pool?.drives.adoptBlank === false) return `drives.adoptBlank of pool ${pool.name} is false, so blank drives would be rejected`;
   const lacking = state.members.filter((other) => other === member || other.backfillPending === true || !hasData(other.nodeName, paths));
-  for (const set of decodeSets(state.layout)) {
+  const writtenOff = writtenOffSets(state.layout.writeOffs);
+  for (const set of decodeSets(state.layout).filter(({ id }) => !writtenOff.includes(id))) {
     const left = set.slots.filter((slot) => lacking.every(({ id }) => id !== slot.node)).length;
-    if (left >= set.data || set.slots.every((slot) => slot.node !== member.id)) continue;
+    if (left >= slotsToRebuild(set) || set.slots.every((slot) => slot.node !== member.id)) continue;
     const names = lacking.map(({ nodeName }) => nodeName).join(', ');
-    return `without ${names}, set ${set.id} would keep ${left} slots with data, and needs ${set.data}`;
+    return `without ${names}, set ${set.id} would keep ${left} slots with data, and needs ${slotsToRebuild(set)}`;
   }
   return undefined;
 }

@@ -26,14 +26,15 @@ export function checkRequests(outages: Outages, context: Context): Requests {
     entries.every(({ id }) => id !== observed.member.id),
   );
   const results = [
-    ...entries.map((entry) => checkEntry(entry, context)),
+    ...entries.map((entry) => checkEntry(entry, { ...context, entries })),
     ...others.map((outage) => checkOutage(outage, context)),
     ...(outages.kind === 'too-many' ? [describeSuspension(outages.unavailable, context)] : []),
   ];
   return { moves: results.filter((result) => 'nodeName' in result), findings: results.filter((result) => 'reason' in result) };
 }
 
-function checkEntry(entry: MemberReplacementSpec, { fleet, safety }: Context): Move | Finding {
+function checkEntry(entry: MemberReplacementSpec, from: Context & { readonly entries: readonly MemberReplacementSpec[] }): Move | Finding {
+  const { fleet, safety, entries } = from;
   const observed = safety.members.find(({ member }) => member.id === entry.id);
   const field = `spec.replacement.members[id=${entry.id}]`;
   if (observed === undefined) return no('ReplacementInvalid', `${field}: expected the ID of a member`);
@@ -42,7 +43,7 @@ function checkEntry(entry: MemberReplacementSpec, { fleet, safety }: Context): M
   if (entry.incarnation !== next) return no('ReplacementInvalid', `${field}.incarnation = ${entry.incarnation}: expected ${next}`);
   const ineligible = whyNotSuccessor(member, entry, fleet);
   if (ineligible !== undefined) return no('ReplacementInvalid', `${field}.nodeName: node ${entry.nodeName} ${ineligible}`);
-  const unsafe = whyUnsafe(observed, { ...safety, automatic: false });
+  const unsafe = whyUnsafe(observed, { ...safety, entries });
   return unsafe === undefined ? { member, nodeName: entry.nodeName, automatic: false } : waitForSets(member, unsafe);
 }
 
@@ -59,7 +60,7 @@ function checkOutage({ observed, dueMs }: Outage, { fleet, safety }: Context): M
       'ReplacementScheduled',
       `${nameOf(member)} is down; unless it returns, a spare replaces it at ${new Date(dueMs).toISOString()}`,
     );
-  const unsafe = whyUnsafe(observed, { ...safety, automatic: true });
+  const unsafe = whyUnsafe(observed, { ...safety, entries: [] });
   if (unsafe !== undefined) return waitForSets(member, unsafe);
   const neighbor = findBackfillingNeighbor(member, safety);
   if (neighbor === undefined) return { member, nodeName: spare.nodeName, automatic: true };

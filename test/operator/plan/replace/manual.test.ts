@@ -158,6 +158,51 @@ test('a member that is down waits for k fully redundant slots, and one that serv
   assert.deepEqual(fleet.moved(), [3]);
 });
 
+test('two lost members of 2 + 2 move only together, and only once both are confirmed to be powered off', () => {
+  const fleet = fourNodes();
+  const second = { id: 2, incarnation: 1, nodeName: 'node-5' };
+  const off = { poweredOff: true };
+  fleet.off.add('node-2').add('node-3');
+  fleet.request(ENTRY, second);
+  fleet.run();
+  assert.match(fleet.membership, /members with 2 slots of set 0 can fence the node, and 3 are needed: .* --powered-off/);
+  for (const entries of [[], [second]]) {
+    fleet.request({ ...ENTRY, ...off }, ...entries);
+    fleet.run();
+    assert.match(fleet.membership, /needs members with 1 more slots: bring back node-2, or replace them too/);
+  }
+  assert.deepEqual(fleet.moved(), []);
+  // The survivors have restarted, and have too few peers to compare their drives with.
+  fleet.healing.add(0).add(1);
+  fleet.request({ ...ENTRY, ...off }, { ...second, ...off });
+  fleet.run(100);
+  assert.deepEqual(fleet.moved(), [2, 3]);
+});
+
+test('a new node does not fence the next lost member before its own drives are backfilled', () => {
+  const fleet = fourNodes();
+  fleet.off.add('node-3');
+  fleet.request(ENTRY);
+  fleet.run();
+  fleet.off.add('node-2');
+  fleet.request({ id: 2, incarnation: 1, nodeName: 'node-5' });
+  fleet.run();
+  assert.deepEqual(fleet.moved(), [3]);
+  fleet.healing.clear();
+  fleet.run();
+  assert.deepEqual(fleet.moved(), [2, 3]);
+});
+
+test('with more parity than data, k slots are too few for a blank drive to take over a slot', () => {
+  const fleet = new Fleet({ members: 6, spares: 4, setSize: 6, parity: 4 });
+  const lost = [2, 3, 4, 5];
+  for (const id of lost) fleet.off.add(`node-${id}`);
+  fleet.request(...lost.map((id) => ({ id, incarnation: 1, nodeName: `node-${id + 4}`, poweredOff: true })));
+  fleet.run();
+  assert.deepEqual(fleet.moved(), []);
+  assert.match(fleet.membership, /set 0 would keep 2 slots with data, and needs 3/);
+});
+
 test('of two serving members of a set, the second moves after the backfill of the first', () => {
   const fleet = fourNodes();
   fleet.request(ENTRY, { id: 2, incarnation: 1, nodeName: 'node-5' });
