@@ -1,5 +1,6 @@
 //! The states that a small model can reach.
 
+use crate::state::Mix;
 use std::collections::HashSet;
 use std::hash::Hash;
 
@@ -8,8 +9,8 @@ pub fn reachable<State: Copy + Eq + Hash>(
     first: State,
     steps: impl Fn(&State, &mut Vec<State>),
     check: impl Fn(&State) -> Option<&'static str>,
-) -> Result<HashSet<State>, &'static str> {
-    let (mut seen, mut waiting, mut next) = (HashSet::from([first]), vec![first], Vec::new());
+) -> Result<HashSet<State, Mix>, &'static str> {
+    let (mut seen, mut waiting, mut next) = (HashSet::<State, Mix>::from_iter([first]), vec![first], Vec::new());
     while let Some(state) = waiting.pop() {
         if let Some(why) = check(&state) {
             return Err(why);
