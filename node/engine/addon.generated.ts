@@ -317,6 +317,8 @@ export type EngineConfig = {
   /** The incarnation of this machine. Absent: 0. */
   readonly incarnation?: number | undefined;
   readonly bootstrap: boolean;
+  /** The node's pool is being added: blank drives of sets without weight are formatted. It overrides `bootstrap`. */
+  readonly joining?: boolean | undefined;
   /** One or two, in hex. The first one signs. */
   readonly peerSecrets: readonly string[];
   /** The first one encrypts new objects. */
@@ -345,6 +347,8 @@ export type EngineConfig = {
   /** Drives that replace failed ones. Their `set` and `slot` are ignored. */
   readonly spares?: readonly DriveConfig[] | undefined;
   readonly layout: LayoutConfig;
+  /** Absent: not paused, and without a rate limit. */
+  readonly rebalance?: RebalanceConfig | undefined;
 };
 
 /** State and counters of the node. */
@@ -366,6 +370,8 @@ export type EngineStatus = {
   readonly spares: readonly SpareStatus[];
   readonly peers: readonly PeerStatus[];
   readonly port: PortStatus;
+  /** Of the sets that this node leads. */
+  readonly rebalance: readonly SetRebalance[];
   readonly operations: readonly OperationCounters[];
   readonly latencies: Latencies;
   /** Bytes of buffers, in use and pooled. Drives report their own memory. */
@@ -422,6 +428,10 @@ export type LayoutConfig = {
   /** Only the first 32 hex digits are used. */
   readonly hash: string;
   readonly writeOffs: readonly WriteOffConfig[];
+  /** The epoch in which weights or moves last changed. Absent: they never have. */
+  readonly placementEpoch?: number | undefined;
+  /** The unfinished moves, oldest first. */
+  readonly moves?: readonly MoveConfig[] | undefined;
   readonly sets: readonly SetConfig[];
   readonly nodes: readonly PeerConfig[];
 };
@@ -432,6 +442,8 @@ export type LiveConfig = {
   readonly peerSecrets: readonly string[];
   readonly peerTls?: PeerTlsConfig | undefined;
   readonly layout: LayoutConfig;
+  /** Absent: not paused, and without a rate limit. */
+  readonly rebalance?: RebalanceConfig | undefined;
   readonly masterKeys: readonly MasterKeyConfig[];
 };
 
@@ -440,6 +452,14 @@ export type MasterKeyConfig = {
   readonly id: string;
   /** 64 hex digits. */
   readonly secret: string;
+};
+
+/** An unfinished change of weights. */
+export type MoveConfig = {
+  /** The layout epoch that added it. */
+  readonly epoch: number;
+  /** The weights before it, one for each of the layout's sets, in their order. */
+  readonly weights: readonly number[];
 };
 
 /** Memory of the process, in bytes. */
@@ -739,6 +759,13 @@ export type RdmaStatus = {
   readonly reasons: readonly Counter[];
 };
 
+/** The pace of rebalancing. */
+export type RebalanceConfig = {
+  readonly paused: boolean;
+  /** For the whole cluster. Absent: limited only by the latency of clients. */
+  readonly rateBytesPerSecond?: number | undefined;
+};
+
 /** The bucket settings of these names. A role has only `policy`, its trust policy. */
 export type ResourcePolicies = {
   readonly policy?: string | undefined;
@@ -762,6 +789,29 @@ export type SetConfig = {
   readonly slots: readonly SlotConfig[];
 };
 
+/** The rebalancing of one erasure set. */
+export type SetRebalance = {
+  readonly set: number;
+  /** Of its committed handoff record. */
+  readonly sequence: number;
+  readonly placementEpoch: number;
+  /** It has handed off all that leaves it in that placement epoch. */
+  readonly isComplete: boolean;
+  readonly needsPurge: boolean;
+  /** Why its mover waits. Absent while it moves or is done. */
+  readonly waiting?: string | undefined;
+  readonly message: string;
+  readonly movedKeys: number;
+  readonly movedBytes: number;
+  readonly plannedBytes: number;
+  readonly bytesPerSecond: number;
+  /** Counters of this process. */
+  readonly seals: number;
+  readonly liftedSeals: number;
+  readonly sealedMs: number;
+  readonly stuck: readonly StuckKey[];
+};
+
 /** The drive that fills a slot. */
 export type SlotConfig = {
   readonly node: number;
@@ -773,6 +823,16 @@ export type SpareStatus = {
   readonly path: string;
   /** Why it cannot replace a failed drive. Empty if it can. */
   readonly problem: string;
+};
+
+/** A key that cannot be moved. */
+export type StuckKey = {
+  /** The bucket id: 16 hex digits. */
+  readonly bucket: string;
+  /** The stored name in hex. Except for objects, a zero byte and a suffix follow the object's key. */
+  readonly name: string;
+  readonly kind: 'object' | 'upload' | 'part' | 'version';
+  readonly reason: string;
 };
 
 /** The usage of one bucket or of all. */
