@@ -1,28 +1,28 @@
 /** `npm run bench:latency`: the tail latency of small GETs on a quiet store and beside bulk work. See `--help`. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, mkdirSync, mkdtempDisposableSync, rmSync } from 'node:fs';
+import { accessSync, constants, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatLatency } from '../../node/cli/bench-report.ts';
 import { numberOption } from '../../node/cli/option-values.ts';
-import type { NodeConfig } from '../../node/config/schema.ts';
 import type { BenchFigures } from '../../node/engine/bench.ts';
 import { messageOf } from '../../node/text/message-of.ts';
-import { clusterConfigs, NodeProcess } from '../node/engine/node-process.ts';
+import { clusterConfigs } from '../node/engine/node-process.ts';
 import { testEnvironment } from '../runner/isolation.ts';
+import { Cluster, DRIVE_BYTES } from './latency-cluster.ts';
 import { KIB, MIB, wordsOf } from './loads.ts';
 import { fill, GENERATOR, generate, OVERRUN_SECONDS, runClient, type Store, settle } from './measure.ts';
 import { median } from './median.ts';
 import { enterNetworkNamespace } from './network.ts';
-import { type Child, cancellation, DIES_WITH_PARENT, exitCodeOf, pause, startPinned, waitForStart } from './processes.ts';
-import { CLIENT_PROCESSOR, pin, SERVER_PROCESSOR } from './processor-time.ts';
-import { clientEnvironment } from './stores.ts';
+import { type Child, cancellation, exitCodeOf, pause, startPinned } from './processes.ts';
+import { CLIENT_PROCESSOR } from './processor-time.ts';
 
 const HELP = `Usage: npm run bench:latency -- [OPTIONS]
 
 Measures the latency of cached 4 KiB GETs (8 connections, 2 + 2): on a quiet store, beside 16 MiB GETs, beside 16 MiB PUTs
-(4 connections each), while the cleaner compacts the log, and while a blank drive heals. Figures are medians of rounds of 1.5 s.
+(4 connections each), while the cleaner compacts the log, while a blank drive heals, and while half of the objects move to an added
+pool, which doubles the nodes on the CPU. Figures are medians of rounds of 1.5 s.
 A round counts only if the nodes' metrics show that the background work advanced during it and after it. A row beside 16 MiB
 requests fails if their generator ends, or if a node responds with a 5xx status.
 
@@ -32,7 +32,7 @@ the kernel's time slices add to it. The columns with x are ratios to the quiet r
 and so flatter the ratios.
 
   --nodes N     1 (with four drives) or 4 (with one drive each); repeatable (default: both)
-  --only NAME   get, put, cleaner or heal, in addition to the quiet row; repeatable (default: all)
+  --only NAME   get, put, cleaner, heal or move, in addition to the quiet row; repeatable (default: all)
   --rounds N    most rounds per row (default: 3)
   --addon FILE  run another build of native/openlake.node in the nodes
 
@@ -53,65 +53,8 @@ const large = (prefix: string, objects: number) => [
   'unsigned',
 ];
 const LARGE = large('large/', 32);
-/** Their shards are stored in the log. They keep the cleaner and the healer busy for several rounds. */
+/** Their shards are stored in the log. They keep the cleaner, the healer and the mover busy for several rounds. */
 const LOGGED = { prefix: 'logged/', sizeBytes: 32 * KIB, concurrency: 64, objects: 24_000 };
-
-/** The nodes of one shape. Disposing of it kills them. */
-class Cluster implements Store, AsyncDisposable {
-  readonly name = 'OpenLake';
-  readonly endpoints: readonly string[];
-  readonly env: Store['env'];
-  readonly #start: (config: NodeConfig) => NodeProcess;
-  readonly #nodes: NodeProcess[];
-
-  constructor(folder: string, configs: readonly NodeConfig[], addon: string | undefined) {
-    const under = [...DIES_WITH_PARENT, 'env', ...(addon === undefined ? [] : [`OPENLAKE_DATA_PLANE=${addon}`])];
-    const io = { memory_bytes: (2048 * MIB) / configs.length };
-    const root = configs[0]?.credentials[0];
-    this.endpoints = configs.map(({ listen }) => `http://${listen.s3}`);
-    this.env = clientEnvironment(root?.access_key ?? '', root?.secret_key ?? '', undefined);
-    this.#start = (config) => new NodeProcess(folder, { ...config, io: { ...config.io, ...io } }, { under });
-    this.#nodes = configs.map(this.#start);
-  }
-
-  get pids(): readonly number[] {
-    return this.#nodes.map(({ pid }) => pid);
-  }
-
-  async ready(): Promise<void> {
-    for (const node of this.#nodes) await node.ready();
-    for (const pid of this.pids) pin(pid, SERVER_PROCESSOR);
-  }
-
-  /** The sum of all series that match, over all nodes. */
-  async metric(series: RegExp): Promise<number> {
-    let sum = 0;
-    for (const { config } of this.#nodes) {
-      const text = await (await fetch(`http://${config.listen.admin}/metrics`, { signal: cancellation.signal })).text();
-      for (const line of text.split('\n')) if (series.test(line)) sum += Number(line.slice(line.lastIndexOf(' ') + 1));
-    }
-    return sum;
-  }
-
-  /** Restarts the first node with its first drive erased, which holds a data shard of every object. */
-  async replaceDrive(): Promise<void> {
-    const [node] = this.#nodes;
-    const drive = node?.config.drives[0]?.path;
-    if (node === undefined || drive === undefined) throw new Error('the cluster has no drive');
-    await node.end('SIGKILL');
-    rmSync(drive, { recursive: true });
-    mkdirSync(drive);
-    // With `bootstrap`, the node would format the drive as a founder of a new cluster.
-    const cluster = { ...node.config.cluster, bootstrap: false };
-    const drives = node.config.drives.map((each) => ({ ...each, adopt_blank: true }));
-    this.#nodes[0] = this.#start({ ...node.config, cluster, drives });
-    await this.ready();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#nodes.map((node) => node.end('SIGKILL')));
-  }
-}
 
 type Background = {
   readonly title: string;
@@ -162,6 +105,13 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
     series: /^openlake_heal_bytes_total\{/,
     verb: 'healed',
     trigger: (cluster) => cluster.replaceDrive(),
+  },
+  // Last, because the added nodes stay.
+  move: {
+    title: 'while objects move',
+    series: /^openlake_rebalance_moved_bytes\{/,
+    verb: 'moved',
+    trigger: (cluster) => cluster.addPool(),
   },
 };
 
@@ -267,11 +217,10 @@ type Options = {
 /** Returns whether every row was measured. */
 async function measureShape(nodes: number, { backgrounds, rounds, addon }: Options): Promise<boolean> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'openlake-latency-'));
-  const configs = await clusterConfigs(folder.path, { nodes, drivesPerNode: 4 / nodes, capacityBytes: 8192 * MIB });
+  const configs = await clusterConfigs(folder.path, { nodes, drivesPerNode: 4 / nodes, capacityBytes: DRIVE_BYTES });
   await using cluster = new Cluster(folder.path, configs, addon);
   await cluster.ready();
-  const redundant = /^openlake_drive_redundancy_state\{.*state="redundant"/;
-  await waitForStart('the erasure set', async () => (await cluster.metric(redundant)) === 4);
+  await cluster.redundant();
   for (const words of [LARGE, wordsOf(LOGGED), SMALL]) {
     await fill(cluster, ['prepare', '--keep', '--retries', '10', ...words], FILL_SECONDS);
   }

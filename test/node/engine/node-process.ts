@@ -31,18 +31,22 @@ export type ClusterShape = {
   readonly cores?: number;
   /** Of each drive. */
   readonly capacityBytes?: number;
+  readonly pool?: string;
+  /** The ID of the first node. */
+  readonly firstId?: number;
 };
 
 /** Configurations of a whole 2+2 cluster on 127.0.0.1, below `folder`. */
 export async function clusterConfigs(folder: string, shape: ClusterShape): Promise<NodeConfig[]> {
+  const { pool = 'p0', firstId = 0 } = shape;
   const base = sampleConfig();
   const ports = await reservePorts(shape.nodes * 3);
-  const nodes = Array.from({ length: shape.nodes }, (_, id) => {
-    const [s3_port = 0, peer_port = 0, admin_port = 0] = ports.slice(id * 3);
-    return { id, address: '127.0.0.1', s3_port, peer_port, admin_port };
+  const nodes = Array.from({ length: shape.nodes }, (_, index) => {
+    const [s3_port = 0, peer_port = 0, admin_port = 0] = ports.slice(index * 3);
+    return { id: firstId + index, address: '127.0.0.1', s3_port, peer_port, admin_port };
   });
   const sets = layoutPool({
-    pool: 'p0',
+    pool,
     nodes: nodes.map((node) => ({ id: node.id, zone: 'z' })),
     drivesPerNode: shape.drivesPerNode,
     data: 2,
@@ -53,7 +57,7 @@ export async function clusterConfigs(folder: string, shape: ClusterShape): Promi
   return nodes.map(({ id, s3_port, peer_port, admin_port }) => ({
     ...base,
     layout: { epoch: 1, hash: layoutHash({ epoch: 1, sets }) },
-    node: { id, name: `p0-${id}`, address: '127.0.0.1' },
+    node: { id, name: `${pool}-${id - firstId}`, address: '127.0.0.1' },
     listen: { s3: `127.0.0.1:${s3_port}`, peer: `127.0.0.1:${peer_port}`, admin: `127.0.0.1:${admin_port}` },
     nodes,
     sets,
