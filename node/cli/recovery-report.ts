@@ -58,6 +58,9 @@ function drivesOf(pool: string, members: readonly RecoveredMember[]): object {
   if (paths.every((place) => place.startsWith('/dev/'))) return { devices: { paths }, ...(spares && { spares }) };
   const parents = [...new Set([...paths, ...(spares ?? [])].map((place) => path.dirname(place)))];
   if (parents.length > 1) throw new Error(`the drives of pool ${pool} are in ${parents.join(' and ')}: a resource needs one directory`);
-  const namesOf = (places: readonly string[]): string[] => places.map((place) => path.basename(place));
   return { directories: { parent: parents[0], names: namesOf(paths) }, ...(spares && { spares: namesOf(spares) }) };
+}
+
+function namesOf(places: readonly string[]): string[] {
+  return places.map((place) => path.basename(place));
 }

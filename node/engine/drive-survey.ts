@@ -32,7 +32,6 @@ export async function surveyDrives(paths: readonly string[]): Promise<Survey[]> 
 
 /** Incarnations only grow, so their sum orders the records of one epoch. */
 function newestFirst(left: LayoutRecord, right: LayoutRecord): number {
-  const replacements = ({ members }: LayoutRecord): number => members.reduce((sum, { incarnation }) => sum + incarnation, 0);
   return right.epoch - left.epoch || replacements(right) - replacements(left);
 }
 
@@ -54,4 +53,8 @@ async function examine(path: string): Promise<Finding> {
   } catch (error) {
     return { drive: { ...drive, problem: messageOf(error) } };
   }
+}
+
+function replacements({ members }: LayoutRecord): number {
+  return members.reduce((sum, { incarnation }) => sum + incarnation, 0);
 }

@@ -14,9 +14,9 @@ export type Space = ReadonlyMap<number, SetSpace>;
 
 /** By set ID. Sets without a serving drive are absent. */
 export function spaceOf(drives: readonly DriveReport[]): Space {
-  const serving = drives.filter(({ serving, capacityBytes }) => serving && capacityBytes > 0);
+  const usable = drives.filter(({ serving, capacityBytes }) => serving && capacityBytes > 0);
   return new Map(
-    [...Map.groupBy(serving, ({ setId }) => setId)].map(([id, own]) => [
+    [...Map.groupBy(usable, ({ setId }) => setId)].map(([id, own]) => [
       id,
       {
         capacityBytes: Math.min(...own.map(({ capacityBytes }) => capacityBytes)),

@@ -94,7 +94,6 @@ export function describeMovePlan({ moves, assumptions }: MovePlan): string[] {
       seconds === undefined
         ? `${formatDuration(Math.ceil(bytes / EXAMPLE_RATE))} at ${formatSize(EXAMPLE_RATE)}/s; the rate has no limit`
         : `at least ${formatDuration(seconds)} at the rate limit`;
-    const losses = ({ nodes, drives }: Tolerance['readsLose']): string => `${nodes} of the nodes, or ${drives} of the drives of each set`;
     return [
       `${title}: moves about ${formatSize(bytes)}, ${percent}% of all objects`,
       `  time: ${time}`,
@@ -117,4 +116,8 @@ function weakest(sets: readonly ErasureSet[]): PlannedMove['tolerance'] {
     nodes: Math.min(...all.map((one) => one[key].nodes)),
   });
   return { writesLose: least('writesLose'), readsLose: least('readsLose') };
+}
+
+function losses({ nodes, drives }: Tolerance['readsLose']): string {
+  return `${nodes} of the nodes, or ${drives} of the drives of each set`;
 }

@@ -69,7 +69,7 @@ export function nextLayout(layout: Layout, wishes: readonly PoolWish[], reports:
   const unsettled = whyUnsettled(situation);
   const holds = new Map<PoolWish, Hold>();
   let next = layout;
-  for (const { pools, outcome } of [finish, join, grow, decommission, remove].map((step) => step(situation))) {
+  for (const { pools, outcome } of [finish, join, grow, drain, remove].map((step) => step(situation))) {
     if (outcome === undefined) continue;
     const result = 'hash' in outcome || unsettled?.reason === 'UpgradeRequired' ? (unsettled ?? outcome) : outcome;
     if (!('hash' in result)) for (const pool of pools) holds.set(pool, result);
@@ -142,7 +142,7 @@ function grow(situation: Situation): Step {
   return { pools, outcome: ifItFits(situation, withMove(layout, weights), ({ id }) => weights.has(id)) };
 }
 
-function decommission(situation: Situation): Step {
+function drain(situation: Situation): Step {
   const { layout, reports } = situation;
   const pools = [...situation.pools('Active', true), ...situation.pools('Filling', true)];
   if (pools.length === 0) return { pools };

@@ -69,7 +69,6 @@ function whyNotOneStep(current: Layout, next: Layout): string | undefined {
   if (!isDeepStrictEqual(movesOf(next), [...movesOf(current), [next.epoch, from]])) {
     return `moves: expected those of epoch ${current.epoch}, then one of epoch ${next.epoch} from its weights`;
   }
-  const keeps = (all: Weights, some: Weights): boolean => [...some].every(([id, weight]) => all.get(id) === weight);
   const fresh = new Set(newSets(current).map(({ id }) => id));
   const isGrowth = to.size > from.size && keeps(to, from) && [...to.keys()].every((id) => from.has(id) || fresh.has(id));
   const isDecommission = current.moves === undefined && to.size > 0 && to.size < from.size && keeps(from, to);
@@ -88,9 +87,13 @@ function movesOf(layout: Layout): unknown[] {
 }
 
 function isSame(one: ErasureSet, other: ErasureSet): boolean {
-  const fields = ({ id, pool, data, parity, slots }: ErasureSet): unknown[] => [
-    [id, pool, data, parity],
-    slots.map(({ node, drive }) => [node, drive]),
-  ];
   return isDeepStrictEqual(fields(one), fields(other));
+}
+
+function keeps(all: Weights, some: Weights): boolean {
+  return [...some].every(([id, weight]) => all.get(id) === weight);
+}
+
+function fields({ id, pool, data, parity, slots }: ErasureSet): unknown[] {
+  return [[id, pool, data, parity], slots.map(({ node, drive }) => [node, drive])];
 }

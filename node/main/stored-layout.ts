@@ -131,6 +131,6 @@ function conflictOf(config: NodeConfig, index: number, bytes: Uint8Array | undef
 /** A configuration from before a replacement would let the replaced machine serve again. */
 function whyOutdated({ members }: LayoutRecord, { nodes }: NodeConfig): string | undefined {
   const known = new Map(nodes.map(({ id, incarnation = 0 }) => [id, incarnation]));
-  const later = members.find(({ id, incarnation }) => incarnation > (known.get(id) ?? incarnation));
-  return later && `node ${later.id} has incarnation ${known.get(later.id)}: expected at least ${later.incarnation}`;
+  const newer = members.find(({ id, incarnation }) => incarnation > (known.get(id) ?? incarnation));
+  return newer && `node ${newer.id} has incarnation ${known.get(newer.id)}: expected at least ${newer.incarnation}`;
 }

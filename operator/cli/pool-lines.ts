@@ -7,11 +7,14 @@ import { table } from './command.ts';
 /** Empty for a cluster with one pool that does not change. */
 export function poolLines(pools: readonly PoolStatus[], rebalance: RebalanceStatus | undefined): string[] {
   if (rebalance === undefined && pools.length < 2) return [];
-  const sizeOf = (bytes: number | undefined): string => (bytes === undefined ? '-' : formatSize(bytes));
   const rows = pools.map(({ name, state, usedBytes, capacityBytes }) => [name, state, sizeOf(usedBytes), sizeOf(capacityBytes)]);
   return [
     ...table([['POOL', 'STATE', 'USED', 'CAPACITY'], ...rows]).split('\n'),
     ...pools.flatMap(({ name, message }) => (message === undefined ? [] : [`pool ${name}: ${message}`])),
     ...(rebalance === undefined ? [] : describeMove(rebalance)),
   ];
+}
+
+function sizeOf(bytes: number | undefined): string {
+  return bytes === undefined ? '-' : formatSize(bytes);
 }

@@ -168,7 +168,7 @@ class Supervisor {
         this.#update({ bootstrapped: true });
         this.#write(() => void this.#prepared.reconfigure(this.#state));
       } else if (isWaiting && isPending && isRedundant && members === this.#state.members) {
-        this.#update({ members: members.map(({ backfillPending: _, ...member }) => member) });
+        this.#update({ members: members.map(({ backfillPending: _backfillPending, ...member }) => member) });
         this.#options.print('the drives of the new nodes are backfilled');
       } else if (this.#writeError !== '') this.#update({});
       if (bootstrapped) await this.#inTurn(() => this.#changePools({ ...access, portOffsets: this.#state.portOffsets }));
@@ -242,7 +242,6 @@ class Supervisor {
   }
 
   async #carryOut(order: ControlOrder): Promise<ControlReply> {
-    const refuse = (error: unknown): ControlReply => ({ status: 409, message: messageOf(error) });
     if (order.kind === 'apply')
       return await this.#inTurn(async () => this.#apply({ name: order.name, document: order.document })).catch(refuse);
     const pod = this.#pods.find((candidate) => candidate.pod.name === order.name);
@@ -354,4 +353,8 @@ function logTail(file: string, offset: number): string[] {
   closeSync(descriptor);
   const lines = buffer.subarray(0, read).toString('utf8').trimEnd().split('\n');
   return lines.slice(-15);
+}
+
+function refuse(error: unknown): ControlReply {
+  return { status: 409, message: messageOf(error) };
 }

@@ -54,11 +54,10 @@ test('the nodes of a local cluster are replaced', async (context) => {
   });
 
   await context.test('while the cluster runs, and no other node restarts', async () => {
-    const pids = async (): Promise<unknown> => (await cluster.status()).nodes.slice(0, 3).map(({ pid }) => pid);
-    const before = await pids();
+    const before = await pids(cluster);
     assert.equal((await run('replace', 'p0-3', 'fresh')).stdout, 'node fresh replaces p0-3\n');
     await settled();
-    assert.deepEqual(await pids(), before);
+    assert.deepEqual(await pids(cluster), before);
     assert.match((await run('replace', 'fresh', 'p0-3')).stderr, /p0-3.drives has data/);
   });
 
@@ -96,3 +95,7 @@ test('the nodes of a local cluster are replaced', async (context) => {
     assert.ok((await found.Body?.transformToString()) === BODY);
   });
 });
+
+async function pids(cluster: Awaited<ReturnType<typeof startCluster>>): Promise<unknown> {
+  return (await cluster.status()).nodes.slice(0, 3).map(({ pid }) => pid);
+}

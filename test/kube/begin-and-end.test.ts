@@ -101,7 +101,7 @@ describe('begin and end', () => {
 
   test('with its nodes in another order and another weight, a resource gets members and sets from the drives', async () => {
     const { plane, namespace } = cluster;
-    const before = await cluster.waitFor('the cluster to serve', isWhole);
+    const original = await cluster.waitFor('the cluster to serve', isWhole);
     await cluster.remove();
     await cluster.waitUntil('its pods to be gone', () => cluster.runner.pods().length === 0);
     await plane.kubectlMust('--namespace', namespace, 'delete', 'secrets', '--selector', 'openlake.dev/cluster-id');
@@ -109,8 +109,11 @@ describe('begin and end', () => {
     const pools = FOUR_NODE_POOLS.map((pool) => ({ ...pool, nodes: { count: 4, names }, weight: 7 }));
     await cluster.apply(spec({ adopt: clusterId, pools }));
     const status = await cluster.waitFor('the old cluster to serve', isWhole);
-    const placed = ({ members, layout }: ClusterStatus): unknown => [members?.map(({ id, nodeName }) => [id, nodeName]), layout];
-    assert.deepEqual(placed(status), placed(before));
+    assert.deepEqual(placed(status), placed(original));
     await read(3);
   });
 });
+
+function placed({ members, layout }: ClusterStatus): unknown {
+  return [members?.map(({ id, nodeName }) => [id, nodeName]), layout];
+}

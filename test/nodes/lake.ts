@@ -107,9 +107,9 @@ async function make(count: number): Promise<Lake> {
       assert.equal(all[0]?.kind, 'begun', 'the client did not begin');
       const requests = (): number => all.reduce((most, one) => (one.kind === 'made' ? one.requests : most), 0);
       return {
-        goOn: async (count) => {
-          const wanted = requests() + count;
-          await waitUntil(`${count} more requests`, async () => requests() >= wanted);
+        goOn: async (further) => {
+          const wanted = requests() + further;
+          await waitUntil(`${further} more requests`, async () => requests() >= wanted);
         },
         said: (kind) => all.flatMap((one) => (one.kind === kind ? [`${new Date(one.atMs).toISOString()} ${one.message}`] : [])),
         end: async () => {

@@ -84,7 +84,6 @@ export function layoutHostOf(layout: Layout, { layoutHost }: HostWishes): number
 
 /** The pools of the file that contradict the layout. A file may lack a pool, because its host was away when the pool was added. */
 export function changedPools(layout: Layout, { pools }: HostWishes): Problem[] {
-  const shapeOf = (sets: readonly ErasureSet[]): unknown => sets.map(({ data, parity, slots }) => [data, parity, slots]);
   const members = membersOf(layout.sets);
   return pools.flatMap(({ name, sets }): Problem[] => {
     const own = layout.sets.filter(({ pool }) => pool === name);
@@ -107,4 +106,8 @@ export function describeShape(sets: readonly ErasureSet[]): string {
   );
   const nodes = [...disks].toSorted(([left], [right]) => left - right).map(([id, slots]) => `${id} (${slots.length} disks)`);
   return `${sets[0]?.data}+${sets[0]?.parity} on nodes ${nodes.join(', ')}`;
+}
+
+function shapeOf(sets: readonly ErasureSet[]): unknown {
+  return sets.map(({ data, parity, slots }) => [data, parity, slots]);
 }

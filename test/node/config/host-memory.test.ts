@@ -9,7 +9,6 @@ import { defaultMemoryBytes, driveBytesOf } from '../../../node/config/host/memo
 const GIB = 1024 ** 3;
 
 test('large drives raise the default budget, up to an eighth of the memory', () => {
-  const budgetGib = (hostGib: number, terabytes: number): number => defaultMemoryBytes(hostGib * GIB, terabytes * 1e12) / GIB;
   assert.deepEqual([budgetGib(4, 1), budgetGib(64, 1), budgetGib(2048, 8)], [0.25, 2, 4]);
   assert.deepEqual([budgetGib(2048, 8 * 30.72), budgetGib(64, 8 * 30.72), budgetGib(4, 8 * 30.72)], [30, 8, 0.25]);
 });
@@ -24,3 +23,7 @@ test('a filesystem counts once, a missing drive as empty, and a drive that disap
   rmdirSync(drive);
   assert.equal(driveBytesOf([drive]), blocks * bsize);
 });
+
+function budgetGib(hostGib: number, terabytes: number): number {
+  return defaultMemoryBytes(hostGib * GIB, terabytes * 1e12) / GIB;
+}

@@ -118,10 +118,6 @@ test('every field: a change is carried out or refused with nothing changed, and 
 
 test('a further pool is checked before it is accepted, and joins only once the cluster runs', async (context) => {
   const { paths, first } = await ranOnce(context);
-  const withPool = (nodes: object): unknown => {
-    const pool = { name: 'p1', nodes, drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } } };
-    return sampleDocument(({ spec }) => Object.assign(spec, { network, pools: [...(spec['pools'] as unknown[]), pool] }));
-  };
   await assert.rejects(prepare(paths, { document: withPool({ count: 2 }) }), /Cannot add pool p1: 2 nodes x 1 drives have no default/);
   await assert.rejects(prepare(paths, { document: withPool({ count: 3, names: ['a', 'b', 'p0-1'] }) }), /the name p0-1 is in use/);
   assert.deepEqual(identityOf(await prepare(paths, { document: withPool({ count: 4 }) })), identityOf(first));
@@ -160,3 +156,8 @@ test('a pool that an earlier release recorded, and whose nodes never served, is 
   assert.deepEqual(identityOf(await prepare(paths)), identityOf(first));
   assert.deepEqual(identityOf(await prepare(paths, { document: original })), identityOf(first));
 });
+
+function withPool(nodes: object): unknown {
+  const pool = { name: 'p1', nodes, drives: { directories: { parent: '/mnt/openlake', names: ['d0'] } } };
+  return sampleDocument(({ spec }) => Object.assign(spec, { network, pools: [...(spec['pools'] as unknown[]), pool] }));
+}
