@@ -184,6 +184,57 @@ fn a_move_waits_while_its_target_lacks_a_slot() {
     scene.finish(&[]);
 }
 
+#[test]
+fn a_range_is_not_handed_off_to_a_target_that_lost_a_slot_during_its_copy() {
+    const OBJECT_BYTES: u64 = 1 << 20;
+    let mut scene = Scene::new(None, 4, |_| 0);
+    let serving = scene.cluster.serving(0).expect("node 0 serves");
+    let runtime = serving.runtime.clone();
+    let written = scene.cluster.run_on(&runtime, LIMIT, async move {
+        let bucket = serving.store.create_bucket("plain").await.expect("a bucket");
+        for number in 0..8 {
+            let target = PutTarget {
+                bucket,
+                key: Bytes::from(format!("object-{number}")),
+                condition: Condition::None,
+            };
+            let mut body = ValueBody::new(1, OBJECT_BYTES, 1 << 16);
+            serving.store.put(target, &mut body).await.expect("an object");
+        }
+    });
+    written.expect("written in time");
+    let limited = Step::Configure(RebalanceOptions {
+        paused: false,
+        rate_bytes_per_second: Some(OBJECT_BYTES / 5),
+    });
+    scene.take(&[limited, Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
+    scene.run_until("an object is copied", |scene| scene.status(0).copied_bytes >= OBJECT_BYTES);
+    // The mover has checked the target for the next objects by then, and waits for the rate limit.
+    scene.cluster.run_for(Duration::from_secs(1));
+    let moved_keys = scene.status(0).moved_keys;
+    scene.cluster.kill(7);
+    scene.wait_for_reason("TargetDegraded");
+    scene.check(scene.status(0).moved_keys == moved_keys, "nothing more is handed off");
+    scene.cluster.start(7);
+    scene.take(&[Step::Configure(RebalanceOptions::default())]);
+    scene.finish(&[]);
+}
+
+#[test]
+fn a_layout_that_omits_an_unfinished_move_purges_nothing() {
+    let mut scene = Scene::new(None, 24, mixed_size);
+    scene.take(&[Step::Configure(PAUSED), Step::Join(FIRST), Step::Grow { pool: 1, weight: ALL }]);
+    scene.wait_for_reason("Paused");
+    let drive = scene.cluster.open_drives(1).remove(0);
+    let before = drive.status().keys;
+    scene.cluster.end_moves();
+    (0..8).for_each(|node| scene.cluster.deliver_configuration(node));
+    scene.cluster.run_for(Duration::from_secs(10));
+    let state = scene.cluster.describe_rebalancing();
+    assert!(drive.status().keys * 2 > before, "{before} keys before\n{state}");
+    assert_eq!(scene.status(0).waiting, Some("Stuck"), "{state}");
+}
+
 /// Commits a version of which only slot 0 has a shard.
 async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
     let ask = async |request| mesh.call(SlotId { set: 0, slot: 0 }, None, request, LIMIT).await;

@@ -1,8 +1,8 @@
 //! Brings a set's handoff record up to the layout, and finds the move to run (rebalancing.md, "Entering a layout").
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff, write_handoff};
-use crate::rebalance::mover::{Mover, has_finished};
-use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, WAITING_FOR_NODES};
+use crate::rebalance::mover::{Mover, has_finished, is_complete};
+use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, STUCK, WAITING_FOR_NODES};
 use crate::rebalance::targets::ask_drives;
 use crate::set::routing::Routing;
 use futures_util::future::{join_all, try_join_all};
@@ -62,6 +62,12 @@ impl Mover {
         }
         let mut record = match record {
             Some(record) if record.state.placements.epoch == placements.epoch => record,
+            // In that layout, the drives would purge the families that have not moved yet.
+            Some(StoredHandoff { state, .. }) if state.placements.series() != placements.series() && !is_complete(&state, set) => {
+                let (epoch, series) = (placements.epoch, state.placements.series());
+                let message = format!("placement epoch {epoch} omits the move of epoch {series}, which set {set} has not finished");
+                return Err(Halt::Waiting(STUCK, message));
+            }
             mut earlier => {
                 self.check_nodes_have(layout).await?;
                 if let Some(earlier) = &mut earlier {

@@ -98,6 +98,8 @@ impl Mover {
                 break;
             }
         }
+        // The copy may have taken hours, and the source's redundancy ends with the handoff.
+        self.check_targets(running).await?;
         let mut sealed = record.state.clone();
         sealed.seal = Some(Seal {
             index: running.index as u8,
