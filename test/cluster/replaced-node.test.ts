@@ -7,7 +7,7 @@ import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } fro
 import { dataPaths } from '../../operator/local/directory/paths.ts';
 import { readState } from '../../operator/local/directory/state-file.ts';
 import { waitUntil } from '../support/wait.ts';
-import { type Finished, openlake, startCluster } from './cluster.ts';
+import { type Finished, openlake, startCluster, type TestCluster } from './cluster.ts';
 
 const OBJECT = { Bucket: 'replaced', Key: 'a' };
 const BODY = 'shard'.repeat(100_000);
@@ -96,6 +96,6 @@ test('the nodes of a local cluster are replaced', async (context) => {
   });
 });
 
-async function pids(cluster: Awaited<ReturnType<typeof startCluster>>): Promise<unknown> {
+async function pids(cluster: TestCluster): Promise<unknown> {
   return (await cluster.status()).nodes.slice(0, 3).map(({ pid }) => pid);
 }

@@ -1,11 +1,13 @@
 //! Turns the configuration that JavaScript sends into the plan of a node. An error names the field and its value.
 
 pub mod folder;
+pub mod layout;
 pub mod live;
 pub mod rebalance;
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls};
-use crate::config::rebalance::{MoveConfig, RebalanceConfig, plan_placements, plan_rebalance};
+use crate::config::layout::LayoutConfig;
+use crate::config::rebalance::{RebalanceConfig, plan_placements, plan_rebalance};
 use crate::hex::{from_hex, hex16};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
@@ -82,54 +84,6 @@ pub struct DriveConfig {
     pub adopt_blank: bool,
     /// 0: the entire device.
     pub capacity_bytes: f64,
-}
-
-/// The erasure sets, and the addresses of all nodes.
-#[napi(object)]
-pub struct LayoutConfig {
-    pub epoch: u32,
-    /// Only the first 32 hex digits are used.
-    pub hash: String,
-    pub write_offs: Vec<WriteOffConfig>,
-    /// The epoch in which weights or moves last changed. Absent: they never have.
-    pub placement_epoch: Option<u32>,
-    /// The unfinished moves, oldest first.
-    pub moves: Option<Vec<MoveConfig>>,
-    pub sets: Vec<SetConfig>,
-    pub nodes: Vec<PeerConfig>,
-}
-
-/// Sets that were given up as lost, with the epoch of that change.
-#[napi(object)]
-pub struct WriteOffConfig {
-    pub epoch: u32,
-    pub sets: Vec<u32>,
-}
-
-/// An erasure set.
-#[napi(object)]
-pub struct SetConfig {
-    pub id: u32,
-    pub data: u32,
-    pub parity: u32,
-    pub weight: u32,
-    pub slots: Vec<SlotConfig>,
-}
-
-/// The drive that fills a slot.
-#[napi(object)]
-pub struct SlotConfig {
-    pub node: u32,
-    pub drive: u32,
-}
-
-/// The address at which other nodes reach a node.
-#[napi(object)]
-pub struct PeerConfig {
-    pub id: u32,
-    pub address: String,
-    /// The incarnation of its current machine. Absent: 0.
-    pub incarnation: Option<u32>,
 }
 
 /// The settings that are read at startup, from JSON.

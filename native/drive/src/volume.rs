@@ -15,7 +15,7 @@ use crate::signal::Signal;
 use crate::space::{ExtentRegistry, ExtentSet, Lease, Leases, Space, Supply};
 use crate::versions::{Entry, RetiredVersions};
 use crate::volume::flushes::Flushes;
-use crate::volume::shared::SharedShards;
+use crate::volume::shared::{SharedShard, SharedShards};
 use crate::volume::staged::{StagePart, Staged, StagedShards};
 use openlake_io::Runtime;
 use std::cell::{Cell, Ref, RefCell, RefMut};
@@ -221,6 +221,14 @@ impl Volume {
         let flushed = self.flush(staged.failed_flushes()).await;
         staged.note_flush(writes, flushed.is_ok());
         flushed
+    }
+    /// Stages a shard by reference, once the superblock has the feature.
+    pub fn stage_shared(&self, write_id: WriteId, shard: SharedShard) {
+        self.shared.insert(write_id, shard, self.runtime.now());
+    }
+    /// A shard that was staged by reference.
+    pub fn shared(&self, write_id: WriteId) -> Option<SharedShard> {
+        self.shared.get(write_id)
     }
     /// Forgets a shard; its space goes back unless a record took it over.
     pub fn forget_staged(&self, write_id: WriteId) {

@@ -4,25 +4,27 @@
 //! take over at any time.
 //!
 //! ```text
-//! mover.rs   leads the set? --> enter.rs   lift a stale seal, enter the layout, find the running move
+//! run.rs     leads the set? --> enter.rs   lift a stale seal, enter the layout, find the running move
 //!                                  |
 //!            handoff.rs  for each range:  range.rs --> compare.rs --> seal --> compare.rs --> advance the cursor
-//!                                                      (targets.rs, rate.rs)
+//!                                                      (targets.rs, rate.rs, budget.rs)
 //! ```
 
+mod budget;
 mod compare;
 mod enter;
 mod handoff;
 mod mover;
 mod range;
 mod rate;
+mod run;
+mod running_move;
 pub(crate) mod status;
 mod targets;
 
 use crate::heal::healing::Healing;
 use crate::heal::options::HealOptions;
-use mover::Mover;
-use openlake_drive::Drive;
+use mover::{Mover, slot_of};
 use openlake_peer::SlotId;
 use status::{RebalanceOptions, RebalanceStatus};
 use std::cell::{Cell, RefCell};
@@ -32,13 +34,13 @@ use std::rc::Rc;
 /// The movers of one core.
 #[derive(Default)]
 pub(crate) struct Rebalancing {
-    pub options: Cell<RebalanceOptions>,
+    pub options: Rc<Cell<RebalanceOptions>>,
     movers: RefCell<BTreeMap<SlotId, Rc<Mover>>>,
 }
 
 impl Rebalancing {
     /// Starts a mover for each drive that has none. A cluster whose placement has never changed runs no movers.
-    pub fn start_movers(self: &Rc<Self>, healing: &Healing, options: &HealOptions) {
+    pub fn start_movers(&self, healing: &Healing, options: &HealOptions) {
         let coordinator = &healing.coordinator;
         if coordinator.slots.layout().placements.epoch == 0 {
             return;
@@ -47,7 +49,7 @@ impl Rebalancing {
         movers.retain(|_, mover| !mover.drive.is_closed());
         for drive in healing.drives.borrow().iter().filter(|drive| !drive.is_closed()) {
             movers.entry(slot_of(drive)).or_insert_with(|| {
-                let mover = Rc::new(Mover::new(coordinator, self, drive, options));
+                let mover = Rc::new(Mover::new(coordinator, &self.options, drive, options));
                 coordinator.runtime.spawn(mover.clone().run());
                 mover
             });
@@ -56,13 +58,5 @@ impl Rebalancing {
     /// The status of each set that a drive of this core leads.
     pub fn statuses(&self) -> Vec<RebalanceStatus> {
         self.movers.borrow().values().filter_map(|mover| mover.status()).collect()
-    }
-}
-
-fn slot_of(drive: &Drive) -> SlotId {
-    let identity = drive.identity();
-    SlotId {
-        set: identity.set,
-        slot: identity.slot as u8,
     }
 }

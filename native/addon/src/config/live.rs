@@ -1,8 +1,9 @@
 //! The configuration that a running node can reload. All of it is validated before any of it is applied.
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls, read_tables};
+use crate::config::layout::LayoutConfig;
 use crate::config::rebalance::{RebalanceConfig, plan_rebalance};
-use crate::config::{LayoutConfig, decode_secrets, plan_incarnations, plan_layout};
+use crate::config::{decode_secrets, plan_incarnations, plan_layout};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
 use openlake_http::Tables;

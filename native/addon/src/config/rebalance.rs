@@ -1,18 +1,9 @@
 //! The moves of a layout and the options of rebalancing, in the data plane's types. An error names the field and its value.
 
-use crate::config::LayoutConfig;
+use crate::config::layout::LayoutConfig;
 use napi_derive::napi;
 use openlake_drive::{MOST_MOVES, Move, Placement, Placements};
 use openlake_object::RebalanceOptions;
-
-/// An unfinished change of weights.
-#[napi(object)]
-pub struct MoveConfig {
-    /// The layout epoch that added it.
-    pub epoch: u32,
-    /// The weights before it, one for each of the layout's sets, in their order.
-    pub weights: Vec<u32>,
-}
 
 /// The pace of rebalancing.
 #[napi(object)]
@@ -88,7 +79,7 @@ fn placement(field: &str, layout: &LayoutConfig, weights: &[u32]) -> Result<Plac
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::SetConfig;
+    use crate::config::layout::{MoveConfig, SetConfig};
 
     /// At epoch 9, with the sets 7, 2 and 4.
     fn planned(placement_epoch: Option<u32>, moves: &[(u32, &[u32])]) -> Result<Placements, String> {

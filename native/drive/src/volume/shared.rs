@@ -2,7 +2,6 @@
 
 use crate::protocol::WriteId;
 use crate::space::ExtentSet;
-use crate::volume::Volume;
 use bytes::Bytes;
 use openlake_io::Instant;
 use std::cell::RefCell;
@@ -45,16 +44,5 @@ impl SharedShards {
     pub fn memory_bytes(&self) -> usize {
         let bytes = |(_, shard): &(Instant, SharedShard)| size_of::<SharedShard>() + shard.checksums.len() + shard.extents.memory_bytes();
         self.shards.borrow().values().map(bytes).sum()
-    }
-}
-
-impl Volume {
-    /// Stages a shard by reference, once the superblock has the feature.
-    pub fn stage_shared(&self, write_id: WriteId, shard: SharedShard) {
-        self.shared.insert(write_id, shard, self.runtime.now());
-    }
-    /// A shard that was staged by reference.
-    pub fn shared(&self, write_id: WriteId) -> Option<SharedShard> {
-        self.shared.get(write_id)
     }
 }

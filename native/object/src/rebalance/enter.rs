@@ -2,41 +2,19 @@
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff, write_handoff};
 use crate::rebalance::mover::{Mover, has_finished, is_complete};
+use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, STUCK, WAITING_FOR_NODES};
 use crate::rebalance::targets::ask_drives;
 use crate::set::routing::Routing;
 use futures_util::future::{join_all, try_join_all};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{HandoffState, HandoffStatus, Key, Placement, Placements, Position, Space, is_pinned};
+use openlake_drive::{HandoffState, HandoffStatus, Placement, Placements, Position};
 use openlake_peer::{ClusterLayout, NodeAnswer, NodeRequest};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Nodes of earlier cluster versions would serve families that have moved.
 const MOVES_FROM_VERSION: u8 = 3;
-
-/// The move that a source works on.
-pub(super) struct RunningMove {
-    pub layout: Arc<ClusterLayout>,
-    pub index: usize,
-    pub source: u32,
-    /// The number of its sources.
-    pub sources: usize,
-    pub targets: Vec<u32>,
-    /// The cursors of other moves cannot change before this source has finished.
-    routing: Routing,
-}
-
-impl RunningMove {
-    /// Where a key goes, if it leaves and the source is its home. The source may also hold copies from an interrupted move.
-    pub fn target_of(&self, key: &Key) -> Option<u32> {
-        if is_pinned(key) || key.space != Space::Object && is_on(Mutation::RelativesStay) {
-            return None;
-        }
-        let target = self.layout.placements.reassigns(self.index, key)?;
-        (self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
-    }
-}
 
 fn waiting(message: String) -> Halt {
     Halt::Waiting(WAITING_FOR_NODES, message)

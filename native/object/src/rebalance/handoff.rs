@@ -1,10 +1,11 @@
 //! Hands off one range after another: copy, seal, compare, advance (rebalancing.md, "Moving a range").
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff};
+use crate::rebalance::budget::{LONGEST_SEAL_LIMIT, SealBudget};
 use crate::rebalance::compare::{Pass, Tally};
-use crate::rebalance::enter::RunningMove;
 use crate::rebalance::mover::{Mover, is_complete};
-use crate::rebalance::range::{MOST_KEYS, Range};
+use crate::rebalance::range::Range;
+use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, STUCK};
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_drive::{Position, Seal};
@@ -12,48 +13,10 @@ use openlake_peer::ClusterLayout;
 use std::sync::Arc;
 use std::time::Duration;
 
-const SEAL_LIMIT: Duration = Duration::from_millis(250);
-/// For a range of one family.
-const LONGEST_SEAL_LIMIT: Duration = Duration::from_secs(600);
 /// A pass that copied more than this gave clients time to change much, so another one precedes the seal.
 const REPEAT_ABOVE_BYTES: u64 = 8 << 20;
 const MOST_UNSEALED_PASSES: usize = 4;
 const LEADER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-
-/// The size of the next range, and the time limit of its seal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct SealBudget {
-    keys: usize,
-    limit: Duration,
-}
-
-impl Default for SealBudget {
-    fn default() -> SealBudget {
-        SealBudget {
-            keys: MOST_KEYS,
-            limit: SEAL_LIMIT,
-        }
-    }
-}
-
-impl SealBudget {
-    fn after_success(self, elapsed: Duration) -> SealBudget {
-        SealBudget {
-            keys: (self.keys + self.keys.div_ceil(4)).min(MOST_KEYS),
-            // Where every seal takes longer than the usual limit, returning to it would fail each time.
-            limit: (elapsed * 2).clamp(SEAL_LIMIT, self.limit),
-        }
-    }
-    fn after_timeout(self, range_size: usize) -> SealBudget {
-        match self.keys.min(range_size) / 2 {
-            0 => SealBudget {
-                keys: 1,
-                limit: (self.limit * 2).min(LONGEST_SEAL_LIMIT),
-            },
-            keys => SealBudget { keys, ..self },
-        }
-    }
-}
 
 impl Mover {
     /// Returns true at the end of the move, and false if the layout or the set's leader has changed.
@@ -172,24 +135,5 @@ impl Mover {
         self.commit(record, state).await?;
         self.report(|status| status.lifted_seals += 1);
         self.publish(layout, &record.state).await
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_range_shrinks_to_one_family_before_the_limit_grows_and_both_recover() {
-        let mut budget = SealBudget::default();
-        while budget.keys > 1 {
-            budget = budget.after_timeout(budget.keys);
-            assert_eq!(budget.limit, SEAL_LIMIT);
-        }
-        assert_eq!(budget.after_timeout(1_000_000).limit, SEAL_LIMIT * 2, "one large family");
-        budget = (0..20).fold(budget, |budget, _| budget.after_timeout(1));
-        assert_eq!(budget.limit, LONGEST_SEAL_LIMIT);
-        budget = (0..30).fold(budget, |budget, _| budget.after_success(Duration::from_millis(5)));
-        assert_eq!(budget, SealBudget::default());
     }
 }

@@ -1,29 +1,23 @@
-//! The task of one drive: finds out whether it leads its set, works while it does, and keeps the status.
+//! The mover of one drive: its state, whether it leads its set, and the status that it reports.
 
 use crate::error::StoreError;
-use crate::heal::monitor::follow_latency;
 use crate::heal::options::HealOptions;
 use crate::heal::pace::Pace;
-use crate::rebalance::handoff::SealBudget;
+use crate::rebalance::budget::SealBudget;
 use crate::rebalance::rate::Rate;
 use crate::rebalance::status::{Halt, PAUSED, RebalanceOptions, RebalanceStatus, STUCK};
-use crate::rebalance::{Rebalancing, slot_of};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
-use futures_util::future::{Either, select};
 use openlake_drive::{Answer, Drive, HandoffState, Key, Position, Request, handoff_key};
 use openlake_peer::{ClusterLayout, SlotId};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::pin::pin;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A slot that takes longer to respond does not lead.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pauses between two looks while nothing is due.
-const IDLE_PAUSES: u32 = 20;
 /// The first retry is quick, because a failure may have left a seal.
 const FIRST_RETRY: Duration = Duration::from_millis(20);
 /// For 10 s after a failed copy was unstaged, drives refuse its write id, and each refused attempt is unstaged again.
@@ -45,10 +39,10 @@ pub(super) struct Mover {
     /// The keys that the last attempt could not copy, each with its number of failed attempts.
     failed_keys: RefCell<BTreeMap<Key, u32>>,
     /// It leads, and has read the record since.
-    is_reporting: Cell<bool>,
+    pub is_reporting: Cell<bool>,
     status: RefCell<RebalanceStatus>,
-    rebalancing: Weak<Rebalancing>,
-    pause: Duration,
+    options: Rc<Cell<RebalanceOptions>>,
+    pub pause: Duration,
 }
 
 /// Whether a set has handed off all that leaves it in one move.
@@ -61,14 +55,22 @@ pub(super) fn is_complete(state: &HandoffState, set: u32) -> bool {
     (0..state.placements.moves.len()).all(|index| has_finished(state, set, index))
 }
 
+pub(super) fn slot_of(drive: &Drive) -> SlotId {
+    let identity = drive.identity();
+    SlotId {
+        set: identity.set,
+        slot: identity.slot as u8,
+    }
+}
+
 impl Mover {
-    pub fn new(coordinator: &Rc<Coordinator>, rebalancing: &Rc<Rebalancing>, drive: &Drive, options: &HealOptions) -> Mover {
+    pub fn new(coordinator: &Rc<Coordinator>, options: &Rc<Cell<RebalanceOptions>>, drive: &Drive, heal_options: &HealOptions) -> Mover {
         let slot = slot_of(drive);
         Mover {
             coordinator: coordinator.clone(),
             drive: drive.clone(),
             slot,
-            pace: Pace::new(coordinator, drive, options.busy_share),
+            pace: Pace::new(coordinator, drive, heal_options.busy_share),
             rate: Rate::new(&coordinator.runtime),
             budget: Cell::default(),
             ready_epoch: Cell::default(),
@@ -79,57 +81,9 @@ impl Mover {
                 set: slot.set,
                 ..RebalanceStatus::default()
             }),
-            rebalancing: Rc::downgrade(rebalancing),
-            pause: options.pause,
+            options: options.clone(),
+            pause: heal_options.pause,
         }
-    }
-
-    /// Runs until the drive is closed.
-    pub async fn run(self: Rc<Self>) {
-        let runtime = &self.coordinator.runtime;
-        while !self.drive.is_closed() {
-            let layout = self.coordinator.slots.layout();
-            if !self.leads(&layout).await {
-                self.is_reporting.set(false);
-            } else if let Err(halt) = Box::pin(self.work(&layout)).await {
-                let delay = self.note_halt(halt);
-                runtime.sleep(delay).await;
-                continue;
-            } else {
-                self.note_progress();
-            }
-            for _ in 0..IDLE_PAUSES {
-                runtime.sleep(self.pause).await;
-                if !self.is_idle() || self.coordinator.slots.layout().epoch != layout.epoch {
-                    break;
-                }
-            }
-        }
-    }
-
-    /// Does what the layout asks of the set, as far as that is possible now.
-    async fn work(&self, layout: &Arc<ClusterLayout>) -> Result<(), Halt> {
-        let Some(mut record) = self.enter(layout).await? else {
-            return Ok(());
-        };
-        while !is_complete(&record.state, self.slot.set) {
-            self.check_not_paused()?;
-            let Some(running) = self.running_move(layout, &record).await? else {
-                break;
-            };
-            let has_finished = {
-                let moving = pin!(self.move_ranges(&running, &mut record));
-                let watching = pin!(follow_latency(&self.coordinator, self.slot.set, &self.pace, &|| ()));
-                match select(moving, watching).await {
-                    Either::Left((result, _)) => result?,
-                    Either::Right((never, _)) => match never {},
-                }
-            };
-            if !has_finished {
-                break;
-            }
-        }
-        Ok(())
     }
 
     /// Whether its drive is the first of the set that responds. A reachable node is not enough: its drive may be missing, and so its mover.
@@ -147,14 +101,6 @@ impl Mover {
         false
     }
 
-    /// Whether the drive's own state shows that nothing is due.
-    fn is_idle(&self) -> bool {
-        let layout = self.coordinator.slots.layout();
-        let placements = &layout.placements;
-        let is_current = |state: Rc<HandoffState>| state.placements.epoch == placements.epoch && !state.needs_purge;
-        !placements.has_weight(self.slot.set) || placements.moves.is_empty() && self.drive.handoff().is_some_and(is_current)
-    }
-
     /// An operation on a key in a given set. It follows no redirect.
     pub fn operation(&self, layout: &Arc<ClusterLayout>, set: u32, key: Key) -> Result<Rc<Operation>, StoreError> {
         let position = layout.sets.iter().position(|candidate| candidate.id == set);
@@ -169,7 +115,7 @@ impl Mover {
     }
 
     pub fn options(&self) -> RebalanceOptions {
-        self.rebalancing.upgrade().map(|shared| shared.options.get()).unwrap_or_default()
+        self.options.get()
     }
     pub fn check_not_paused(&self) -> Result<(), Halt> {
         match self.options().paused {
@@ -213,7 +159,7 @@ impl Mover {
         }
     }
     /// Returns the time until the next attempt.
-    fn note_halt(&self, halt: Halt) -> Duration {
+    pub fn note_halt(&self, halt: Halt) -> Duration {
         // Also if the record cannot be read, which is worth reporting.
         self.is_reporting.set(true);
         let failures = self.failures.replace(self.failures.get().saturating_add(1));

@@ -3,8 +3,8 @@
 use crate::error::StoreError;
 use crate::list::drive_pages::{clean_pages, common_cover, merged, scan, to_states};
 use crate::protocol::evaluate::{Finding, evaluate};
-use crate::rebalance::enter::RunningMove;
 use crate::rebalance::mover::Mover;
+use crate::rebalance::running_move::RunningMove;
 use crate::set::operation::Operation;
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -15,8 +15,6 @@ use std::rc::Rc;
 
 pub(super) const SPACES: [Space; 4] = [Space::Object, Space::Upload, Space::Part, Space::Version];
 
-/// The most leaving keys of a range, unless they are one family.
-pub(super) const MOST_KEYS: usize = 256;
 /// A range may have this many rows for each leaving key that it may have. A bucket counts as that many rows.
 const ROWS_PER_KEY: usize = 16;
 const MOST_BYTES: u64 = 1 << 30;

@@ -1,7 +1,7 @@
 //! Asks the drives of a set for their handoff status, and checks that targets can take more.
 
-use crate::rebalance::enter::RunningMove;
 use crate::rebalance::mover::Mover;
+use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, TARGET_DEGRADED, TARGET_FULL};
 use crate::set::operation::Operation;
 use futures_channel::oneshot;
