@@ -5,6 +5,7 @@
 
 pub mod gate;
 pub mod purge;
+mod purge_progress;
 pub mod writes;
 
 use crate::acceptor::Acceptor;
@@ -12,7 +13,7 @@ use crate::acceptor::collect::just_above;
 use crate::acceptor::layout_record::local_key;
 use crate::device::options::Tuning;
 use crate::format::{Feature, Superblock};
-use crate::handoff::purge::{PURGE_DELAY, PurgeProgress};
+use crate::handoff::purge_progress::{PURGE_DELAY, PurgeProgress};
 use crate::handoff::writes::AdmittedWrites;
 use crate::health::Health;
 use crate::log::writer::LogWriter;
