@@ -99,6 +99,8 @@ export function poolState(layout: Layout, { name, decommission, state }: PoolWis
 /** Nodes serve only the epochs next to their own, so none may be left two behind. */
 function whyUnsettled({ layout, reports }: Situation): Hold | undefined {
   if (reports.length === 0) return waiting('no node is reachable');
+  // A node that has not started reports version 0, which says nothing about its release.
+  if (reports.every(({ clusterVersion }) => clusterVersion === 0)) return waiting('no node is ready');
   if (reports.every(({ clusterVersion }) => clusterVersion < MOVING_VERSION)) {
     return { reason: 'UpgradeRequired', message: 'all nodes must first run a release that can move objects, and reach each other' };
   }
@@ -106,10 +108,11 @@ function whyUnsettled({ layout, reports }: Situation): Hold | undefined {
   return behind && waiting(`node ${behind.node} has layout epoch ${behind.epoch}: expected ${layout.epoch}`);
 }
 
-function finish({ layout, reports }: Situation): Step {
+function finish({ layout, wishes, reports }: Situation): Step {
   const progress = newestProgress(reports);
   const isDone = layout.moves !== undefined && [...sourcesOf(layout)].every((id) => isComplete(layout, progress.get(id)));
-  return isDone ? { pools: [], outcome: withoutMoves(layout) } : { pools: [] };
+  const pools = wishes.filter((wish) => ['Filling', 'Decommissioning'].includes(poolState(layout, wish)));
+  return isDone ? { pools, outcome: withoutMoves(layout) } : { pools };
 }
 
 function join({ layout, pools }: Situation): Step {

@@ -30,5 +30,5 @@ export const CLUSTER_ID_LABEL = `${GROUP}/cluster-id`;
 /** On Secrets with a master key of encryption at rest: the id of the cluster whose objects need it. */
 export const MASTER_KEY_LABEL = `${GROUP}/master-key-of`;
 
-/** On a replaced Node, set by an administrator to `MEMBER-INCARNATION`: its drives are blank, so it may become a spare. */
+/** On a former Node, set by an administrator to `MEMBER-INCARNATION`: its drives are blank, so it may be selected again. */
 export const DRIVES_WIPED_LABEL = `${GROUP}/drives-wiped`;

@@ -110,6 +110,12 @@ export const LayoutSchema = Type.Object({
   ),
   retiredSets: Type.Optional(Type.Array(Type.Integer(), { maxItems: 65536, description: 'Sets whose decommission has begun.' })),
   nextNodeId: Type.Optional(Type.Integer({ description: 'Lowest member ID that was never used. Unset until the pools first change.' })),
+  retiredNodes: Type.Optional(
+    Type.Array(Type.Object({ nodeName: Type.String({ maxLength: 253 }), id: Type.Integer(), incarnation: Type.Integer() }), {
+      maxItems: 256,
+      description: 'The last nodes of decommissioned pools, newest first. Selectors skip them until they are labeled as wiped.',
+    }),
+  ),
   provisional: Type.Optional(Type.Boolean({ description: 'Set while `spec.adopt` waits for the layout that the drives store.' })),
 });
 

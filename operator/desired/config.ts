@@ -116,7 +116,7 @@ export function renderConfigs(input: DesiredInput): RenderedConfigs {
   return { files: { ...files, [SHARED_FILE]: shared, ...certificates }, hashes, later };
 }
 
-/** Throws if the pool of the member is not in the resource. The plan checks that before (plan/resource/pools.ts). */
+/** Throws if the pool of the member is not in the resource. The plan checks that before (plan/members/check-members.ts). */
 export function nodeConfig(input: DesiredInput, member: MemberStatus): NodeConfig {
   const { spec, metadata } = input.cluster;
   const { s3, io, limits, log, ...otherTables } = nodeKeysOf(spec);

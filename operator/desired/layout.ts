@@ -46,6 +46,7 @@ export function desiredLayout(input: LayoutInput, recorded?: LayoutStatus): Layo
     ...encodeLayout(withHash({ ...recorded, epoch, sets })),
     pools: input.pools.map((pool) => describePool(pool.name, sets)),
     ...(recorded?.nextNodeId === undefined ? {} : { nextNodeId: recorded.nextNodeId }),
+    ...(recorded?.retiredNodes === undefined ? {} : { retiredNodes: recorded.retiredNodes }),
     ...(recorded?.provisional === true ? { provisional: true } : {}),
   };
   return { kind: 'ok', layout, warnings: [...layout.pools.flatMap(warnPool), ...warnRestarts(layout), ...warnZones(input.members)] };
@@ -97,14 +98,14 @@ export function possibleCodings(pool: PoolSpec): Coding[] {
   return earlier === undefined || earlier.parity === current.parity ? [current] : [current, earlier];
 }
 
-/** Lists the possible set sizes. `erasure` is immutable, so the resource must be created with it. */
+/** Lists the possible set sizes. `erasure` is immutable, so the pool must be created with it. */
 function noDefault(nodes: number, drives: number): string {
   const sizes = [];
   for (let size = 2; size <= 16; size += 1) if ((nodes * drives) % size === 0) sizes.push(size);
   const what = `${nodes} nodes x ${drives} drives have no default erasure coding that keeps write quorum with one node down`;
   return sizes.length === 0
     ? `${what}, and no set size from 2 to 16 divides ${nodes * drives}: use a different nodes.count`
-    : `${what}: create the resource with erasure.setSize (${sizes.join(' or ')}) and erasure.parity`;
+    : `${what}: create the pool with erasure.setSize (${sizes.join(' or ')}) and erasure.parity`;
 }
 
 type PoolStatus = LayoutStatus['pools'][number];

@@ -115,7 +115,10 @@ describe('pools', () => {
   test('the first pool is decommissioned for good, and only then removed', async () => {
     const earlier = processes(4, 7);
     assert.match((await shell(APPLY, [NEW])).stderr, /expected every pool that is in use/);
-    assert.match(await must(commandsOf('Decommission a pool', PAGE), [LEAVING, NEW]), /Decommission pool p0: moves about/);
+    assert.match(
+      await must(commandsOf('Decommission a pool', PAGE), [LEAVING, NEW]),
+      /Decommission pool p0: moves about.*drives-wiped=0-0/s,
+    );
     assert.match((await shell(APPLY, [OLD, NEW])).stderr, /a decommission that has begun cannot be canceled/);
     await must(APPLY, [NEW]);
     const status = await cluster.waitFor(

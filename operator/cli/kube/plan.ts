@@ -7,6 +7,7 @@ import type { KubernetesObject, V1Node } from '@kubernetes/client-node';
 import { messageOf } from '../../../node/text/message-of.ts';
 import { RESTART_FIELDS } from '../../api/annotations.ts';
 import { GROUP, KIND, type OpenLakeCluster, VERSION } from '../../api/cluster.ts';
+import type { PoolSpec } from '../../api/pool.ts';
 import type { ClusterStatus } from '../../api/status.ts';
 import { keepOf } from '../../api/update.ts';
 import { validateCluster } from '../../api/validate.ts';
@@ -17,12 +18,13 @@ import { resourcePath, resources } from '../../kube/resources.ts';
 import { describeProblems, readDocument } from '../../local/resource/read-resource.ts';
 import { observeNode } from '../../observe/nodes.ts';
 import { markTaken, observeOthers, type RawCluster } from '../../observe/observe.ts';
+import { checkPools } from '../../plan/members/check-members.ts';
+import { candidatesFor } from '../../plan/members/former-nodes.ts';
 import { type ClusterPlan, planCluster } from '../../plan/members/plan-cluster.ts';
 import { chooseRdma, resourcesByPool } from '../../plan/members/rdma.ts';
 import { averageDrives, type Preview, previewPools } from '../../plan/pools/preview.ts';
 import { isChanging } from '../../plan/pools/states.ts';
-import { checkPools } from '../../plan/resource/pools.ts';
-import type { ObservedNode } from '../../plan/snapshot.ts';
+import type { Candidate, ObservedNode } from '../../plan/snapshot.ts';
 import { hiddenSecrets } from '../plan.ts';
 import type { Access } from './access.ts';
 import { listChanges } from './changes.ts';
@@ -76,7 +78,8 @@ async function describePools(
   if (members === undefined || layout === undefined) return { lines: [], isRefused: false };
   const from = { namespace: cluster.metadata.namespace, exceptUid: live.metadata?.uid };
   const nodes = isChanging(cluster.spec.pools, { members, layout }) ? await readNodes(access, from) : [];
-  const candidatesOf = (): readonly ObservedNode[] => (typeof nodes === 'string' ? [] : nodes);
+  const candidatesOf = (pool: PoolSpec): Candidate[] =>
+    typeof nodes === 'string' ? [] : candidatesFor(pool, { cluster, members, layout, nodes });
   const preview = previewPools({ cluster, members, layout, rebalance, drives: averageDrives(layout, pools), candidatesOf });
   return typeof nodes === 'string'
     ? { ...preview, lines: [`cannot determine the nodes of new pools: ${nodes}`, ...preview.lines] }
@@ -152,7 +155,7 @@ function describeEffects(of: {
   readonly status: ClusterStatus;
 }): readonly string[] {
   const { before, after, status } = of;
-  const missing = checkPools(after, status);
+  const missing = checkPools(after, status.layout);
   if (missing !== undefined) return [`it would not be applied (${missing.reason}): ${missing.message}`];
   if (status.members === undefined) return ['no nodes are selected yet, so no pod is restarted'];
   const notes = describeReplacements(after, status);

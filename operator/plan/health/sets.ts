@@ -74,7 +74,7 @@ export function mergeSetViews(
 }
 
 /** The sets that may hold objects. Those of a pool that joins or has been drained do not affect clients. */
-export function withObjects(sets: readonly SetHealth[], layout: LayoutStatus | undefined): SetHealth[] {
+export function withObjects<Set extends { readonly id: number }>(sets: readonly Set[], layout: LayoutStatus | undefined): Set[] {
   const used = new Set(layout === undefined ? [] : setsInUse(decodeLayout(layout)).map(({ id }) => id));
   return sets.filter(({ id }) => used.has(id));
 }

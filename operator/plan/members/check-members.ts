@@ -1,9 +1,18 @@
-/** Checks that the nodes of members still exist, are still eligible, and belong to no other cluster. */
+/** Checks that the pools and nodes of members still exist, and that the nodes are still eligible and belong to no other cluster. */
 import type { OpenLakeCluster } from '../../api/cluster.ts';
-import type { MemberStatus } from '../../api/status.ts';
+import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import { type Finding, no } from '../conditions.ts';
 import type { ObservedNode } from '../snapshot.ts';
 import { whyNotEligible } from './choose-members.ts';
+
+/** Why the resource cannot be applied to a cluster with this recorded layout; undefined if it can. */
+export function checkPools(cluster: OpenLakeCluster, layout: LayoutStatus | undefined): Finding | undefined {
+  const known = layout?.pools.map((pool) => pool.name) ?? [];
+  const gone = known.filter((name) => !cluster.spec.pools.some((pool) => pool.name === name));
+  if (gone.length === 0) return undefined;
+  const message = `pool ${gone.join(', ')} was removed from the spec before it was decommissioned; it keeps running, and no changes are applied until it is restored`;
+  return no('PoolNotDrained', message);
+}
 
 /** Members whose node was deleted or is no longer eligible. They remain members, because their drives hold data. */
 export function checkMembers(

@@ -16,12 +16,13 @@ import { no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { planDevices, type RdmaDevices } from '../health/devices.ts';
 import { gatherMembers } from '../health/members.ts';
+import { whyNotCertified } from '../peer-tls/certificates.ts';
 import type { KnownSecrets } from '../secrets/find-secrets.ts';
 import type { Identity, Recorded } from '../secrets/identity.ts';
 import { hasPods } from '../snapshot.ts';
 import { lastTemplates } from '../templates.ts';
 import { whyAmbiguous } from './adoption.ts';
-import { takenNodes } from './check-members.ts';
+import { checkPools, takenNodes } from './check-members.ts';
 import { settleClaims } from './claims.ts';
 import { type ClusterPlan, planCluster, whyTooLarge } from './plan-cluster.ts';
 import { chooseRdma, resourcesByPool } from './rdma.ts';
@@ -49,10 +50,19 @@ export type PlacedCluster = {
 /** The most that one weight of a move adds to the configuration. */
 const WEIGHT_BYTES = 9;
 
+const OUTDATED_IDENTITY = 'If it was decommissioned, the identity Secret is outdated: delete it to recover the layout from the drives';
+
 /** The placed cluster; undefined while its nodes are not selected yet, or are unusable. */
 export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster | undefined {
   const { identity } = input;
   const { isRecorded, ...known } = recordedMembers(draft, identity);
+  // checkResource has seen only the layout in the status. A restored manifest may be older or newer than the identity Secret.
+  const missing = checkPools(input.resource, known.layout);
+  if (missing !== undefined) {
+    draft.findings.SpecValid =
+      input.resource.spec.adopt === undefined ? missing : no(missing.reason, `${missing.message}. ${OUTDATED_IDENTITY}`);
+    return undefined;
+  }
   const resource = withPlacedPools(input.resource, known.layout);
   if (isRecorded ? isDisputed(draft, known.members) : !isFree(draft, { resource, identity, members: known.members })) return undefined;
   const devices = chooseDevices(draft, { resource, known });
@@ -68,6 +78,13 @@ export function placeMembers(draft: Draft, input: ClusterInput): PlacedCluster |
   const isGuess = resource.spec.adopt !== undefined && known.members.length === 0;
   draft.status.layout = isGuess ? { ...layout, provisional: true } : layout;
   const whyImpossible: PlacedCluster['whyImpossible'] = (grown) => {
+    const uncertified =
+      input.peerTls &&
+      whyNotCertified(
+        input.peerTls,
+        grown.members.map(({ id }) => id),
+      );
+    if (uncertified !== undefined) return uncertified;
     const plan = planChildren(draft, { ...input, known: { ...known, members: grown.members, layout: grown.layout }, devices });
     return plan.kind === 'blocked' ? plan.message : whyTooLarge(plan, grown.layout.sets.length * MOST_MOVES * WEIGHT_BYTES);
   };

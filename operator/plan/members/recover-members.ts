@@ -5,6 +5,7 @@
  * layout, open no drive, and report what the drives store. Members and sets are recorded once every node has reported.
  */
 import { describeLostSets, type Machine, type Recovery, recoverLayout } from '../../../node/config/layout-recovery.ts';
+import { newSets } from '../../../node/layout/moves.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import { drivesPerNode } from '../../api/rules.ts';
 import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
@@ -56,8 +57,12 @@ function recover(cluster: PlacedCluster, machines: readonly Surveyed[]): Recover
   const { recovery } = result;
   const mismatch = whyPoolsDiffer(cluster.resource, recovery);
   if (mismatch !== undefined) return no('LayoutNotRecovered', mismatch);
-  const members = assignMachines(recovery, machines);
-  if (typeof members === 'string') return no('LayoutNotRecovered', members);
+  const assigned = assignMachines(recovery, machines);
+  if (typeof assigned === 'string') return no('LayoutNotRecovered', assigned);
+  // A pool that was never filled may still have blank drives, and nothing from which to backfill them.
+  const empty = newSets(recovery).map(({ pool }) => pool);
+  const joining = cluster.resource.spec.pools.filter(({ name, weight }) => weight > 0 && empty.includes(name));
+  const members = assigned.map((member) => (joining.some(({ name }) => name === member.pool) ? { ...member, joining: true } : member));
   const layout = encodeLayout(recovery);
   const planned = desiredLayout({ pools: withPlacedPools(cluster.resource, layout).spec.pools, members }, layout);
   if (planned.kind === 'impossible') return no('LayoutNotRecovered', planned.message);

@@ -14,7 +14,7 @@ import {
 } from '../../../node/tls/peer-certificates.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { Reason } from '../../api/reasons.ts';
-import { defaultPeerName } from '../../desired/peer-tls.ts';
+import { defaultPeerName, type PeerTlsSettings } from '../../desired/peer-tls.ts';
 import { checkValidity } from '../certificate-validity.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import type { Snapshot } from '../snapshot.ts';
@@ -75,6 +75,13 @@ export function planCertificates(
   const title = `Secret ${namespace}/${secretRef.name}: the certificate in key ${CERTIFICATE}`;
   const finding = checkValidity(known.certificate, { nowMs: from.nowMs, title });
   return finding.status === true ? { kind: 'known', finding, parts: known, name } : { kind: 'wrong', finding };
+}
+
+/** Why nodes with these IDs could not link with the applied certificate; undefined if they could. */
+export function whyNotCertified(settings: PeerTlsSettings, memberIds: readonly number[]): string | undefined {
+  const titles = { certificate: CERTIFICATE, key: KEY, ca: CA_KEY };
+  const [mistake] = validatePeerCertificates(settings, { names: namesOf(settings.name, memberIds), titles });
+  return mistake && `spec.tls.peer.secretRef: expected ${mistake.expected}`;
 }
 
 /** Some issuers, such as ACME issuers, do not put the CA certificate into the Secret. */

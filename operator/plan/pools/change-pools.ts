@@ -7,6 +7,7 @@ import type { Reason } from '../../api/reasons.ts';
 import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { gatherMembers } from '../health/members.ts';
+import { candidatesFor } from '../members/former-nodes.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { chooseRdma } from '../members/rdma.ts';
 import { decidePools, type Hold, type PoolsDecision } from './decide-pools.ts';
@@ -29,10 +30,11 @@ export function changePools(
   const recorded = { members: status.members.map(({ member }) => member), layout };
   const isBusy = isChanging(pools, recorded);
   // A node that a replacement has claimed in this pass is not free.
-  const candidates = snapshot.nodes.filter(({ name }) => status.members.every(({ pending }) => pending?.claimedNode !== name));
+  const nodes = snapshot.nodes.filter(({ name }) => status.members.every(({ pending }) => pending?.claimedNode !== name));
+  const input = { ...recorded, cluster: resource };
   const decision =
     isBusy && mayChange && status.bootstrapped && !resource.spec.paused
-      ? decidePools({ ...recorded, cluster: resource, reports, candidatesOf: () => candidates, whyImpossible })
+      ? decidePools({ ...input, reports, candidatesOf: (pool) => candidatesFor(pool, { ...input, nodes }), whyImpossible })
       : undefined;
   status.pools = decision?.pools ?? describePools(pools, recorded, reports);
   status.rebalance = describeRebalance(decision?.layout ?? layout, reports);

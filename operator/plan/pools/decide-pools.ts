@@ -12,6 +12,7 @@ import type { PoolStatus } from '../../api/rebalance.ts';
 import type { MemberStatus } from '../../api/status.ts';
 import { decodeLayout, decodeSets, desiredLayout, encodeLayout, withPlacedPools } from '../../desired/layout.ts';
 import { chooseMembers, type Rejection } from '../members/choose-members.ts';
+import { retireNodes, withoutPrevious } from '../members/former-nodes.ts';
 import { describeShortage } from '../members/plan-cluster.ts';
 import type { Candidate } from '../snapshot.ts';
 import { describePools, type RecordedPools, wishesOf } from './states.ts';
@@ -78,7 +79,7 @@ export function proposePools({ cluster, members, layout, candidatesOf }: Omit<Po
     const own = membership.members.filter((member) => member.pool === pool.name);
     const alone = desiredLayout({ pools: [pool], members: own });
     if (alone.kind === 'impossible') {
-      holds.push({ pool: pool.name, reason: 'LayoutImpossible', message: alone.message });
+      holds.push({ pool: pool.name, reason: 'LayoutImpossible', message: `${alone.message}. Remove the pool, then add it again` });
       return wish;
     }
     added.push(...own);
@@ -95,15 +96,17 @@ function decide(input: PoolsInput, proposal: Proposal): PoolsDecision {
   const isPlaced = ({ pool }: MemberStatus): boolean => next.layout.sets.some((set) => set.pool === pool);
   const isFilling = (pool: string): boolean => next.pools.some(({ name, state }) => name === pool && state === 'Filling');
   const added = proposal.added.filter(isPlaced).map((member) => ({ ...member, joining: true }));
+  const addedNames = added.map(({ nodeName }) => nodeName);
   const kept = input.members.filter(isPlaced).map((member) => {
     const { joining, ...joined } = member;
-    return joining === true && isFilling(member.pool) ? joined : member;
+    return withoutPrevious(joining === true && isFilling(member.pool) ? joined : member, addedNames);
   });
   const members = [...kept, ...added];
   let { layout } = input;
   if (next.layout !== current) {
     const nextNodeId = [...input.members, ...added].reduce((most, { id }) => Math.max(most, id + 1), layout.nextNodeId ?? 0);
-    const encoded = { ...encodeLayout(next.layout), nextNodeId };
+    const retiredNodes = retireNodes(input, members);
+    const encoded = { ...encodeLayout(next.layout), nextNodeId, ...(retiredNodes.length > 0 && { retiredNodes }) };
     const described = desiredLayout({ pools: withPlacedPools(cluster, encoded).spec.pools, members }, encoded);
     layout = described.kind === 'ok' ? described.layout : encoded;
   }

@@ -5,9 +5,9 @@ import { type Finding, no } from '../conditions.ts';
 import { setsWithout } from '../health/availability.ts';
 import { describeMember, type ObservedMember } from '../health/members.ts';
 import type { SetHealth } from '../health/sets.ts';
+import { wipedLabel } from '../members/former-nodes.ts';
 import type { ObservedNode } from '../snapshot.ts';
 import { nameOf } from './requests.ts';
-import { wipedLabel } from './successor.ts';
 
 export type ProgressInput = {
   readonly nowMs: number;

@@ -16,6 +16,7 @@ import { type Finding, no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { gatherMembers, type ObservedMember } from '../health/members.ts';
 import { zoneOf } from '../members/choose-members.ts';
+import { withoutPrevious } from '../members/former-nodes.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { MAXIMUM_LEASE_AGE_MS } from '../restart/gates.ts';
 import { findOutages, type Outages } from './outages.ts';
@@ -60,7 +61,7 @@ function moveNext(draft: Draft, cluster: PlacedCluster): readonly Finding[] {
   const outages: Outages = automatic === undefined ? { kind: 'timed', outages: [] } : findOutages(members, { snapshot, automatic });
   const isRestarting = rollout?.current !== undefined;
   const { moves, findings } = checkRequests(outages, {
-    fleet: { resource, members: members.map(({ member }) => member), nodes, devices: devices.asked },
+    fleet: { resource, layout, members: members.map(({ member }) => member), nodes, devices: devices.asked },
     safety: { nowMs, leaseAgeMs, paused: false, deleting: false, update: resource.spec.update, layout, sets, members, isRestarting },
   });
   for (const { observed, sinceMs } of outages.kind === 'timed' ? outages.outages : [])
@@ -102,21 +103,14 @@ function moveMember({ snapshot, status, events }: Draft, of: { readonly cluster:
     zone: zoneOf(node, poolOf(member, of.cluster)),
     incarnation: incarnation + 1,
     backfillPending: true,
-    previousNodes: [previous, ...withoutPrevious(member, nodeName)].slice(0, MAXIMUM_PREVIOUS_NODES),
+    previousNodes: [previous, ...(withoutPrevious(member, [nodeName]).previousNodes ?? [])].slice(0, MAXIMUM_PREVIOUS_NODES),
   };
   // Without answers, because those of this pass came from the old node.
   const successor = gatherMembers([moved], { ...snapshot, answers: new Map() });
   status.members = status.members.flatMap((observed) =>
-    observed.member.id === id
-      ? successor
-      : [{ ...observed, member: { ...observed.member, previousNodes: withoutPrevious(observed.member, nodeName) } }],
+    observed.member.id === id ? successor : [{ ...observed, member: withoutPrevious(observed.member, [nodeName]) }],
   );
   const cause = automatic ? `it was down since ${member.downSince}` : 'as spec.replacement.members requests';
   const message = `node ${nodeName} replaces ${member.nodeName} as member ${id}, incarnation ${incarnation + 1}: ${cause}`;
   events.push({ type: 'Normal', reason: 'NodeReplaced', message });
-}
-
-/** A node that is a member again is no longer listed as replaced. */
-function withoutPrevious({ previousNodes = [] }: MemberStatus, name: string): NonNullable<MemberStatus['previousNodes']> {
-  return previousNodes.filter(({ nodeName }) => nodeName !== name);
 }

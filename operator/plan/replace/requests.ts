@@ -5,22 +5,24 @@ import { type Finding, no } from '../conditions.ts';
 import type { ObservedMember } from '../health/members.ts';
 import type { Outage, Outages } from './outages.ts';
 import { type SafetyInput, whyUnsafe } from './safety.ts';
-import { chooseSpare, type Fleet, whyNotSpare, whyNotSuccessor } from './successor.ts';
+import { chooseSpare, type PlacedFleet, whyNotSpare, whyNotSuccessor } from './successor.ts';
 
 /** A replacement that passes every check now. */
 export type Move = { readonly member: MemberStatus; readonly nodeName: string; readonly automatic: boolean };
 
 export type Requests = { readonly moves: readonly Move[]; readonly findings: readonly Finding[] };
 
-type Context = { readonly fleet: Fleet; readonly safety: SafetyInput };
+type Context = { readonly fleet: PlacedFleet; readonly safety: SafetyInput };
 
 export const nameOf = ({ id, nodeName }: MemberStatus): string => `member ${id} (${nodeName})`;
 
 /** The administrator's moves come first, and a member with a pending entry is never replaced automatically. */
 export function checkRequests(outages: Outages, context: Context): Requests {
-  const { members } = context.safety;
+  const { members, layout } = context.safety;
+  // An entry may stay in Git after the pool of its member was decommissioned.
+  const isRetired = (id: number): boolean => id < (layout.nextNodeId ?? 0) && members.every(({ member }) => member.id !== id);
   const entries = (context.fleet.resource.spec.replacement?.members ?? []).filter(
-    (entry) => entry.incarnation > (members.find(({ member }) => member.id === entry.id)?.member.incarnation ?? 0),
+    (entry) => !isRetired(entry.id) && entry.incarnation > (members.find(({ member }) => member.id === entry.id)?.member.incarnation ?? 0),
   );
   const others = (outages.kind === 'timed' ? outages.outages : []).filter(({ observed }) =>
     entries.every(({ id }) => id !== observed.member.id),

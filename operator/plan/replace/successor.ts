@@ -1,12 +1,12 @@
 /** Decides which nodes may take over a member. */
-import { DRIVES_WIPED_LABEL } from '../../api/annotations.ts';
 import type { OpenLakeCluster } from '../../api/cluster.ts';
 import type { PoolSpec } from '../../api/pool.ts';
-import type { MemberStatus } from '../../api/status.ts';
+import type { LayoutStatus, MemberStatus } from '../../api/status.ts';
 import type { ResourcesByPool } from '../../desired/config.ts';
 import { tolerationsOf } from '../../desired/tolerations.ts';
 import { describeMismatch } from '../match-labels.ts';
 import { inOrderOfPreference, whyNotEligible, zoneOf } from '../members/choose-members.ts';
+import { isReserved, whyNotBlank } from '../members/former-nodes.ts';
 import type { ObservedNode } from '../snapshot.ts';
 
 export type Fleet = {
@@ -16,6 +16,9 @@ export type Fleet = {
   /** The RDMA resources that pods request. */
   readonly devices: ResourcesByPool;
 };
+
+/** With the layout, which records the nodes of decommissioned pools. */
+export type PlacedFleet = Fleet & { readonly layout: LayoutStatus };
 
 /** How many rejected nodes a message names. */
 const NAMED_NODES = 5;
@@ -47,20 +50,16 @@ export function whyNotSuccessor(
 }
 
 /** Why the operator may not choose this node for the member without an administrator; undefined if it may. */
-export function whyNotSpare(member: MemberStatus, node: ObservedNode, fleet: Fleet): string | undefined {
+export function whyNotSpare(member: MemberStatus, node: ObservedNode, fleet: PlacedFleet): string | undefined {
   const selector = fleet.resource.spec.replacement?.automatic?.spareSelector;
   if (selector === undefined && poolOf(member, fleet).nodes.names !== undefined)
     return 'is not selected: a pool with nodes.names needs spec.replacement.automatic.spareSelector';
-  const isReserved = fleet.resource.spec.replacement?.members?.some(
-    (entry) =>
-      entry.nodeName === node.name && fleet.members.some(({ id, incarnation = 0 }) => id === entry.id && incarnation < entry.incarnation),
-  );
-  if (isReserved === true) return 'is reserved by spec.replacement.members';
+  if (isReserved(node, fleet.resource, fleet.members)) return 'is reserved by spec.replacement.members';
   return describeMismatch(node.labels, selector) ?? whyNotSuccessor(member, { nodeName: node.name }, fleet) ?? whyNotBlank(node, fleet);
 }
 
 /** The best spare for the member, or why there is none. */
-export function chooseSpare(member: MemberStatus, fleet: Fleet): { readonly nodeName: string } | { readonly problem: string } {
+export function chooseSpare(member: MemberStatus, fleet: PlacedFleet): { readonly nodeName: string } | { readonly problem: string } {
   const taken = new Set(fleet.members.map(({ nodeName }) => nodeName));
   const free = fleet.nodes.filter(({ name }) => !taken.has(name));
   const checked = free.map((node) => ({ node, why: whyNotSpare(member, node, fleet) }));
@@ -76,23 +75,7 @@ export function chooseSpare(member: MemberStatus, fleet: Fleet): { readonly node
   return { problem: [...sorted.slice(0, NAMED_NODES).map(({ node, why }) => `${node.name} ${why}`), ...more].join('; ') };
 }
 
-/** The label that marks a replaced node as a spare again. Its value names one replacement, so a leftover label does not count later. */
-export function wipedLabel(id: number, incarnation: number): string {
-  return `${DRIVES_WIPED_LABEL}=${id}-${incarnation}`;
-}
-
-function whyNotBlank(node: ObservedNode, { members }: Fleet): string | undefined {
-  for (const { id, previousNodes = [] } of members) {
-    const previous = previousNodes.find(({ nodeName }) => nodeName === node.name);
-    if (previous === undefined) continue;
-    const label = wipedLabel(id, previous.incarnation);
-    if (`${DRIVES_WIPED_LABEL}=${node.labels[DRIVES_WIPED_LABEL]}` !== label)
-      return `has the outdated drives of member ${id}: wipe them, then set the label ${label}`;
-  }
-  return undefined;
-}
-
-/** Throws if the pool is not in the resource. The plan checks that before (plan/resource/pools.ts). */
+/** Throws if the pool is not in the resource. The plan checks that before (plan/members/check-members.ts). */
 export function poolOf(member: MemberStatus, { resource }: Pick<Fleet, 'resource'>): PoolSpec {
   const pool = resource.spec.pools.find(({ name }) => name === member.pool);
   if (pool === undefined) throw new Error(`Cannot replace node ${member.nodeName}: its pool ${member.pool} is not in the resource`);

@@ -10,7 +10,7 @@ import { no, yes } from '../conditions.ts';
 import { livingPods } from '../deletion.ts';
 import { BUSY_MS, type Draft } from '../draft.ts';
 import { isUsable } from '../health/sets.ts';
-import { checkPools } from './pools.ts';
+import { checkPools } from '../members/check-members.ts';
 
 /** The resource with defaults; undefined if it must wait or be corrected. */
 export function checkResource(draft: Draft): OpenLakeCluster | undefined {
@@ -34,7 +34,7 @@ export function checkResource(draft: Draft): OpenLakeCluster | undefined {
     return undefined;
   }
   draft.status.spec = validation.cluster.spec;
-  const missing = checkPools(validation.cluster, cluster.status);
+  const missing = checkPools(validation.cluster, cluster.status.layout);
   if (missing === undefined) return validation.cluster;
   draft.findings.SpecValid = missing;
   return undefined;

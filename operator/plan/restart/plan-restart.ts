@@ -3,6 +3,7 @@ import { APPROVE_ROLLOUT, RESTART_FIELDS, REVISION } from '../../api/annotations
 import type { RolloutStatus } from '../../api/status.ts';
 import { no, yes } from '../conditions.ts';
 import { BUSY_MS, type Draft, STEADY_MS } from '../draft.ts';
+import { withObjects } from '../health/sets.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { lastTemplates } from '../templates.ts';
 import { planRollout, type Restart } from './rollout.ts';
@@ -29,7 +30,8 @@ export function planRestart(draft: Draft, { resource, layout, children, devices 
     deleting: cluster.deleting,
     update: resource.spec.update,
     approval: cluster.annotations[APPROVE_ROLLOUT],
-    layout,
+    // Empty sets have nothing to protect, and the restart may be what a pool needs in order to join.
+    layout: { ...layout, sets: withObjects(layout.sets, layout) },
     sets: status.sets,
     members: status.members,
     templates,

@@ -42,6 +42,15 @@ test('a pool that replaces another is filled first, one step per epoch', () => {
   assert.deepEqual([layout.placementEpoch, layout.moves, layout.retiredSets], [6, undefined, [0, 1]]);
 });
 
+test('a pool says why it waits if no node is ready, or if a node that is behind keeps a finished move in the layout', () => {
+  const wishes = [pool('a'), pool('b')];
+  const starting = reportsOf(FIRST).map((report) => ({ ...report, clusterVersion: 0 }));
+  assert.equal(statesOf(nextLayout(FIRST, wishes, starting)), 'Active Pending/WaitingForNodes');
+  const { layout } = settle(FIRST, wishes, unfinished);
+  const behind = reportsOf(layout).map((report) => (report.node === 1 ? { ...report, epoch: 2 } : report));
+  assert.equal(nextLayout(layout, wishes, behind).pools[1]?.message, 'node 1 has layout epoch 2: expected 3');
+});
+
 test('weights follow usable bytes and the weights of the pools, and set IDs are not reused', () => {
   const grown = settle(FIRST, [pool('a'), pool('b', {}, 1), pool('c', { weight: 50 })], { capacityGib: { b: 200 } }).layout;
   assert.equal(weightsOf(grown), '0:100 1:100 2:300 3:300 4:50 5:50');

@@ -250,7 +250,7 @@ test('a pool without a sensible default reports what to specify', () => {
     kind: 'blocked',
     reason: 'LayoutImpossible',
     message:
-      'pool p0: 2 nodes x 1 drives have no default erasure coding that keeps write quorum with one node down: create the resource with erasure.setSize (2) and erasure.parity',
+      'pool p0: 2 nodes x 1 drives have no default erasure coding that keeps write quorum with one node down: create the pool with erasure.setSize (2) and erasure.parity',
     rejected: [],
   });
 });

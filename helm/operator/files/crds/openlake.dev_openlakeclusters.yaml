@@ -1347,6 +1347,24 @@ spec:
                     nextNodeId:
                       type: integer
                       description: Lowest member ID that was never used. Unset until the pools first change.
+                    retiredNodes:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          nodeName:
+                            type: string
+                            maxLength: 253
+                          id:
+                            type: integer
+                          incarnation:
+                            type: integer
+                        required:
+                          - nodeName
+                          - id
+                          - incarnation
+                      maxItems: 256
+                      description: The last nodes of decommissioned pools, newest first. Selectors skip them until they are labeled as wiped.
                     provisional:
                       type: boolean
                       description: Set while `spec.adopt` waits for the layout that the drives store.

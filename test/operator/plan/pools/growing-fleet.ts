@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { hashOfLaterKeys, LATER_FILE } from '../../../../node/config/later-keys.ts';
 import { layoutOf } from '../../../../node/config/layout-record.ts';
 import { parseNodeConfig } from '../../../../node/config/load.ts';
+import { compareConfigs } from '../../../../node/config/reload.ts';
 import type { NodeConfig } from '../../../../node/config/schema.ts';
 import { appendLaterKeys } from '../../../../node/config/toml.ts';
 import type { NodeReport, SetProgress } from '../../../../node/layout/progress.ts';
@@ -57,7 +58,7 @@ export class GrowingFleet {
   run(): void {
     for (let turn = 0; turn < 14; turn += 1) {
       const recordedEpoch = this.status.layout?.epoch;
-      this.last = planPass(this.#observe());
+      this.last = planPass(this.observe());
       this.snapshot = carryOut(this.snapshot, this.last);
       this.events.push(...this.last.events);
       this.#load();
@@ -76,12 +77,15 @@ export class GrowingFleet {
       const result = parseNodeConfig(later === undefined ? text : appendLaterKeys(text, later));
       assert.ok(result.kind === 'ok', JSON.stringify(result));
       assert.equal(whyNotSuccessor(layoutOf(this.configs.get(name) ?? result.config), layoutOf(result.config)), undefined);
+      const { restart, refused } = compareConfigs(this.configs.get(name) ?? result.config, result.config);
+      assert.deepEqual([...restart, ...refused], [], `${name} applies it without a restart`);
       return [name, result.config] as const;
     });
     this.configs = new Map(configs);
   }
 
-  #observe(): Snapshot {
+  /** The snapshot with the pods and answers that follow from the last pass. */
+  observe(): Snapshot {
     const members = this.status.members ?? [];
     const placed = members.filter(({ nodeName }) => this.configs.has(nodeName));
     const away = new Set([...this.away, ...members.filter((member) => !placed.includes(member)).map(({ id }) => id)]);
