@@ -57,7 +57,7 @@ const table = {
   AdoptInUse: { place: 'SpecValid', impact: 'no pod starts' },
   LayoutNotRecovered: { place: 'SpecValid', impact: 'the nodes open no drive' },
   WriteOffNotConfirmed: { place: 'SpecValid', impact: 'no set is written off' },
-  LayoutImpossible: { place: 'SpecValid', impact: 'no pod starts. As a reason of Rebalancing: the added pool does not join' },
+  LayoutImpossible: { place: 'SpecValid', impact: 'no pod starts' },
   Eligible: { place: 'NodesEligible', impact: 'none' },
   NodesNotEligible: { place: 'NodesEligible', impact: 'no pod starts until enough nodes are eligible' },
   Stable: { place: 'MembershipStable', impact: 'none' },
