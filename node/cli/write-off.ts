@@ -8,6 +8,7 @@ import { askNode } from '../admin/ask-node.ts';
 import type { BucketsView, ConfigView, RebalanceView, RemainsView, SetsView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
+import { placementsOf, setsInUse } from '../layout/moves.ts';
 import { setsWithKeys } from '../layout/placement.ts';
 import { newestProgress } from '../layout/progress.ts';
 import { quorums } from '../layout/quorum.ts';
@@ -44,7 +45,7 @@ async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promis
     return (view?.sets ?? []).flatMap(({ id, slots }) => slots.flatMap((slot) => (slot.nodeId === member.id ? [{ ...slot, id }] : [])));
   });
   const serving = (await Promise.all(ownSlots)).flat().filter(({ state, heal }) => state === 'Serving' && heal !== 'Blank');
-  for (const set of setsWithKeys(config.sets)) {
+  for (const set of setsInUse(layoutOf(config))) {
     const { read, write } = quorums(set);
     const count = serving.filter(({ id }) => id === set.id).length;
     const found = `${count} of its ${set.slots.length} drives serve`;
@@ -60,7 +61,9 @@ async function checkPurged(config: NodeConfig, lost: readonly number[]): Promise
   const views = await Promise.all(config.nodes.map((member) => ask<RebalanceView>(config, member, '/v1/rebalance').catch(() => undefined)));
   const progress = newestProgress(views.flatMap((view) => view ?? []));
   const unpurged = setsWithKeys(config.sets).find(({ id }) => !lost.includes(id) && progress.get(id)?.needsPurge !== false);
-  if (unpurged !== undefined) throw new Error(`all drives of set ${unpurged.id} must first purge the objects that have moved`);
+  if (unpurged === undefined) return;
+  const advice = config.moves === undefined ? '' : ': pause rebalancing, and try again in a few minutes';
+  throw new Error(`all drives of set ${unpurged.id} must first purge the objects that have moved${advice}`);
 }
 
 /** Prints the objects that the remaining drives of a set know of; returns a row of the summary. */
@@ -103,9 +106,11 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
       console.error(`warning: the list of set ${set} is incomplete: ${messageOf(error)}`);
     }
   }
-  const weightOf = (ids: readonly number[]): number =>
-    layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
-  const percent = (100 * weightOf(lost)) / weightOf(layout.sets.map(({ id }) => id));
+  // During a move, the share lies between those before and after it.
+  const shares = placementsOf(layout).map((weights) => {
+    const weightOf = (ids: readonly number[]): number => ids.reduce((sum, id) => sum + (weights.get(id) ?? 0), 0);
+    return (100 * weightOf(lost)) / weightOf([...weights.keys()]);
+  });
   const confirmation = writeOffConfirmation(layout.hash, lost);
   const setting =
     wishes === undefined
@@ -113,7 +118,7 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
       : `the file of every host:\n\n[write_off]\nsets = [${lost.join(', ')}]\nconfirmation = "${confirmation}"`;
   console.error(`${textTable(rows)}
 
-About ${percent.toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
+${layout.moves === undefined ? 'About' : 'Up to'} ${Math.max(...shares).toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
 Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
 }
 

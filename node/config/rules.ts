@@ -220,8 +220,10 @@ function movesFitTheLayout({ layout, sets, moves = [] }: NodeConfig): Problem[] 
     return began > before ? [] : [{ path: `moves[${index}].epoch`, value: began, expected: `more than ${before}` }];
   });
   const last = moves.at(-1)?.epoch;
-  if (last !== undefined && placed !== last) {
-    problems.push({ path: 'layout.placement_epoch', value: placed, expected: `${last}, the epoch of the last move` });
+  const changed = Math.max(last ?? 0, layout.write_offs?.at(-1)?.epoch ?? 0);
+  if (last !== undefined && placed !== changed) {
+    const expected = `${changed}, the epoch of the last ${changed === last ? 'move' : 'write-off'}`;
+    problems.push({ path: 'layout.placement_epoch', value: placed, expected });
   }
   if ((placed ?? 0) > epoch) problems.push({ path: 'layout.placement_epoch', value: placed, expected: `at most layout.epoch, ${epoch}` });
   const revived = sets.findIndex(({ id, weight }) => weight > 0 && retired.includes(id));

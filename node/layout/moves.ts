@@ -9,7 +9,7 @@ export const MOST_MOVES = 4;
 /** Weights by set ID, without the sets of weight 0. */
 export type Weights = ReadonlyMap<number, number>;
 
-type Placed = Pick<Layout, 'sets' | 'moves'>;
+type Placed = Pick<Layout, 'sets' | 'moves' | 'writeOffs'>;
 
 /** The placement before each move, oldest first, and then the last one. */
 export function placementsOf({ sets, moves = [] }: Placed): Weights[] {
@@ -18,11 +18,12 @@ export function placementsOf({ sets, moves = [] }: Placed): Weights[] {
   );
 }
 
-/** The sets that may hold objects: those with a weight in any placement. */
+/** The sets that may hold objects: those with a weight in any placement, unless they were written off. */
 export function setsInUse(layout: Placed): readonly ErasureSet[] {
   if (layout.moves === undefined) return setsWithKeys(layout.sets);
   const placements = placementsOf(layout);
-  return layout.sets.filter(({ id }) => placements.some((weights) => weights.has(id)));
+  const lost = new Set(layout.writeOffs?.flatMap(({ sets }) => sets));
+  return layout.sets.filter(({ id }) => !lost.has(id) && placements.some((weights) => weights.has(id)));
 }
 
 /** The IDs of the sets that lose objects in an unfinished move. */
@@ -30,10 +31,10 @@ export function sourcesOf(layout: Placed): ReadonlySet<number> {
   const placements = placementsOf(layout);
   const sources = placements.slice(1).flatMap((to, index) => {
     const from = [...(placements[index]?.keys() ?? [])];
-    const drained = from.filter((id) => !to.has(id));
-    return drained.length > 0 ? drained : from;
+    const isGrowth = [...to.keys()].some((id) => !from.includes(id));
+    return isGrowth ? from : from.filter((id) => !to.has(id));
   });
-  return new Set(sources);
+  return new Set(setsInUse(layout).flatMap(({ id }) => (sources.includes(id) ? [id] : [])));
 }
 
 /** The sets of weight 0 that never held objects, and so may be given a weight. */

@@ -108,7 +108,9 @@ function whyUnsettled({ layout, reports }: Situation): Hold | undefined {
 
 function finish({ layout, reports }: Situation): Step {
   const progress = newestProgress(reports);
-  const isDone = layout.moves !== undefined && [...sourcesOf(layout)].every((id) => isComplete(layout, progress.get(id)));
+  // A write-off may have left no source. The sets must enter it, or their records would still name an unfinished move.
+  const awaited = layout.moves?.at(-1)?.epoch === layout.placementEpoch ? [...sourcesOf(layout)] : setsInUse(layout).map(({ id }) => id);
+  const isDone = layout.moves !== undefined && awaited.every((id) => isComplete(layout, progress.get(id)));
   return isDone ? { pools: [], outcome: withoutMoves(layout) } : { pools: [] };
 }
 
@@ -165,7 +167,9 @@ function drain(situation: Situation): Step {
 }
 
 function remove({ layout, wishes }: Situation): Step {
-  const used = new Set(setsInUse(layout).map(({ pool }) => pool));
+  // A move needs the weight of a set that was written off during it.
+  const [first] = layout.moves === undefined ? [] : placementsOf(layout);
+  const used = new Set([...setsInUse(layout), ...layout.sets.filter(({ id }) => first?.has(id))].map(({ pool }) => pool));
   const retired = layout.sets.filter(({ id }) => layout.retiredSets?.includes(id)).map(({ pool }) => pool);
   const leaving = new Set([...retired, ...wishes.filter((wish) => wish.decommission).map(({ name }) => name)]);
   const sets = layout.sets.filter(({ pool }) => used.has(pool) || !leaving.has(pool));

@@ -4,8 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { WriteOff } from './hash.ts';
-import { withHash } from './moves.ts';
-import { setsWithKeys } from './placement.ts';
+import { setsInUse, withHash } from './moves.ts';
 import { type Layout, WRITE_OFF_EPOCHS } from './succession.ts';
 
 export function writtenOffSets(writeOffs: readonly WriteOff[] = []): number[] {
@@ -19,16 +18,16 @@ export function writeOffConfirmation(hash: string, sets: readonly number[]): str
 }
 
 /** Why these sets cannot be written off; undefined if they can. */
-export function whyNotWrittenOff(layout: Pick<Layout, 'sets' | 'moves'>, sets: readonly number[]): string | undefined {
-  // Objects that the set has handed off could no longer be found.
-  if (layout.moves !== undefined) return 'a set cannot be written off while objects move between pools';
-  const used = setsWithKeys(layout.sets);
+export function whyNotWrittenOff(layout: Pick<Layout, 'sets' | 'moves' | 'writeOffs'>, sets: readonly number[]): string | undefined {
+  // Only the lost set knew in which of the moves it has handed off an object.
+  if ((layout.moves?.length ?? 0) > 1) return 'a set cannot be written off while an added pool has interrupted another move';
+  const used = setsInUse(layout);
   const unused = sets.find((id) => !used.some((set) => set.id === id));
   if (unused !== undefined) return `set ${unused} does not exist, or holds no objects`;
   return used.some(({ id, weight }) => weight > 0 && !sets.includes(id)) ? undefined : 'no set would be left';
 }
 
-/** The layout without these sets. */
+/** The layout without these sets. They keep their weights before an unfinished move, which lead to the objects that they handed off. */
 export function writeOff(layout: Omit<Layout, 'hash'>, lost: readonly number[]): Layout {
   const epoch = layout.epoch + WRITE_OFF_EPOCHS;
   const sets = layout.sets.map((set) => (lost.includes(set.id) ? { ...set, weight: 0 } : set));

@@ -17,7 +17,8 @@ export function applyWriteOff({ writeOff: request }: ClusterSpec, recorded: Layo
 export function whyWriteOffIsIgnored({ writeOff: request }: ClusterSpec, layout: LayoutStatus): string | undefined {
   const done = writtenOffSets(layout.writeOffs);
   if (request === undefined || layout.provisional === true || request.sets.every((id) => done.includes(id))) return undefined;
-  if (layout.moves !== undefined) return `spec.writeOff: ${whyNotWrittenOff(decodeLayout(layout), request.sets)}`;
+  const misfit = layout.moves && whyNotWrittenOff(decodeLayout(layout), request.sets);
+  if (misfit !== undefined) return `spec.writeOff: ${misfit}`;
   const command = `openlake write-off ${request.sets.join(' ')}`;
   return `spec.writeOff.confirmation = "${request.confirmation}": expected the one that \`${command}\` prints in a storage pod`;
 }

@@ -139,7 +139,7 @@ impl Operator {
             Step::Grow { .. } => cluster.members().all(|node| !cluster.is_joining(node) || cluster.is_filled(node)),
             Step::EndMoves => layout.sets.iter().all(|set| {
                 let is_source = (0..placements.moves.len()).any(|index| placements.is_source(index, set.id));
-                !is_source || report(set.id).is_some_and(|report| report.is_complete)
+                !is_source || layout.is_written_off(set.id) || report(set.id).is_some_and(|report| report.is_complete)
             }),
             Step::AwaitPurge => {
                 let mut weighted = layout.sets.iter().filter(|set| set.weight > 0);

@@ -137,6 +137,19 @@ fn an_added_pool_with_another_code_receives_its_share_once() {
 }
 
 #[test]
+fn a_node_of_a_joining_pool_joins_again_after_its_drive_was_wiped() {
+    let mut scene = Scene::new(None, 10, mixed_size);
+    scene.take(&[Step::Join(FIRST)]);
+    scene.run_until("the pool joins", |scene| (4..8).all(|node| scene.cluster.is_filled(node)));
+    scene.cluster.wipe(5);
+    scene.cluster.start(5);
+    scene.run_until("node 5 joins again", |scene| scene.cluster.is_filled(5));
+    // The move needs all four drives.
+    scene.take(&[Step::Grow { pool: 1, weight: 1 }]);
+    scene.finish(&[]);
+}
+
+#[test]
 fn a_decommissioned_pool_can_be_wiped() {
     let mut scene = Scene::new(Some(shape(1, 2)), 40, mixed_size);
     scene.take(&[Step::Decommission { pool: 0 }]);

@@ -1,6 +1,9 @@
 //! One erasure set is unavailable (protocol.md, "Copies of records"): records stay readable, nodes start, a change works or is refused
 //! before it is stored, and what was revoked stays refused.
 
+#[path = "unavailable_set/moving.rs"]
+mod moving;
+
 use bytes::Bytes;
 use openlake_io::SimOptions;
 use openlake_object::{BucketQuery, BucketView, Condition, Signer, Store, StoreError};
@@ -221,9 +224,17 @@ fn write_off(cluster: &mut Cluster, set: usize) -> usize {
     layout.sets[set].weight = 0;
     let (epoch, sets) = (layout.epoch, vec![set as u32]);
     layout.write_offs.push(WriteOff { epoch, sets });
+    let has_moved = layout.placements.epoch != 0;
+    if has_moved {
+        layout.placements.epoch = epoch;
+        layout.placements.last.0.retain(|(id, _)| *id != set as u32);
+    }
     cluster.set_layout(layout);
     let (lost, others): (Vec<usize>, Vec<usize>) = running.into_iter().partition(|node| node / 4 == set);
     lost.into_iter().for_each(|node| cluster.kill(node));
+    if has_moved {
+        others.iter().for_each(|node| cluster.deliver_configuration(*node));
+    }
     restart(cluster, &others);
     others[0]
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeMovePlan, planMoves } from '../../../node/layout/move-plan.ts';
-import { withHash, withMove, withoutMoves, withSets } from '../../../node/layout/moves.ts';
+import { setsInUse, sourcesOf, withHash, withMove, withoutMoves, withSets } from '../../../node/layout/moves.ts';
 import { type LayoutDecision, nextLayout, type PoolWish, withPools } from '../../../node/layout/next-layout.ts';
 import { summarizeRebalance } from '../../../node/layout/progress.ts';
 import { type Layout, whyNotSuccessor } from '../../../node/layout/succession.ts';
@@ -126,9 +126,36 @@ test('a node rejects steps that would hide objects', () => {
   for (const [current, next, reason] of cases) assert.match(whyNotSuccessor(current, next) ?? '', reason);
 });
 
-test('a write-off waits for the end of a move, and then is a new placement', () => {
+test('a move ends without the sets that were written off during it', () => {
+  const wishes = [pool('a'), pool('b')];
+  const growing = settle(FIRST, wishes, unfinished).layout;
+  for (const [lost, sources, weights] of [
+    [[1], [0], '0:100 1:0 2:100 3:100'],
+    [[2], [0, 1], '0:100 1:100 2:0 3:100'],
+    [[2, 3], [], '0:100 1:100 2:0 3:0'],
+  ] as const) {
+    const next = writeOff(growing, lost);
+    assert.deepEqual([whyNotWrittenOff(growing, lost), whyNotSuccessor(growing, next), next.moves], [undefined, undefined, growing.moves]);
+    assert.deepEqual([[...sourcesOf(next)], setsInUse(next).length], [sources, 4 - lost.length]);
+    assert.equal(settle(next, wishes, { progress: () => ({ placementEpoch: growing.epoch }) }).layout, next);
+    const { layout } = settle(next, wishes);
+    assert.deepEqual([weightsOf(layout), layout.moves], [weights, undefined]);
+  }
+  const interrupted = settle(growing, [...wishes, pool('c')], unfinished).layout;
+  assert.match(whyNotWrittenOff(interrupted, [1]) ?? '', /interrupted another move/);
+});
+
+test('a pool that is lost during its decommission stays in the layout until the move has ended', () => {
+  const wishes = [pool('a', leaving), pool('b', leaving), pool('c')];
+  const draining = settle(settle(FIRST, [pool('a'), pool('b'), pool('c')]).layout, wishes, unfinished).layout;
+  assert.equal(whyNotWrittenOff(draining, [0, 1]), undefined);
+  const next = writeOff(draining, [0, 1]);
+  assert.equal(settle(next, wishes, unfinished).layout, next);
+  assert.equal(weightsOf(settle(next, wishes).layout), '4:100 5:100');
+});
+
+test('a write-off after a move is a new placement', () => {
   const moving = settle(FIRST, [pool('a'), pool('b')], unfinished).layout;
-  assert.match(whyNotWrittenOff(moving, [1]) ?? '', /while objects move/);
   const grown = withoutMoves(moving);
   const next = writeOff(grown, [1]);
   assert.deepEqual([next.placementEpoch, whyNotSuccessor(grown, next)], [6, undefined]);

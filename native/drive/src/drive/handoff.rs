@@ -34,6 +34,10 @@ impl Drive {
             self.parts().handoff.learn(state).await
         })
     }
+    /// Whether it holds no family that has left.
+    pub fn is_purged(&self) -> bool {
+        self.parts().handoff.is_purged()
+    }
     /// Purges up to `limit` rows, and examines a bounded number. False: nothing is due.
     pub fn purge(&self, limit: usize) -> LocalBoxFuture<'_, Result<bool, Answer>> {
         Box::pin(async move {

@@ -93,13 +93,14 @@ impl PurgeProgress {
 }
 
 impl Handoff {
-    /// Whether the stored state has no moves, and no family is left that has moved.
+    /// Whether no family is left that has moved according to the stored state.
     pub fn is_purged(&self) -> bool {
         let (stored, progress) = (self.stored.borrow(), self.purge.borrow());
-        let is_done = |state: &HandoffState| progress.done.as_ref().is_some_and(|done| done.placements == state.placements);
-        stored
-            .state()
-            .is_none_or(|state| state.placements.moves.is_empty() && (!state.needs_purge || is_done(state)))
+        let Some(state) = stored.state().filter(|state| state.needs_purge) else {
+            return true;
+        };
+        let done = progress.done.as_ref();
+        done.is_some_and(|done| done.placements == state.placements && done.positions == state.positions)
     }
     /// One step of a pass, which removes up to `limit` rows. False: nothing is due.
     pub async fn purge(&self, queries: &Queries, limit: usize) -> Result<bool, Answer> {

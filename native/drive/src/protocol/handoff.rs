@@ -176,7 +176,7 @@ pub struct HandoffStatus {
     pub sequence: u64,
     /// The placement epoch of that state.
     pub epoch: u32,
-    /// That state has no moves, and the drive holds no family that has left.
+    /// The drive holds no family that has left according to that state.
     pub is_purged: bool,
     pub used_bytes: u64,
     pub capacity_bytes: u64,

@@ -63,7 +63,8 @@ impl Placements {
             return false;
         };
         let to = self.to(index);
-        let is_growth = from.0.iter().all(|(id, weight)| to.weight(*id) == *weight);
+        // A growth may lack a set of `from` too, if that was written off.
+        let is_growth = to.0.iter().any(|(id, _)| from.weight(*id) == 0);
         if is_growth {
             return self.moves.iter().take(index + 1).any(|step| step.from.weight(set) > 0);
         }

@@ -77,7 +77,7 @@ pub(crate) async fn refreshed_routing(coordinator: &Rc<Coordinator>) -> Routing 
     let layout = coordinator.slots.layout();
     let placements = &layout.placements;
     let is_source = |set: &u32| (0..placements.moves.len()).any(|index| placements.is_source(index, *set));
-    let sources = layout.sets.iter().map(|set| set.id).filter(is_source);
+    let sources = layout.sets_with_keys().map(|position| layout.sets[position].id).filter(is_source);
     join_all(sources.map(|set| read_handoff(coordinator, set))).await;
     coordinator.routing.borrow().clone()
 }

@@ -11,7 +11,7 @@ use crate::set::coordinator::Coordinator;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
-use openlake_peer::SlotId;
+use openlake_peer::{ClusterLayout, SlotId};
 use std::rc::Rc;
 
 /// A slot of this node, with the drive that fills it.
@@ -35,6 +35,12 @@ impl SlotRecord {
     /// Whether it names this drive.
     pub fn is(&self, local: &LocalSlot) -> bool {
         self.drive == local.drive && self.generation == local.generation
+    }
+    /// Whether it excludes another drive of this generation. A joining pool formats a wiped drive as the first of its slot again, which
+    /// loses nothing while the set is empty. `layout` must be taken after the record was read: a read under a layout without the move
+    /// proves that no key has moved yet.
+    pub fn excludes(&self, local: &LocalSlot, layout: &ClusterLayout) -> bool {
+        self.generation > local.generation || self.generation == local.generation && layout.has_keys(local.slot.set)
     }
 }
 
@@ -79,7 +85,7 @@ pub(crate) async fn slot_record(coordinator: &Rc<Coordinator>, slot: SlotId) -> 
     }
 }
 
-/// Registers this drive for its slot, unless a drive of the same or a later generation is registered. Returns that one.
+/// Registers this drive for its slot, unless the registered one excludes it. Returns that one.
 pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &LocalSlot) -> Result<Option<SlotRecord>, StoreError> {
     let condition = match read_head(coordinator, &record_name(local.slot)).await {
         Ok(head) => {
@@ -87,7 +93,7 @@ pub(crate) async fn replace_registration(coordinator: &Rc<Coordinator>, local: &
             if found.is(local) {
                 return Ok(None);
             }
-            if found.generation >= local.generation {
+            if found.excludes(local, &coordinator.slots.layout()) {
                 return Ok(Some(found));
             }
             Condition::Matches {

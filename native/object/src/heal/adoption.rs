@@ -112,8 +112,9 @@ impl Healer {
     pub async fn check_registration(&mut self) -> Result<(), HealError> {
         let record = slot_record(&self.coordinator, self.slot).await;
         let record = record.map_err(unregistered)?;
-        let Identity { drive, generation, .. } = self.drive.identity();
-        let is_newer = |record: &SlotRecord| record.generation > generation || (record.generation == generation && record.drive != drive);
+        let (local, layout) = (self.local_slot(), self.coordinator.slots.layout());
+        let generation = local.generation;
+        let is_newer = |record: &SlotRecord| !record.is(&local) && record.excludes(&local, &layout);
         if let Some(newer) = record.filter(is_newer) {
             let text = format!(
                 "{} was reassigned to a drive of generation {}; this one has generation {generation} and is out of service; once \
@@ -127,14 +128,18 @@ impl Healer {
         Ok(())
     }
 
+    fn local_slot(&self) -> LocalSlot {
+        let Identity { drive, generation, .. } = self.drive.identity();
+        LocalSlot {
+            slot: self.slot,
+            drive,
+            generation,
+        }
+    }
+
     /// Registers the drive for its slot.
     pub async fn register(&mut self) -> Result<(), HealError> {
-        let identity = self.drive.identity();
-        let local = LocalSlot {
-            slot: self.slot,
-            drive: identity.drive,
-            generation: identity.generation,
-        };
+        let local = self.local_slot();
         let result = replace_registration(&self.coordinator, &local).await;
         if let Some(found) = result.map_err(unregistered)? {
             return Err(taken(&local, &found).into());

@@ -1,6 +1,6 @@
 //! Keeps the copies of the cluster's records up to date (protocol.md, "Copies of records").
 
-use crate::bucket::copies::place::{copy_epoch, lasting_sets};
+use crate::bucket::copies::place::copy_epoch;
 use crate::bucket::copies::read::are_complete;
 use crate::bucket::copies::repair::repair_copies;
 use crate::cluster::node_state::NodeState;
@@ -51,7 +51,8 @@ pub(crate) async fn copy_loop(healing: &Healing, state: &NodeState) {
         let drives = healing.drives.borrow().clone();
         for drive in drives.iter().filter(|drive| leads(coordinator, drive)) {
             let set = drive.identity().set;
-            let position = lasting_sets(&layout).find(|position| layout.sets[*position].id == set);
+            // Also a set that is being decommissioned: its mark proves that it has no record left, should it be lost.
+            let position = layout.sets_with_keys().find(|position| layout.sets[*position].id == set);
             let Some(home) = position.filter(|_| due.get(&set).is_none_or(|due| *due <= coordinator.runtime.now())) else {
                 continue;
             };

@@ -34,7 +34,8 @@ impl RunningMove {
             return None;
         }
         let target = self.layout.placements.reassigns(self.index, key)?;
-        (self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
+        // The source is itself the target of keys that fell to it from a set that was written off.
+        (target != self.source && self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
     }
 }
 
@@ -46,6 +47,9 @@ impl Mover {
     /// Enters the layout. Returns the record, which then has no seal. `None`: the set takes no part in the layout.
     pub async fn enter(&self, layout: &Arc<ClusterLayout>) -> Result<Option<StoredHandoff>, Halt> {
         let (set, placements) = (self.slot.set, &layout.placements);
+        if layout.is_written_off(set) {
+            return Ok(None);
+        }
         let mut record = read_handoff(&self.coordinator, set).await?;
         self.note_record(record.as_ref().map(|record| &record.state));
         if let Some(record) = &mut record {
@@ -79,7 +83,9 @@ impl Mover {
                 entered
             }
         };
-        if placements.moves.is_empty() && record.state.needs_purge {
+        // During a move, its own drive catches up only when the cursor stands still. A write-off then relies on the result.
+        let may_be_purged = placements.moves.is_empty() || placements.moves.len() == 1 && self.drive.is_purged();
+        if may_be_purged && record.state.needs_purge {
             self.finish_purge(layout, &mut record).await?;
         } else {
             self.publish(layout, &record.state).await?;
@@ -109,7 +115,9 @@ impl Mover {
 
     async fn check_nodes_have(&self, layout: &ClusterLayout) -> Result<(), Halt> {
         let (version, epoch) = (self.coordinator.cluster_version(), layout.placements.epoch);
-        if version < MOVES_FROM_VERSION && !layout.placements.moves.is_empty() {
+        // After a write-off, nodes cannot join and learn the version until the sets have entered. Its move began earlier.
+        let begins_move = layout.placements.moves.last().is_some_and(|last| last.epoch == epoch);
+        if version < MOVES_FROM_VERSION && begins_move {
             return Err(waiting(format!("the cluster version is {version}, {MOVES_FROM_VERSION} needed")));
         }
         let answers = self.ask_nodes(layout.nodes.iter().map(|node| node.id).collect(), 0).await;
@@ -135,17 +143,21 @@ impl Mover {
         join_all(calls).await.into_iter().flatten().collect()
     }
 
-    /// A set must not receive families while a drive may hold them from before an earlier series of moves.
+    /// A set must not receive families, by a move or a write-off, while a drive may hold them from before they left it.
     async fn purge_before_receiving(&self, layout: &Arc<ClusterLayout>, record: &mut StoredHandoff) -> Result<(), Halt> {
         let (set, placements) = (self.slot.set, &layout.placements);
         let is_target = (0..placements.moves.len()).any(|index| placements.is_target(index, set));
         let is_new_series = record.state.placements.series() != placements.series();
-        let Some(first) = placements.moves.first() else { return Ok(()) };
-        if !(is_target && is_new_series && record.state.needs_purge) || is_on(Mutation::ReturnBeforePurge) {
+        let written_off_in = layout.write_offs.last().map_or(0, |write_off| write_off.epoch);
+        let inherits = written_off_in > record.state.placements.epoch && placements.last.weight(set) > 0;
+        if !((is_target && is_new_series || inherits) && record.state.needs_purge) || is_on(Mutation::ReturnBeforePurge) {
             return Ok(());
         }
-        if !record.state.placements.moves.is_empty() {
-            // The set has missed the layout between the two series, and drives finish purging only in a layout without moves.
+        if let Some(first) = placements.moves.first()
+            && !inherits
+            && !record.state.placements.moves.is_empty()
+        {
+            // The set has missed the layout between the two series.
             let between = Placements {
                 epoch: first.epoch.saturating_sub(1).max(record.state.placements.epoch),
                 moves: Vec::new(),
@@ -203,12 +215,7 @@ impl Mover {
     /// Fails until all sets have entered and the targets have reloaded. `None`: only other sources have yet to finish the move.
     pub async fn running_move(&self, layout: &Arc<ClusterLayout>, own: &StoredHandoff) -> Result<Option<RunningMove>, Halt> {
         let (source, placements) = (self.slot.set, &layout.placements);
-        let sets: Vec<u32> = layout
-            .sets
-            .iter()
-            .map(|set| set.id)
-            .filter(|set| placements.has_weight(*set))
-            .collect();
+        let sets: Vec<u32> = layout.sets_with_keys().map(|position| layout.sets[position].id).collect();
         if self.ready_epoch.get() != placements.epoch {
             try_join_all(sets.iter().map(|set| self.check_entered(layout, *set))).await?;
             if !is_on(Mutation::TargetsNotReloaded) {

@@ -155,7 +155,7 @@ impl Mover {
         if let Some(cursor) = state.positions.get_mut(running.index) {
             *cursor = range.end.clone();
         }
-        state.seal = None;
+        (state.seal, state.needs_purge) = (None, true);
         state.moved_keys += tally.keys;
         state.moved_bytes += tally.bytes;
         if is_complete(&state, running.source) || state.planned_bytes < state.moved_bytes {

@@ -152,7 +152,7 @@ impl Mover {
         let layout = self.coordinator.slots.layout();
         let placements = &layout.placements;
         let is_current = |state: Rc<HandoffState>| state.placements.epoch == placements.epoch && !state.needs_purge;
-        !placements.has_weight(self.slot.set) || placements.moves.is_empty() && self.drive.handoff().is_some_and(is_current)
+        !layout.has_keys(self.slot.set) || placements.moves.is_empty() && self.drive.handoff().is_some_and(is_current)
     }
 
     /// An operation on a key in a given set. It follows no redirect.

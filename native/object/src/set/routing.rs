@@ -73,7 +73,9 @@ impl Routing {
                         .get(index)
                         .is_some_and(|cursor| cursor.is_after(key.bucket, &key.name))
             };
-            if self.of(home).is_some_and(has_passed) || reported.is_some_and(|(set, cursors)| set == home && has_passed(cursors)) {
+            let is_reported = reported.is_some_and(|(set, cursors)| set == home && has_passed(cursors));
+            // A set that was written off has handed off all that it ever will.
+            if is_reported || self.of(home).is_some_and(has_passed) || layout.is_written_off(home) {
                 home = target;
             } else {
                 is_pending = true;

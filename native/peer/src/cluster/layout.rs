@@ -66,7 +66,7 @@ impl ClusterLayout {
         let is_weighted = self.sets.iter().any(|set| set.weight > 0);
         (0..self.sets.len()).filter(move |position| {
             let set = &self.sets[*position];
-            set.weight > 0 || !is_weighted || self.placements.has_weight(set.id)
+            set.weight > 0 || !is_weighted || self.placements.has_weight(set.id) && !self.is_written_off(set.id)
         })
     }
     /// Whether a set is among [`ClusterLayout::sets_with_keys`].

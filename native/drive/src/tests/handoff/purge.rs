@@ -34,9 +34,10 @@ fn only_what_moved_a_minute_ago_is_purged() {
         runtime.sleep(Duration::from_secs(31)).await;
         while drive.purge(16).await.expect("a purge") {}
         assert_eq!(held(&drive).await, [staying("ab"), leaving("c")]);
+        assert!(!status(&drive).await.is_purged, "the cursor is beyond the last pass");
         purge_when_due(&drive).await;
         assert_eq!(held(&drive).await, [staying("ab")]);
-        assert!(!status(&drive).await.is_purged, "the state has a move");
+        assert!(status(&drive).await.is_purged);
         send(&drive, &grown(4)).await;
         assert!(!status(&drive).await.is_purged, "no pass has run under this state");
         purge_when_due(&drive).await;

@@ -27,7 +27,7 @@ pub(crate) fn home_of(layout: &ClusterLayout, name: &str) -> usize {
 }
 
 /// Positions of the sets that have keys once all moves are complete.
-pub(crate) fn lasting_sets(layout: &ClusterLayout) -> impl Iterator<Item = usize> + '_ {
+fn lasting_sets(layout: &ClusterLayout) -> impl Iterator<Item = usize> + '_ {
     let sets = layout.sets_with_keys();
     sets.filter(|position| layout.placements.moves.is_empty() || layout.sets[*position].weight > 0)
 }

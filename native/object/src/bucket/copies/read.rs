@@ -1,7 +1,7 @@
 //! Reads and lists records, from their copies where the home set is unavailable.
 
 use crate::bucket::copies::copy::{COMPLETE, Source, original_head};
-use crate::bucket::copies::place::{copies_of, copy_prefix, copy_sets, home_of, lasting_sets, without_salt};
+use crate::bucket::copies::place::{copies_of, copy_prefix, copy_sets, home_of, without_salt};
 use crate::bucket::reserved::{PAGE_ROWS, RecordPage, StoredRecord, at_home, list_page, list_page_in_set, read_stored};
 use crate::error::StoreError;
 use crate::read::locate::head;
@@ -56,10 +56,10 @@ pub(crate) async fn are_complete(coordinator: &Rc<Coordinator>, home: (&Arc<Clus
 pub(crate) async fn read_page(coordinator: &Rc<Coordinator>, prefix: &str, after: &str, limit: usize) -> Result<RecordPage, StoreError> {
     let layout = coordinator.slots.layout();
     let error = match list_page(coordinator, prefix, after, limit).await {
-        Err(error) if error.is_outage() && lasting_sets(&layout).count() > 1 => error,
+        Err(error) if error.is_outage() && layout.sets_with_keys().count() > 1 => error,
         listed => return listed,
     };
-    let homes = || lasting_sets(&layout).map(|position| (&layout, position));
+    let homes = || layout.sets_with_keys().map(|position| (&layout, position));
     // Sets can be listed one by one only when no record moves any more, which any complete copies prove.
     if !layout.placements.moves.is_empty() && !join_all(homes().map(|home| are_complete(coordinator, home))).await.contains(&true) {
         return Err(error);

@@ -3,9 +3,10 @@
 //! The record `cluster-write-off/EPOCH` of the reserved bucket, without payload, marks that this is complete.
 
 use crate::bucket::copies::copy::{COMPLETE, Source, original_label};
-use crate::bucket::copies::place::{COPIES_PREFIX, epoch_of, prefix_in, without_salt};
+use crate::bucket::copies::epochs::{HeldCopy, copies_in};
+use crate::bucket::copies::place::{epoch_of, prefix_in, without_salt};
 use crate::bucket::copies::read::read_head;
-use crate::bucket::reserved::{at_home, list_all, read_stored};
+use crate::bucket::reserved::{at_home, read_stored};
 use crate::error::StoreError;
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -14,8 +15,10 @@ use crate::write::put::{Label, put_payload};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::try_join_all;
+use openlake_peer::ClusterLayout;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::Arc;
 
 const RECORDS_AT_ONCE: usize = 8;
 
@@ -31,18 +34,18 @@ pub(crate) async fn restore_records(coordinator: &Rc<Coordinator>) -> Result<(),
     if is_marked(coordinator, &mark).await? {
         return Ok(());
     }
+    let mut copies = held_copies(coordinator, &layout).await?;
+    copies.sort_by_cached_key(|copy| Source::of(&copy.head));
+    // The layout no longer names the placement epoch before the write-off. Copies of any earlier one may be outdated.
+    let epochs = copies.iter().filter_map(|copy| epoch_of(&copy.key));
+    let least = earlier.last().map_or(0, |write_off| write_off.epoch);
+    let epoch = epochs.filter(|epoch| *epoch < latest.epoch).fold(least, u32::max);
     for set in &latest.sets {
-        let mut epoch = earlier.last().map_or(0, |write_off| write_off.epoch);
-        if layout.placements.epoch != 0 {
-            // The layout no longer names the placement epoch before the write-off.
-            let copies = list_all(coordinator, &format!("{COPIES_PREFIX}{set}@")).await?;
-            epoch = copies.iter().filter_map(|(key, _)| epoch_of(key)).fold(epoch, u32::max);
-        }
         let prefix = prefix_in(*set, epoch);
-        let mut copies = list_all(coordinator, &prefix).await?;
-        copies.sort_by_cached_key(|(_, copy)| Source::of(copy));
-        let name_of = |key: &str| without_salt(key.strip_prefix(&prefix).unwrap_or(key)).to_owned();
-        let mut newest: BTreeMap<String, String> = copies.into_iter().map(|(key, _)| (name_of(&key), key)).collect();
+        let mut newest: BTreeMap<&str, &HeldCopy> = BTreeMap::new();
+        for copy in &copies {
+            newest.extend(copy.key.strip_prefix(&prefix).map(|rest| (without_salt(rest), copy)));
+        }
         if newest.remove(COMPLETE).is_none() {
             // The copies are deleted once another node has finished.
             if is_marked(coordinator, &mark).await? {
@@ -51,15 +54,21 @@ pub(crate) async fn restore_records(coordinator: &Rc<Coordinator>) -> Result<(),
             let text = format!("set {set} cannot be written off: no other set has complete copies of its records");
             return Err(StoreError::Invalid(text));
         }
-        let records: Vec<(String, String)> = newest.into_iter().collect();
+        let records: Vec<(&str, &HeldCopy)> = newest.into_iter().collect();
         for batch in records.chunks(RECORDS_AT_ONCE) {
-            try_join_all(batch.iter().map(|(name, copy)| restore(coordinator, name, copy, &mark))).await?;
+            try_join_all(batch.iter().map(|(name, copy)| restore(coordinator, &layout, name, copy, &mark))).await?;
         }
     }
     at_home(coordinator, &mark, async |operation| {
         create(operation, &Bytes::new(), &Label::default()).await
     })
     .await
+}
+
+/// By set instead of by placement, because a move may have begun since the write-off.
+async fn held_copies(coordinator: &Rc<Coordinator>, layout: &Arc<ClusterLayout>) -> Result<Vec<HeldCopy>, StoreError> {
+    let sets = layout.sets_with_keys().map(|position| copies_in(coordinator, layout, position));
+    Ok(try_join_all(sets).await?.into_iter().flatten().collect())
 }
 
 async fn is_marked(coordinator: &Rc<Coordinator>, mark: &str) -> Result<bool, StoreError> {
@@ -69,8 +78,14 @@ async fn is_marked(coordinator: &Rc<Coordinator>, mark: &str) -> Result<bool, St
     }
 }
 
-async fn restore(coordinator: &Rc<Coordinator>, name: &str, copy: &str, mark: &str) -> Result<(), StoreError> {
-    let found = at_home(coordinator, copy, read_stored).await?;
+async fn restore(
+    coordinator: &Rc<Coordinator>,
+    layout: &Arc<ClusterLayout>,
+    name: &str,
+    copy: &HeldCopy,
+    mark: &str,
+) -> Result<(), StoreError> {
+    let found = read_stored(&copy.operation(coordinator, layout)?).await?;
     let Some(copy) = found.filter(|copy| copy.is_live() && !Source::of(&copy.head).is_removed) else {
         return Ok(());
     };
