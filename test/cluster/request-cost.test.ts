@@ -25,12 +25,12 @@ const WRITES = { method: 'PUT', rounds: 5, repeats: 15 };
 const READS = { method: 'GET', rounds: 5, repeats: 40 };
 /** The number of receives of a large body depends on how its bytes arrive, so those limits have more room. */
 const LARGE = { bytes: 16_384 * KIB, rounds: 4, repeats: 1 };
-/** The limits are for one request, summed over all nodes. */
+/** The limits are for one request, summed over all nodes. Those of system calls need Linux 6.1, which has write-behind. */
 const CELLS = [
-  { ...WRITES, bytes: 4 * KIB, limits: { allocations: 145, systemCalls: 30, submissions: 32, driveOperations: 5 } },
-  { ...READS, bytes: 4 * KIB, limits: { allocations: 46, systemCalls: 10, submissions: 7, driveOperations: 0 } },
-  { ...WRITES, bytes: 128 * KIB, limits: { allocations: 135, systemCalls: 38, submissions: 38, driveOperations: 6 } },
-  { ...READS, bytes: 128 * KIB, limits: { allocations: 52, systemCalls: 13, submissions: 10, driveOperations: 0 } },
+  { ...WRITES, bytes: 4 * KIB, limits: { allocations: 145, systemCalls: 18, submissions: 32, driveOperations: 5 } },
+  { ...READS, bytes: 4 * KIB, limits: { allocations: 46, systemCalls: 5, submissions: 7, driveOperations: 0 } },
+  { ...WRITES, bytes: 128 * KIB, limits: { allocations: 135, systemCalls: 26, submissions: 38, driveOperations: 6 } },
+  { ...READS, bytes: 128 * KIB, limits: { allocations: 52, systemCalls: 10, submissions: 10, driveOperations: 0 } },
   { method: 'PUT', ...LARGE, limits: { allocations: 3600, systemCalls: 800, submissions: 900, driveOperations: 100 } },
   { method: 'GET', ...LARGE, limits: { allocations: 1700, systemCalls: 350, submissions: 380, driveOperations: 50 } },
 ];
