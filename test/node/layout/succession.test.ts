@@ -1,8 +1,11 @@
 /** Which layouts may follow each other, and what that means for the place of keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { layoutKeysOf, layoutOf } from '../../../node/config/layout-record.ts';
 import { compareConfigs } from '../../../node/config/reload.ts';
+import { checkRules } from '../../../node/config/rules.ts';
 import { layoutHash } from '../../../node/layout/hash.ts';
+import { withMove, withSets } from '../../../node/layout/moves.ts';
 import { placeKey } from '../../../node/layout/placement.ts';
 import { type Layout, whyNotSuccessor } from '../../../node/layout/succession.ts';
 import { whyNotWrittenOff, writeOff } from '../../../node/layout/write-off.ts';
@@ -48,6 +51,15 @@ test('a write-off moves only the keys of its sets, skips an epoch, and is final'
   assert.match(whyNotSuccessor(next, layout(4, first.sets)) ?? '', /layout.write_offs/);
   assert.match(whyNotWrittenOff(next, [1]) ?? '', /holds no objects/);
   assert.match(whyNotWrittenOff(next, [0, 2]) ?? '', /no set would be left/);
+});
+
+test('a configuration with a write-off during a move is valid only with the placement epoch of the write-off', () => {
+  const config = sampleConfig();
+  const joined = withSets(layoutOf(config), [...config.sets, set(1, 0)]);
+  const next = writeOff(withMove(joined, new Map([[1, 100]])), [0]);
+  const isRefused = (of: Layout): boolean =>
+    checkRules({ ...config, ...layoutKeysOf(of) }).some(({ path }) => path === 'layout.placement_epoch');
+  assert.deepEqual([next, { ...next, placementEpoch: 3 }].map(isRefused), [false, true]);
 });
 
 test('sets on other nodes are added live; one on this node waits for a restart, together with its epoch', () => {
