@@ -69,7 +69,7 @@ export function nextLayout(layout: Layout, wishes: readonly PoolWish[], reports:
   const unsettled = whyUnsettled(situation);
   const holds = new Map<PoolWish, Hold>();
   let next = layout;
-  for (const { pools, outcome } of [finish, join, grow, decommission, remove].map((step) => step(situation))) {
+  for (const { pools, outcome } of [finish, join, grow, drain, remove].map((step) => step(situation))) {
     if (outcome === undefined) continue;
     const result = 'hash' in outcome || unsettled?.reason === 'UpgradeRequired' ? (unsettled ?? outcome) : outcome;
     if (!('hash' in result)) for (const pool of pools) holds.set(pool, result);
@@ -110,7 +110,9 @@ function whyUnsettled({ layout, reports }: Situation): Hold | undefined {
 
 function finish({ layout, wishes, reports }: Situation): Step {
   const progress = newestProgress(reports);
-  const isDone = layout.moves !== undefined && [...sourcesOf(layout)].every((id) => isComplete(layout, progress.get(id)));
+  // A write-off may have left no source. The sets must enter it, or their records would still name an unfinished move.
+  const awaited = layout.moves?.at(-1)?.epoch === layout.placementEpoch ? [...sourcesOf(layout)] : setsInUse(layout).map(({ id }) => id);
+  const isDone = layout.moves !== undefined && awaited.every((id) => isComplete(layout, progress.get(id)));
   const pools = wishes.filter((wish) => ['Filling', 'Decommissioning'].includes(poolState(layout, wish)));
   return isDone ? { pools, outcome: withoutMoves(layout) } : { pools };
 }
@@ -145,7 +147,7 @@ function grow(situation: Situation): Step {
   return { pools, outcome: ifItFits(situation, withMove(layout, weights), ({ id }) => weights.has(id)) };
 }
 
-function decommission(situation: Situation): Step {
+function drain(situation: Situation): Step {
   const { layout, reports } = situation;
   const pools = [...situation.pools('Active', true), ...situation.pools('Filling', true)];
   if (pools.length === 0) return { pools };
@@ -168,7 +170,9 @@ function decommission(situation: Situation): Step {
 }
 
 function remove({ layout, wishes }: Situation): Step {
-  const used = new Set(setsInUse(layout).map(({ pool }) => pool));
+  // A move needs the weight of a set that was written off during it.
+  const [first] = layout.moves === undefined ? [] : placementsOf(layout);
+  const used = new Set([...setsInUse(layout), ...layout.sets.filter(({ id }) => first?.has(id))].map(({ pool }) => pool));
   const retired = layout.sets.filter(({ id }) => layout.retiredSets?.includes(id)).map(({ pool }) => pool);
   const leaving = new Set([...retired, ...wishes.filter((wish) => wish.decommission).map(({ name }) => name)]);
   const sets = layout.sets.filter(({ pool }) => used.has(pool) || !leaving.has(pool));
