@@ -3,7 +3,7 @@
  *
  * Exit codes: 0 success, 1 the hosts do not answer or the plan is refused, 2 usage error.
  */
-import { parseArgs } from 'node:util';
+
 import { type HostWishes, layoutHostOf } from '../config/host/pools.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
@@ -12,8 +12,8 @@ import { poolState } from '../layout/next-layout.ts';
 import { type RebalanceSummary, summarizeRebalance } from '../layout/progress.ts';
 import { askReports, decideLayout } from '../main/layout-decision.ts';
 import { formatDuration } from '../text/duration.ts';
-import { messageOf } from '../text/message-of.ts';
 import { formatSize, readSize, SIZE_FORMS } from '../text/size.ts';
+import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
 import { textTable } from './text-table.ts';
 
@@ -37,8 +37,6 @@ const options = {
   json: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
-
-class UsageError extends Error {}
 
 type Output = { readonly data: object; readonly lines: readonly string[] };
 
@@ -82,16 +80,8 @@ function describeProgress({ state, message, movedBytes, plannedBytes, bytesPerSe
   ];
 }
 
-function parse() {
-  try {
-    return parseArgs({ options, allowPositionals: true });
-  } catch (error) {
-    throw new UsageError(messageOf(error));
-  }
-}
-
 async function main(): Promise<string> {
-  const { values, positionals } = parse();
+  const { values, positionals } = parseCommandLine(options);
   if (values.help === true) return HELP;
   const command = positionals.join(' ');
   if (command !== 'plan' && command !== 'status') throw new UsageError(`the command is '${command}': expected plan or status`);
@@ -104,10 +94,4 @@ async function main(): Promise<string> {
   return values.json === true ? JSON.stringify(data, null, 2) : lines.join('\n');
 }
 
-try {
-  console.log(await main());
-} catch (error) {
-  const isUsage = error instanceof UsageError;
-  console.error(`openlake rebalance: ${messageOf(error)}${isUsage ? "\nTry 'openlake rebalance --help'." : ''}`);
-  process.exitCode = isUsage ? 2 : 1;
-}
+await runCommand('rebalance', async () => console.log(await main()));

@@ -3,7 +3,7 @@
  *
  * Exit codes: 0 success, 1 the layout cannot be recovered, 2 usage error.
  */
-import { parseArgs } from 'node:util';
+
 import { Type } from 'typebox';
 import { check, describeProblem } from '../config/check.ts';
 import { checkLayoutRecord } from '../config/layout-record.ts';
@@ -13,6 +13,7 @@ import { installedVersion } from '../runtime/installation.ts';
 import { messageOf } from '../text/message-of.ts';
 import { readTextFile } from '../text/text-file.ts';
 import { adoptingResource, formatRecovery } from './recovery-report.ts';
+import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 
 const HELP = `Usage: openlake recover [PATH ...] [--from FILE ...] [--cluster ID] [--survey | --resource]
 
@@ -34,8 +35,6 @@ const options = {
   resource: { type: 'boolean' },
   help: { type: 'boolean', short: 'h' },
 } as const;
-
-class UsageError extends Error {}
 
 function readSurveys(file: string): Survey[] {
   try {
@@ -66,16 +65,8 @@ function recover(surveys: readonly Survey[], wanted: string | undefined): Recove
   );
 }
 
-function parse() {
-  try {
-    return parseArgs({ options, allowPositionals: true });
-  } catch (error) {
-    throw new UsageError(messageOf(error));
-  }
-}
-
 async function main(): Promise<string> {
-  const { values, positionals } = parse();
+  const { values, positionals } = parseCommandLine(options);
   if (values.help === true) return HELP;
   if (positionals.length === 0 && values.from === undefined) throw new UsageError('no drives: expected a PATH or --from FILE');
   if (values.survey === true && values.resource === true) throw new UsageError('--survey and --resource exclude each other');
@@ -86,10 +77,4 @@ async function main(): Promise<string> {
   return values.resource === true ? JSON.stringify(adoptingResource(recovery, installedVersion()), null, 2) : formatRecovery(recovery);
 }
 
-try {
-  console.log(await main());
-} catch (error) {
-  const isUsage = error instanceof UsageError;
-  console.error(`openlake recover: ${messageOf(error)}${isUsage ? "\nTry 'openlake recover --help'." : ''}`);
-  process.exitCode = isUsage ? 2 : 1;
-}
+await runCommand('recover', async () => console.log(await main()));

@@ -3,7 +3,7 @@
  *
  * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
  */
-import { parseArgs } from 'node:util';
+
 import { askNode } from '../admin/ask-node.ts';
 import type { BucketsView, ConfigView, RebalanceView, RemainsView, SetsView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
@@ -13,6 +13,7 @@ import { newestProgress } from '../layout/progress.ts';
 import { quorums } from '../layout/quorum.ts';
 import { whyNotWrittenOff, writeOffConfirmation } from '../layout/write-off.ts';
 import { messageOf } from '../text/message-of.ts';
+import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
 import { textTable } from './text-table.ts';
 
@@ -117,29 +118,12 @@ About ${percent.toFixed(1)} % of the keys of every bucket are lost, with their n
 Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
 }
 
-function parse(): { readonly file: string; readonly sets: number[] } | string {
-  try {
-    const { values, positionals } = parseArgs({ options: { config: { type: 'string' } }, allowPositionals: true });
-    const wrong = positionals.find((word) => !/^[0-9]{1,5}$/.test(word));
-    if (wrong !== undefined || positionals.length === 0) return `SET is '${wrong ?? ''}': expected the ID of an erasure set`;
-    const file = values.config ?? `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`;
-    return { file, sets: [...new Set(positionals.map(Number))] };
-  } catch (error) {
-    return messageOf(error);
-  }
+async function main(): Promise<void> {
+  const { values, positionals } = parseCommandLine({ config: { type: 'string' } });
+  const wrong = positionals.find((word) => !/^[0-9]{1,5}$/.test(word));
+  if (wrong !== undefined || positionals.length === 0) throw new UsageError(`SET is '${wrong ?? ''}': expected the ID of an erasure set`);
+  await report(values.config ?? `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`, [...new Set(positionals.map(Number))]);
 }
 
-const request = parse();
-if (process.argv.includes('--help') || process.argv.includes('-h')) {
-  console.log(HELP);
-} else if (typeof request === 'string') {
-  console.error(`openlake write-off: ${request}\nTry 'openlake write-off --help'.`);
-  process.exitCode = 2;
-} else {
-  try {
-    await report(request.file, request.sets);
-  } catch (error) {
-    console.error(`openlake write-off: ${messageOf(error)}`);
-    process.exitCode = 1;
-  }
-}
+if (process.argv.includes('--help') || process.argv.includes('-h')) console.log(HELP);
+else await runCommand('write-off', main);

@@ -3,18 +3,18 @@
  * this order.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { stringify } from 'yaml';
-import { type Finished, runProgram } from '../cluster/cluster.ts';
+import type { Finished } from '../cluster/cluster.ts';
 import { commandsOf } from '../cluster/users-page.ts';
-import { toolPath } from '../provision/go-tools.mjs';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
-import { root, sharedControlPlane } from './shared.ts';
-import { createLoad, type VerifiedLoad } from './verified-load.ts';
+import { runScript, startLoad } from './page-commands.ts';
+import { sharedControlPlane } from './shared.ts';
+import type { VerifiedLoad } from './verified-load.ts';
 
 const PAGE = 'docs/operating/pools.md';
 const SPEC = { version: '0.2.0', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
@@ -40,19 +40,7 @@ function shell(script: string, pools: readonly object[]): Promise<Finished> {
     spec: { ...SPEC, pools },
   };
   writeFileSync(file, stringify(manifest, { aliasDuplicateObjects: false }));
-  return runProgram('bash', {
-    args: ['--norc', '-euo', 'pipefail', '-c', script.replaceAll('72h', '4m')],
-    env: {
-      PATH: [join(plane.folder, 'plugins'), dirname(toolPath('kubectl')), dirname(process.execPath), process.env['PATH']].join(':'),
-      KUBECONFIG: plane.adminKubeconfig,
-      HOME: plane.folder,
-      NAMESPACE: namespace,
-      CLUSTER: 'minimal',
-      FILE: file,
-      OLD: 'p0',
-      NEW: 'p1',
-    },
-  });
+  return runScript(cluster, script.replaceAll('72h', '4m'), { FILE: file, OLD: 'p0', NEW: 'p1' });
 }
 
 async function must(script: string, pools: readonly object[]): Promise<string> {
@@ -67,17 +55,10 @@ describe('pools', () => {
   before(async () => {
     const nodes = Array.from({ length: 7 }, () => ({ labels: GPU_AND_RDMA }));
     cluster = await startKubeCluster(await sharedControlPlane(), { nodes, drives: ['/mnt/openlake/d0'] });
-    mkdirSync(join(cluster.plane.folder, 'plugins'));
-    symlinkSync(join(root, 'operator/cli/kubectl-openlake.mjs'), join(cluster.plane.folder, 'plugins/kubectl-openlake'));
     await cluster.startOperator();
     await must(APPLY, [OLD]);
     await cluster.waitFor('the cluster to serve', allMembersServe);
-    const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
-    const credentials = { accessKey, secretKey };
-    const made = await cluster.aws({ endpoint: endpointOf(1), credentials }, 's3', 'mb', 's3://bucket');
-    assert.equal(made.code, 0, made.stderr);
-    load = createLoad('bucket', credentials);
-    load.start(endpointOf(1));
+    load = await startLoad(cluster, endpointOf(1));
     await cluster.waitUntil('some objects', () => load.requests() > 100);
   });
   after(async () => {

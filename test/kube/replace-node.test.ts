@@ -3,18 +3,18 @@
  * other, in this order.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { ClusterStatus } from '../../operator/api/status.ts';
-import { type Finished, runProgram } from '../cluster/cluster.ts';
+import type { Finished } from '../cluster/cluster.ts';
 import { commandsOf } from '../cluster/users-page.ts';
-import { toolPath } from '../provision/go-tools.mjs';
 import { createNode, type FakeNode, GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
-import { root, sharedControlPlane } from './shared.ts';
-import { createLoad, type VerifiedLoad } from './verified-load.ts';
+import { runScript, startLoad } from './page-commands.ts';
+import { sharedControlPlane } from './shared.ts';
+import type { VerifiedLoad } from './verified-load.ts';
 
 const PAGE = 'docs/operating/replace-node.md';
 const DRIVE = '/mnt/openlake/d0';
@@ -38,19 +38,7 @@ const isStable = (status: ClusterStatus): boolean => allMembersServe(status) && 
 
 /** Runs commands with the variables of the page: the fourth node is the old one, and the fifth the new one. */
 function shell(script: string): Promise<Finished> {
-  const { plane, namespace } = cluster;
-  return runProgram('bash', {
-    args: ['--norc', '-euo', 'pipefail', '-c', script],
-    env: {
-      PATH: [join(plane.folder, 'plugins'), dirname(toolPath('kubectl')), dirname(process.execPath), process.env['PATH']].join(':'),
-      KUBECONFIG: plane.adminKubeconfig,
-      HOME: plane.folder,
-      NAMESPACE: namespace,
-      CLUSTER: 'minimal',
-      OLD: node(3).name,
-      NEW: node(4).name,
-    },
-  });
+  return runScript(cluster, script, { OLD: node(3).name, NEW: node(4).name });
 }
 
 async function must(script: string): Promise<string> {
@@ -63,17 +51,10 @@ describe('node replacement', () => {
   before(async () => {
     const nodes = Array.from({ length: 5 }, () => ({ labels: GPU_AND_RDMA }));
     cluster = await startKubeCluster(await sharedControlPlane(), { nodes, drives: [DRIVE] });
-    mkdirSync(join(cluster.plane.folder, 'plugins'));
-    symlinkSync(join(root, 'operator/cli/kubectl-openlake.mjs'), join(cluster.plane.folder, 'plugins/kubectl-openlake'));
     await cluster.startOperator();
     await cluster.apply(SPEC);
     await cluster.waitFor('the cluster to serve', isStable);
-    const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
-    const credentials = { accessKey, secretKey };
-    const made = await cluster.aws({ endpoint: endpointOf(1), credentials }, 's3', 'mb', 's3://bucket');
-    assert.equal(made.code, 0, made.stderr);
-    load = createLoad('bucket', credentials);
-    load.start(endpointOf(1));
+    load = await startLoad(cluster, endpointOf(1));
     await cluster.waitUntil('some objects', () => load.requests() > 100);
     bystanders = processes();
   });

@@ -1,0 +1,27 @@
+/** Argument parsing and exit codes of the subcommands that read drives or a node's file: 1 for a failure, 2 for a usage error. */
+import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
+import { messageOf } from '../text/message-of.ts';
+
+export class UsageError extends Error {}
+
+type Parsed<Options extends ParseArgsOptionsConfig> = ReturnType<typeof parseArgs<{ options: Options; allowPositionals: true }>>;
+
+/** The options and positional arguments of this process. */
+export function parseCommandLine<Options extends ParseArgsOptionsConfig>(options: Options): Parsed<Options> {
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+}
+
+/** Runs `openlake NAME`, and reports its failure. */
+export async function runCommand(name: string, main: () => Promise<void>): Promise<void> {
+  try {
+    await main();
+  } catch (error) {
+    const isUsage = error instanceof UsageError;
+    console.error(`openlake ${name}: ${messageOf(error)}${isUsage ? `\nTry 'openlake ${name} --help'.` : ''}`);
+    process.exitCode = isUsage ? 2 : 1;
+  }
+}
