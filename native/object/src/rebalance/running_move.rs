@@ -25,6 +25,7 @@ impl RunningMove {
             return None;
         }
         let target = self.layout.placements.reassigns(self.index, key)?;
-        (self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
+        // The source is itself the target of keys that fell to it from a set that was written off.
+        (target != self.source && self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
     }
 }
