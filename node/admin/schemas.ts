@@ -61,10 +61,12 @@ export const SetView = Type.Object(
 /** The link from this node to another one. */
 export const PeerView = Type.Object({ nodeId: Type.Integer(), connected: Type.Boolean(), encrypted: Type.Boolean() }, closed);
 
-/** GET /v1/sets: this node's own view of every set. */
+/** GET /v1/sets: this node's own view of every set, or with `?scope=own` of those in which it has a drive. */
 export const SetsView = Type.Object(
   {
     sets: Type.Array(SetView),
+    /** With `?scope=own`, the IDs of the omitted sets. A slot of these is serving if its node is among the connected `peers`. */
+    otherSets: Type.Optional(Type.Array(Type.Integer())),
     /** Keys whose writes the drives of other nodes missed, according to this node. */
     hintsHeld: Type.Optional(Type.Integer()),
     /** Links to the nodes that it has tried to reach. */
@@ -209,6 +211,8 @@ export const InfoView = Type.Object(
     /** Absent on 0.1.0 nodes. */
     rdma: Type.Optional(RdmaView),
     cores: Type.Integer(),
+    /** The memory budget that the size of the drives calls for. Present only if `io.memory_bytes` is smaller. */
+    recommendedMemoryBytes: Type.Optional(Type.Integer()),
     uptimeSeconds: Type.Number(),
     ready: Type.Boolean(),
     drives: Type.Array(DriveView),

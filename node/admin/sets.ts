@@ -41,6 +41,16 @@ export function viewSets(config: NodeConfig, status: Pick<EngineStatus, 'drives'
   });
 }
 
+/** Views of the sets in which this node has a drive, and the IDs of the others. The size of this follows the node's drives. */
+export function viewOwnSets(config: NodeConfig, status: Pick<EngineStatus, 'drives' | 'peers'>): { sets: SetView[]; otherSets: number[] } {
+  const writtenOff = writtenOffSets(config.layout.write_offs);
+  const sets = config.sets.filter(({ id }) => !writtenOff.includes(id));
+  const { own = [], other = [] } = Object.groupBy(sets, ({ slots }) =>
+    slots.some(({ node }) => node === config.node.id) ? 'own' : 'other',
+  );
+  return { sets: viewSets({ ...config, sets: own }, status), otherSets: other.map(({ id }) => id) };
+}
+
 /** The state of a set of which `voting` slots take part. */
 export function setState(voting: number, { write, read, size }: Pick<Quorums, 'write' | 'read' | 'size'>): SetState {
   if (voting >= size) return 'Healthy';

@@ -21,13 +21,15 @@ type Surroundings = {
   readonly rdmaDevices?: readonly string[];
   /** The number of RDMA NICs that the node may use. */
   readonly rdmaNics?: number;
+  /** The budget that the size of the drives calls for. */
+  readonly recommendedMemoryBytes?: number;
   /** RDMA between nodes. */
   readonly rdmaLinks?: EngineConfig['rdmaLinks'];
 };
 
 /** What `startEngine` is given. */
 export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}): EngineConfig {
-  const { peerTls, s3Tls, listenS3Also, rdmaDevices, rdmaNics = 0, rdmaLinks } = surroundings;
+  const { peerTls, s3Tls, listenS3Also, rdmaDevices, rdmaNics = 0, rdmaLinks, recommendedMemoryBytes } = surroundings;
   return {
     cluster: config.cluster.id,
     node: config.node.id,
@@ -45,6 +47,7 @@ export function engineConfig(config: NodeConfig, surroundings: Surroundings = {}
     rdmaLinks,
     cores: config.io.cores === 'auto' ? 0 : config.io.cores,
     memoryBytes: config.io.memory_bytes,
+    ...(recommendedMemoryBytes !== undefined && { recommendedMemoryBytes }),
     drives: drivesInSlots(config),
     spares: config.drives.flatMap((drive, index) =>
       drive.spare === true ? [{ ...driveOptions(drive), index, set: 0, slot: 0, adoptBlank: true }] : [],

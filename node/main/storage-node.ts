@@ -14,6 +14,7 @@ import { amongMembers } from '../admin/sets.ts';
 import { describeProblem, splitEndpoint } from '../config/check.ts';
 import { configHash } from '../config/hash.ts';
 import { layoutOf } from '../config/layout-record.ts';
+import { recommendedMemoryBytes } from '../config/memory.ts';
 import type { NodeFiles } from '../config/node-files.ts';
 import { compareConfigs, loweredIncarnations, takeLiveKeys, writesOff } from '../config/reload.ts';
 import type { NodeConfig } from '../config/schema.ts';
@@ -155,6 +156,7 @@ export class StorageNode {
           rdmaDevices: withDevices(config.network?.rdma_devices ?? []),
           rdmaNics: pinning.devices,
           rdmaLinks: links,
+          recommendedMemoryBytes: recommendedMemoryBytes(config.drives),
         },
       ),
       tables: nodeTables(config),

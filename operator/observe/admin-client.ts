@@ -37,6 +37,20 @@ export type MemberAnswer = {
   readonly error: string | undefined;
 };
 
+/** Each gets four connections. More TLS handshakes at once could exhaust the timeout of healthy members on the operator's own CPU. */
+const MEMBERS_AT_ONCE = 64;
+
+/** The responses of these members, by ID. */
+export async function fetchAnswers(asked: readonly (readonly [MemberStatus, AdminAccess])[]): Promise<Map<number, MemberAnswer>> {
+  const answers: (readonly [number, MemberAnswer])[] = [];
+  const waiting = asked.entries();
+  const work = async (): Promise<void> => {
+    for (const [index, [member, access]] of waiting) answers[index] = [member.id, await fetchAnswer(member, access)];
+  };
+  await Promise.all(Array.from({ length: MEMBERS_AT_ONCE }, work));
+  return new Map(answers);
+}
+
 export async function fetchAnswer(member: MemberStatus, access: AdminAccess): Promise<MemberAnswer> {
   const [info, config, view, report] = await Promise.all([
     fetchInfo(member, access),
@@ -99,8 +113,9 @@ export async function fetchSetHealth(
 
 async function fetchView(member: MemberStatus, access: AdminAccess): Promise<NodeView | undefined> {
   try {
-    const { sets, hintsHeld, peers } = (await getJson(member, '/v1/sets', access)) as SetsView;
-    const optional = { ...(hintsHeld === undefined ? {} : { hintsHeld }), ...(peers === undefined ? {} : { peers }) };
+    // Nodes of earlier releases ignore the scope, and send every set.
+    const { sets, otherSets, hintsHeld, peers } = (await getJson(member, '/v1/sets?scope=own', access)) as SetsView;
+    const optional = { ...(hintsHeld === undefined ? {} : { hintsHeld }), ...(peers && { peers }), ...(otherSets && { otherSets }) };
     return { nodeId: member.id, atMs: access.nowMs(), sets, ...optional };
   } catch {
     return undefined;

@@ -27,7 +27,7 @@ import {
   type OtherCluster,
   type Snapshot,
 } from '../plan/snapshot.ts';
-import { fetchAnswer } from './admin-client.ts';
+import { fetchAnswers } from './admin-client.ts';
 import { readAppliedClusterId, readAppliedHashes, readAppliedSecrets } from './applied-config.ts';
 import type { Caches, NamespaceCaches } from './caches.ts';
 import { generateMasterKey, generateSecrets } from './generate-secrets.ts';
@@ -253,11 +253,11 @@ async function askMembers(
 ): Promise<ReadonlyMap<number, ObservedAnswer>> {
   const token = from.secrets.find((secret) => secret.name === identitySecretName(cluster))?.data['adminToken'];
   if (token === undefined) return new Map();
-  const asked = (cluster.status.members ?? []).map(async (member): Promise<[number, ObservedAnswer] | undefined> => {
+  const asked = (cluster.status.members ?? []).flatMap((member) => {
     const pod = from.pods.find((candidate) => candidate.nodeName === member.nodeName && candidate.running);
-    if (pod === undefined) return undefined;
+    if (pod === undefined) return [];
     const access = { adminPort: pod.adminPort, token, timeoutMs: ANSWER_TIMEOUT_MS, nowMs: from.nowMs, tls: from.tls };
-    return [member.id, await fetchAnswer(member, access)];
+    return [[member, access] as const];
   });
-  return new Map((await Promise.all(asked)).filter((entry) => entry !== undefined));
+  return await fetchAnswers(asked);
 }

@@ -116,6 +116,8 @@ export type NodeView = {
   readonly nodeId: number;
   readonly atMs: number;
   readonly sets: readonly SetView[];
+  /** IDs of the sets that it omitted because it has no drive in them. Its view of these follows from `peers`. */
+  readonly otherSets?: readonly number[] | undefined;
   /** Number of hints that it holds for writes that other nodes' drives missed; undefined if not reported. */
   readonly hintsHeld?: number | undefined;
   /** Its links to other nodes; undefined if not reported. */

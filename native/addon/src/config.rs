@@ -52,6 +52,8 @@ pub struct EngineConfig {
     /// 0: derived from the numbers of CPUs and drives.
     pub cores: u32,
     pub memory_bytes: f64,
+    /// The budget that the size of the drives calls for. If it is larger, the index gets a larger share.
+    pub recommended_memory_bytes: Option<f64>,
     pub drives: Vec<DriveConfig>,
     /// Drives that replace failed ones. Their `set` and `slot` are ignored.
     pub spares: Option<Vec<DriveConfig>>,
@@ -145,7 +147,8 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         0 => choose_cores(openlake_io::available_cores(), config.drives.len()),
         cores => cores,
     };
-    let memory = MemoryShares::of(config.memory_bytes as u64, config.drives.len(), cores, config.rdma_nics);
+    let (budget, recommended) = (config.memory_bytes as u64, config.recommended_memory_bytes.unwrap_or(0.0) as u64);
+    let memory = MemoryShares::of(budget, recommended, config.drives.len(), cores, config.rdma_nics);
     let rdma_options = RdmaOptions {
         devices: config.rdma_devices.clone(),
         queue_pair_bytes: memory.queue_pairs,

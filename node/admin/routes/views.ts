@@ -2,6 +2,7 @@
 
 import { Type } from 'typebox';
 import { masterKeysOf } from '../../config/master-keys.ts';
+import { recommendedMemoryBytes } from '../../config/memory.ts';
 import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
@@ -26,7 +27,7 @@ import {
   SetsView,
   SurveyView,
 } from '../schemas.ts';
-import { viewSets } from '../sets.ts';
+import { viewOwnSets, viewSets } from '../sets.ts';
 import type { TypedServer } from './health.ts';
 
 const RemainsQuery = Type.Object({
@@ -34,6 +35,8 @@ const RemainsQuery = Type.Object({
   bucket: Type.String({ maxLength: 63 }),
   after: Type.String({ maxLength: 1024, default: '' }),
 });
+
+const SetsQuery = Type.Object({ scope: Type.Enum(['all', 'own'], { default: 'all' }) });
 
 const security = [{ token: [] }];
 const responses = <T>(view: T): { readonly 200: T; readonly 401: typeof ErrorView } => ({ 200: view, 401: ErrorView });
@@ -46,12 +49,14 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
     async () => {
       const config = state.config();
       const status = await state.status();
+      const recommended = recommendedMemoryBytes(config.drives);
       return {
         node: { id: config.node.id, name: config.node.name },
         version: state.version,
         engine: { kind: status.engineKind, reason: status.engineReason },
         rdma: viewRdma(status.rdma),
         cores: status.cores,
+        ...(recommended > config.io.memory_bytes && { recommendedMemoryBytes: recommended }),
         uptimeSeconds: state.uptimeSeconds(),
         ready: state.readiness().ready,
         drives: viewDrives(state, status).filter(({ index }) => config.drives[index]?.spare !== true),
@@ -63,11 +68,13 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
 
   server.get(
     '/sets',
-    { schema: { summary: "This node's view of the erasure sets", security, response: responses(SetsView) } },
-    async () => {
+    { schema: { summary: "This node's view of the erasure sets", security, querystring: SetsQuery, response: responses(SetsView) } },
+    async ({ query: { scope } }) => {
       const status = await state.status();
       const peers = status.peers.map(({ node: nodeId, connected, encrypted }) => ({ nodeId, connected, encrypted }));
-      return { sets: viewSets(state.config(), status), hintsHeld: hintsHeld(status), peers };
+      const config = state.config();
+      const sets = scope === 'own' ? viewOwnSets(config, status) : { sets: viewSets(config, status) };
+      return { ...sets, hintsHeld: hintsHeld(status), peers };
     },
   );
 

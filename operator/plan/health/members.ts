@@ -143,5 +143,11 @@ function memberState({ member, pod, node, answer, refusal, drives, serving, heal
   // Drives on the same disk have the same warning.
   const warnings = new Set(answer.info.drives.flatMap((drive) => drive.warnings ?? []));
   if (warnings.size > 0) return { state: 'Serving', reason: 'DrivesAtRisk', message: [...warnings].join('; ') };
+  const { recommendedMemoryBytes } = answer.info;
+  if (recommendedMemoryBytes !== undefined) {
+    const value = `${Math.ceil(recommendedMemoryBytes / 2 ** 30)}Gi`;
+    const message = `spec.io.memory is too small for the index of its drives: set it to ${value}, which restarts the pods`;
+    return { state: 'Serving', reason: 'MemoryTooSmall', message };
+  }
   return { state: 'Serving', reason: 'Serving', message: '' };
 }

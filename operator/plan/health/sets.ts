@@ -4,11 +4,13 @@
  * A single node may be partitioned from the others, so a state needs two nodes that agree on it. In a cluster of one node, its view is
  * enough. If no two agree, or their views are older than 10 s, the state is Unknown.
  */
+
+import type { ErasureSet } from '../../../node/layout/layout.ts';
 import { setsInUse } from '../../../node/layout/moves.ts';
 import { type Coding, quorums } from '../../../node/layout/quorum.ts';
 import { writtenOffSets } from '../../../node/layout/write-off.ts';
 import type { LayoutStatus } from '../../api/status.ts';
-import { decodeLayout } from '../../desired/layout.ts';
+import { decodeLayout, decodeSets } from '../../desired/layout.ts';
 import type { NodeView, SetView } from '../snapshot.ts';
 
 export type SetState = 'Healthy' | 'Degraded' | 'ReadOnly' | 'Offline' | 'Unknown';
@@ -51,7 +53,9 @@ export function mergeSetViews(
   layout: LayoutStatus,
   seen: { readonly views: readonly NodeView[]; readonly nowMs: number; readonly nodes: number },
 ): SetHealth[] {
-  const recent = withFailedDrives(seen.views.filter((view) => isRecent(view, seen.nowMs)));
+  const reported = seen.views.filter((view) => isRecent(view, seen.nowMs));
+  // Reported views come first, because only they say why a slot is unreachable.
+  const recent = withFailedDrives([...reported, ...viewsOfOtherSets(layout, reported)]);
   const viewsBySet = Map.groupBy(
     recent.flatMap(({ nodeId, sets }): NodeSetView[] => sets.map((set) => ({ nodeId, set }))),
     ({ set }) => set.id,
@@ -71,6 +75,31 @@ export function mergeSetViews(
       hints: incomplete.size === 0 || incomplete.has(set.id) ? hints : 0,
     }),
   );
+}
+
+/** What nodes see of the sets that they omitted, from their links (node/admin/sets.ts). */
+function viewsOfOtherSets(layout: LayoutStatus, views: readonly NodeView[]): NodeView[] {
+  const decoded = decodeSets(layout);
+  // Nodes that reach the same members see the same, so there are few distinct views.
+  const known = new Map<string, Map<number, SetView>>();
+  return views.flatMap(({ nodeId, atMs, peers = [], otherSets = [] }) => {
+    if (otherSets.length === 0) return [];
+    const reached = new Set([nodeId, ...peers.flatMap((peer) => (peer.connected ? [peer.nodeId] : []))]);
+    const name = [...reached].toSorted((left, right) => left - right).join();
+    const sets = known.get(name) ?? new Map(decoded.map((set) => [set.id, viewByLinks(set, reached)]));
+    known.set(name, sets);
+    return [{ nodeId, atMs, sets: otherSets.flatMap((id) => sets.get(id) ?? []) }];
+  });
+}
+
+function viewByLinks(set: ErasureSet, reached: ReadonlySet<number>): SetView {
+  const slots = set.slots.map(({ node, drive }, slot) => ({
+    slot,
+    nodeId: node,
+    drive,
+    state: reached.has(node) ? 'Serving' : 'Unreachable',
+  }));
+  return { id: set.id, voting: slots.filter(({ state }) => state === 'Serving').length, slots };
 }
 
 /** The sets that may hold objects. Those of a pool that joins or has been drained do not affect clients. */

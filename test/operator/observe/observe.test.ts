@@ -135,7 +135,7 @@ test('a pod that is not scheduled names its node, and why it waits', () => {
 test('a missing or invalid response from a member is reported without an exception', async () => {
   const server = http.createServer((request, response) => {
     const authorized = request.headers.authorization === 'Bearer token';
-    response.writeHead(authorized ? 200 : 401).end(request.url === '/v1/sets' ? '{"sets":[]}' : 'nonsense');
+    response.writeHead(authorized ? 200 : 401).end(request.url === '/v1/sets?scope=own' ? '{"sets":[]}' : 'nonsense');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;

@@ -1,6 +1,11 @@
-/** A cluster of 256 nodes: what the operator writes fits into the API server, and existing pools keep their coding. */
+/** A cluster of 256 nodes: what the operator writes fits into the API server, what it reads is bounded, and existing pools keep their coding. */
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { createAdminServer } from '../../../node/admin/server.ts';
 import { check } from '../../../node/config/check.ts';
 import type { Survey } from '../../../node/config/layout-recovery.ts';
 import { parseNodeConfig } from '../../../node/config/load.ts';
@@ -8,8 +13,11 @@ import { MAXIMUM_NODES } from '../../../operator/api/pool.ts';
 import { type LayoutStatus, StatusSchema } from '../../../operator/api/status.ts';
 import { bytesOf } from '../../../operator/desired/config.ts';
 import { decodeSets } from '../../../operator/desired/layout.ts';
+import { fetchAnswers } from '../../../operator/observe/admin-client.ts';
+import { mergeSetViews } from '../../../operator/plan/health/sets.ts';
 import { planPass } from '../../../operator/plan/pass.ts';
 import type { Snapshot } from '../../../operator/plan/snapshot.ts';
+import { healthyStatus, nodeState } from '../../node/admin/node-fixture.ts';
 import { type sampleDocument, wholeConfigs } from '../sample-cluster.ts';
 import { answersOf, carryOut, freshSnapshot, NOW_MS, revisionsOf, runningSnapshot, samplePod } from '../sample-snapshot.ts';
 import { condition, withSpec } from './pass-views.ts';
@@ -86,6 +94,66 @@ test('256 nodes with 16 drives: every object fits, a steady pass changes nothing
   const parsed = parseNodeConfig(wholeConfigs(files).get(spare ?? '') ?? '');
   assert.ok(parsed.kind === 'ok', JSON.stringify(parsed).slice(0, 500));
   assert.deepEqual([parsed.config.nodes.length, parsed.config.sets.length], [256, 256]);
+});
+
+/**
+ * Queries 256 members with 16 drives of 30 TB as a pass does, from the real admin routes. `isLinked`: which members reach each other.
+ * `isEarlier`: the nodes ignore the scope, as earlier releases do.
+ */
+async function queryLargest(options: { readonly isLinked: (from: number, to: number) => boolean; readonly isEarlier: boolean }) {
+  const { cluster, secrets } = largest(16);
+  const { members = [], layout } = cluster.status;
+  const [text = ''] = wholeConfigs(secrets.find(({ name }) => name === 'sample-config')?.data ?? {}).values();
+  const parsed = parseNodeConfig(text);
+  const sample = healthyStatus();
+  const [[drive], [peer]] = [sample.drives, sample.peers];
+  assert.ok(parsed.kind === 'ok' && layout !== undefined && drive !== undefined && peer !== undefined);
+  const drives = parsed.config.drives.map((entry) => ({ ...entry, capacity_bytes: 30e12 }));
+  const asked = new AsyncLocalStorage<number>();
+  const own = (): number => asked.getStore() ?? -1;
+  const state = nodeState({
+    config: () => ({ ...parsed.config, drives, node: { ...parsed.config.node, id: own() } }),
+    status: async () => ({
+      ...sample,
+      drives: drives.map((_, index) => ({ ...drive, index })),
+      peers: members.flatMap(({ id }) => (id === own() ? [] : [{ ...peer, node: id, connected: options.isLinked(own(), id) }])),
+    }),
+  });
+  await using admin = await createAdminServer(state);
+  const counts = { requests: 0, bytes: 0 };
+  // One port serves all members. The token names the member.
+  await using server = http.createServer(async ({ url = '', headers }, response) => {
+    const authorization = `Bearer ${parsed.config.secrets.admin_token}`;
+    const request = { url: options.isEarlier ? url.replace(/\?.*/, '') : url, headers: { authorization } };
+    const reply = await asked.run(Number(headers.authorization?.split(' ')[1]), async () => await admin.inject(request));
+    counts.requests += 1;
+    counts.bytes += reply.rawPayload.length;
+    response.writeHead(reply.statusCode).end(reply.rawPayload);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const access = { adminPort: (server.address() as AddressInfo).port, timeoutMs: 120_000, nowMs: () => NOW_MS };
+  const answers = await fetchAnswers(
+    members.map((member) => [
+      { ...member, address: '127.0.0.1' },
+      { ...access, token: `${member.id}` },
+    ]),
+  );
+  const views = [...answers.values()].flatMap(({ view }) => view ?? []);
+  const sets = mergeSetViews(layout, { views, nowMs: NOW_MS, nodes: members.length });
+  return { counts, answers, sets: sets.map((set) => ({ ...set, agreeing: set.agreeing.toSorted((left, right) => left - right) })) };
+}
+
+test('a pass at 256 nodes reads only their own sets, and concludes the same as from all, also during a partition', async (context) => {
+  const isCutOff = (id: number): boolean => id < 20 || id === 100;
+  const isLinked = (from: number, to: number): boolean => isCutOff(from) === isCutOff(to);
+  const own = await queryLargest({ isLinked, isEarlier: false });
+  const all = await queryLargest({ isLinked, isEarlier: true });
+  context.diagnostic(`${own.counts.requests} requests, ${own.counts.bytes} bytes; with every set ${all.counts.bytes} bytes`);
+  assert.equal(own.counts.requests, 4 * MAXIMUM_NODES);
+  assert.ok(own.counts.bytes < 12 * 2 ** 20 && all.counts.bytes > 64 * 2 ** 20);
+  assert.deepEqual(own.sets, all.sets);
+  assert.ok(['Healthy', 'Degraded', 'Offline'].every((state) => own.sets.some((set) => set.state === state)));
+  assert.equal(own.answers.get(0)?.info?.recommendedMemoryBytes, 60 * 2 ** 30);
 });
 
 test('256 nodes with 64 drives do not fit into a Secret, and are refused before any pod starts', () => {

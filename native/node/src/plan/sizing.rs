@@ -39,15 +39,19 @@ pub struct MemoryShares {
 }
 
 impl MemoryShares {
-    /// Divides `budget` bytes among drives and cores, on a node that may use `nics` RDMA NICs.
-    pub fn of(budget: u64, drives: usize, cores: usize, nics: u32) -> MemoryShares {
+    /// Divides `budget` bytes among drives and cores, on a node that may use `nics` RDMA NICs. `recommended`: the budget that
+    /// the size of the drives calls for.
+    pub fn of(budget: u64, recommended: u64, drives: usize, cores: usize, nics: u32) -> MemoryShares {
         let (drives, cores) = (drives.max(1) as u64, cores.max(1) as u64);
         let rdma_endpoints = (budget / if nics > 1 { 4 } else { 8 }).max(2 * cores * ENDPOINT_BYTES);
         // The cache and the transfers between nodes each give up half. The index does not, because it limits the number of keys.
         let ceded = if nics == 0 { 0 } else { rdma_endpoints.min(budget / 4) / 2 };
+        // The index gets what the recommended budget would give it, from up to half of the cache.
+        let cache = budget / 5 - ceded;
+        let lent = (recommended.saturating_sub(budget) / 4).min(cache / 2);
         MemoryShares {
-            drive_cache: (budget / 5 - ceded) / drives,
-            drive_index: budget / 4 / drives,
+            drive_cache: (cache - lent) / drives,
+            drive_index: (budget / 4 + lent) / drives,
             core_peers: (budget / 4 - ceded) / cores,
             core_bodies: budget / 10 / cores,
             core_kept_buffers: (budget / 16 / cores).min(MOST_BUFFER_BYTES),
@@ -64,7 +68,7 @@ mod tests {
     #[test]
     fn rdma_endpoints_fit_in_the_budget_without_shrinking_the_index() {
         let (budget, drives, cores) = (8 << 30, 8, 16);
-        let [none, one, rails] = [0, 1, 8].map(|nics| MemoryShares::of(budget, drives, cores, nics));
+        let [none, one, rails] = [0, 1, 8].map(|nics| MemoryShares::of(budget, 0, drives, cores, nics));
         for shares in [&one, &rails] {
             let of_drives = (shares.drive_cache + shares.drive_index) * drives as u64;
             let of_cores = (shares.core_peers + shares.core_bodies + shares.core_kept_buffers) * cores as u64;
@@ -72,6 +76,15 @@ mod tests {
             assert_eq!(shares.drive_index, none.drive_index);
         }
         assert!(one.rdma_endpoints < rails.rdma_endpoints && one.drive_cache < none.drive_cache);
+    }
+
+    #[test]
+    fn large_drives_move_up_to_half_of_the_cache_to_the_index() {
+        let mebibytes = |recommended_gibibytes: u64| {
+            let shares = MemoryShares::of(10 << 30, recommended_gibibytes << 30, 8, 16, 0);
+            (shares.drive_index >> 20, shares.drive_cache >> 20)
+        };
+        assert_eq!([0, 10, 12, 30].map(mebibytes), [(320, 256), (320, 256), (384, 192), (448, 128)]);
     }
 
     #[test]

@@ -95,7 +95,7 @@ listen(config.listen.peer, () => undefined);
 listen(config.listen.admin, (url) => {
   if (url === '/readyz') return told('slow') ? undefined : { ready: true };
   if (url === '/v1/info') return info();
-  return url === '/v1/sets' ? sets() : undefined;
+  return url?.startsWith('/v1/sets') ? sets() : undefined;
 });
 for (const signal of ['SIGTERM', 'SIGINT']) {
   process.on(signal, () => {

@@ -1,7 +1,7 @@
 /** State, reason and message of members. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DriveView } from '../../../../node/admin/schemas.ts';
+import type { DriveView, InfoView } from '../../../../node/admin/schemas.ts';
 import { describeMember, type ObservedMember } from '../../../../operator/plan/health/members.ts';
 import { checkConfig } from '../../../../operator/plan/health/newest-config.ts';
 import type { ObservedNode, ObservedPod } from '../../../../operator/plan/snapshot.ts';
@@ -9,7 +9,7 @@ import { sampleNodes, samplePod } from '../../sample-snapshot.ts';
 
 const member = { id: 0, pool: 'p0', nodeName: 'node-0', address: '10.0.0.1', zone: 'z' };
 
-function describe(...warnings: readonly (readonly string[] | undefined)[]): ReturnType<typeof describeMember> {
+function describe(warnings: readonly (readonly string[] | undefined)[], more: Partial<InfoView> = {}): ReturnType<typeof describeMember> {
   const drives = warnings.map((texts, index): DriveView => {
     const drive = {
       index,
@@ -34,6 +34,7 @@ function describe(...warnings: readonly (readonly string[] | undefined)[]): Retu
     ready: true,
     drives,
     cluster: { id: '', name: '', bootstrapped: true },
+    ...more,
   };
   const answer = { info, config: undefined, view: undefined, error: undefined };
   return describeMember({ member, pod: samplePod('node-0'), node: undefined, answer, drives: 1, serving: 1, healing: [] });
@@ -41,12 +42,18 @@ function describe(...warnings: readonly (readonly string[] | undefined)[]): Retu
 
 test('a member whose drives share a disk serves, and reports that once', () => {
   const shared = '/mnt/d0 and /mnt/d1 lie on one disk (sda): they fail together';
-  const { state, reason, message } = describe([shared], [shared, '/mnt/d1 lies on the thin pool vg-pool-tpool']);
+  const { state, reason, message } = describe([[shared], [shared, '/mnt/d1 lies on the thin pool vg-pool-tpool']]);
   assert.deepEqual([state, reason, message], ['Serving', 'DrivesAtRisk', `${shared}; /mnt/d1 lies on the thin pool vg-pool-tpool`]);
 });
 
+test('a member whose budget is too small for its drives serves, and names the value to set', () => {
+  const { state, reason, message = '' } = describe([[]], { recommendedMemoryBytes: 30 * 2 ** 30 });
+  assert.deepEqual([state, reason], ['Serving', 'MemoryTooSmall']);
+  assert.match(message, /spec\.io\.memory .* set it to 30Gi/);
+});
+
 test('a member without warnings has no reason to give', () => {
-  const { state, reason, message } = describe([], undefined);
+  const { state, reason, message } = describe([[], undefined]);
   assert.deepEqual([state, reason, message], ['Serving', undefined, undefined]);
 });
 

@@ -1,8 +1,8 @@
-/** The default memory budget of a host's data plane, which follows from the host's memory and the size of its drives. */
+/** The memory budget that follows from the size of a node's drives. It is the default on hosts, and a recommendation elsewhere. */
 
-import { readFileSync, realpathSync, statfsSync, statSync } from 'node:fs';
-import path from 'node:path';
-import { DEFAULT_MEMORY_BYTES } from '../defaults.ts';
+import { readFileSync, statfsSync, statSync } from 'node:fs';
+import { DEFAULT_MEMORY_BYTES } from './defaults.ts';
+import type { DriveConfig } from './schema.ts';
 
 const GIB = 1024 ** 3;
 
@@ -25,8 +25,20 @@ const measured = new Map<string, number>();
 /** The default budget of a host with this much memory and drive capacity. */
 export function defaultMemoryBytes(hostBytes: number, driveBytes: number): number {
   const base = Math.min(BASE_LIMIT_BYTES, Math.max(DEFAULT_MEMORY_BYTES, Math.floor(hostBytes * BASE_SHARE)));
-  const forDrives = Math.min(driveBytes / DRIVE_BYTES_PER_GIB, (hostBytes * DRIVES_SHARE) / GIB);
-  return Math.max(base, Math.floor(forDrives) * GIB);
+  return Math.max(base, Math.min(budgetFor(driveBytes), Math.floor((hostBytes * DRIVES_SHARE) / GIB) * GIB));
+}
+
+/** The budget that these drives call for. A spare does not count, because it takes the place of another drive. */
+export function recommendedMemoryBytes(drives: readonly DriveConfig[]): number {
+  const active = drives.filter(({ spare }) => spare !== true);
+  const limitedBytes = active.reduce((sum, { capacity_bytes = 0 }) => sum + capacity_bytes, 0);
+  const unlimited = active.flatMap(({ path, device, capacity_bytes }) => (capacity_bytes ? [] : [path ?? device ?? '']));
+  return budgetFor(limitedBytes + driveBytesOf(unlimited));
+}
+
+/** In whole GiB. */
+function budgetFor(driveBytes: number): number {
+  return Math.floor(driveBytes / DRIVE_BYTES_PER_GIB) * GIB;
 }
 
 /** The total size of these directories' filesystems and block devices. Each counts once, and a missing one as empty. */
@@ -37,11 +49,17 @@ export function driveBytesOf(places: readonly string[]): number {
   return bytes;
 }
 
+/** `MAJOR:MINOR` of a Linux `dev_t`, whose major has 12 bits and whose minor has 20. */
+export function deviceNumber(device: number): string {
+  return `${(device >>> 8) & 0xfff}:${(device & 0xff) | ((device >>> 12) & 0xfff00)}`;
+}
+
 function measure(place: string): readonly [device: number, bytes: number] {
   try {
     const found = statSync(place);
     if (found.isBlockDevice()) {
-      const sectors = readFileSync(`/sys/class/block/${path.basename(realpathSync(place))}/size`, 'utf8');
+      // By number: in a pod, the device is mounted at its configured path, which does not lead to its kernel name.
+      const sectors = readFileSync(`/sys/dev/block/${deviceNumber(found.rdev)}/size`, 'utf8');
       return [found.rdev, Number(sectors) * SECTOR_BYTES];
     }
     const { blocks, bsize } = statfsSync(place);

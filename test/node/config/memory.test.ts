@@ -1,10 +1,10 @@
-/** A host's default memory budget grows with its drives, within a share of its memory. */
+/** The default budget of a host, and the recommended one of any node, grow with its drives. */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempDisposableSync, rmdirSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
-import { defaultMemoryBytes, driveBytesOf } from '../../../node/config/host/memory.ts';
+import { defaultMemoryBytes, deviceNumber, driveBytesOf, recommendedMemoryBytes } from '../../../node/config/memory.ts';
 
 const GIB = 1024 ** 3;
 
@@ -23,4 +23,13 @@ test('a filesystem counts once, a missing drive as empty, and a drive that disap
   assert.equal(driveBytesOf([drive]), blocks * bsize);
   rmdirSync(drive);
   assert.equal(driveBytesOf([drive]), blocks * bsize);
+});
+
+test('the recommended budget follows the capacity limits of drives, without spares', () => {
+  const drive = { path: '/missing', mount_check: 'strict', adopt_blank: true, capacity_bytes: 30.72e12 } as const;
+  assert.equal(recommendedMemoryBytes([...Array.from({ length: 8 }, () => drive), { ...drive, spare: true }]), 30 * GIB);
+});
+
+test('device numbers are split as Linux encodes them, also with a large minor', () => {
+  assert.deepEqual([0x801, 0x1_0305, 0xfff1_03ff].map(deviceNumber), ['8:1', '259:5', '259:1048575']);
 });
