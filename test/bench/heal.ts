@@ -173,8 +173,9 @@ else {
         `${mib.toFixed(1)} MiB/s, ${(mib / diskMibPerSecond).toFixed(2)} of disk write throughput (${diskMibPerSecond.toFixed(0)} MiB/s)`,
     );
   }
-  if (other !== undefined) {
-    for (const load of [small, large]) {
+  for (const load of [small, large]) {
+    console.log(`${load.work}: this build backfills ${medianRate(results, load, own).toFixed(1)} objects/s (median of ${rounds})`);
+    if (other !== undefined) {
       const ratio = medianRate(results, load, own) / medianRate(results, load, other);
       console.log(`${load.work}: this build backfills at ${ratio.toFixed(2)} times the rate of the other`);
     }
