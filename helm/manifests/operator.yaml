@@ -882,6 +882,11 @@ spec:
                       maxLength: 20
                       default: 8Gi
                       description: Memory budget of a node's data plane. At least 64Mi.
+                    spareDelaySeconds:
+                      type: integer
+                      minimum: 0
+                      maximum: 604800
+                      description: How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.
                   default:
                     engine: Auto
                     cores: Auto

@@ -78,6 +78,14 @@ const Io = Type.Object(
       expected: 'a size such as 8Gi, 512MiB, 8GB or a number in quotes',
       description: "Memory budget of a node's data plane. At least 64Mi.",
     }),
+    spareDelaySeconds: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 604_800,
+        nodeKey: 'io.spare_delay_ms',
+        description: 'How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.',
+      }),
+    ),
   },
   { ...closed, default: {} },
 );

@@ -1,7 +1,8 @@
 /**
  * Maps fields of the resource to keys of a node's TOML and back, by the `nodeKey` annotation in the resource's schema.
  *
- * Enum values are lower case in the TOML, and sizes are integers. A field at its default is omitted: older nodes may not know the key.
+ * Enum values are lower case in the TOML, sizes are integers, and durations have the unit that their name states. A field at its default
+ * is omitted: older nodes may not know the key.
  */
 import { SpecSchema } from '../api/cluster.ts';
 import { parseBytes, SIZE_PATTERN } from '../api/quantity.ts';
@@ -20,18 +21,19 @@ type Tables = Record<string, Record<string, unknown>>;
 const FIELDS = Object.entries((SpecSchema as Schema).properties ?? {}).flatMap(([section, { properties = {} }]) =>
   Object.entries(properties).flatMap(([field, schema]) => {
     const [table, key] = schema.nodeKey?.split('.') ?? [];
-    return table === undefined || key === undefined ? [] : [{ section, field, schema, table, key }];
+    if (table === undefined || key === undefined) return [];
+    return [{ section, field, schema, table, key, isScaled: field.endsWith('Seconds') && key.endsWith('_ms') }];
   }),
 );
 
 /** The TOML tables with the keys that `spec` sets. */
 export function nodeKeysOf(spec: object): Tables {
   const tables: Tables = {};
-  for (const { section, field, schema, table, key } of FIELDS) {
+  for (const { section, field, schema, table, key, isScaled } of FIELDS) {
     const value = (spec as Tables)[section]?.[field];
     if (value === undefined || value === schema.default) continue;
     const converted = schema.enum ? (value as string).toLowerCase() : schema.pattern === SIZE_PATTERN ? parseBytes(value as string) : value;
-    (tables[table] ??= {})[key] = converted;
+    (tables[table] ??= {})[key] = isScaled ? (value as number) * 1000 : converted;
   }
   return tables;
 }
@@ -39,11 +41,12 @@ export function nodeKeysOf(spec: object): Tables {
 /** The inverse: the sections of a spec with the fields that `config` implies. */
 export function specFieldsOf(config: object): Tables {
   const sections: Tables = {};
-  for (const { section, field, schema, table, key } of FIELDS) {
+  for (const { section, field, schema, table, key, isScaled } of FIELDS) {
     const value = (config as Tables)[table]?.[key];
     if (value === undefined) continue;
     const word = schema.enum?.find((candidate) => candidate.toLowerCase() === value);
-    (sections[section] ??= {})[field] = word ?? (schema.pattern === SIZE_PATTERN ? `${value as number}` : value);
+    const converted = word ?? (schema.pattern === SIZE_PATTERN ? `${value as number}` : value);
+    (sections[section] ??= {})[field] = isScaled ? Math.ceil((value as number) / 1000) : converted;
   }
   return sections;
 }

@@ -33,3 +33,11 @@ test('enum values, sizes, lists and numbers convert to keys and back', () => {
   const restored = sampleCluster((document) => Object.assign(document.spec, specFieldsOf(tables)));
   assert.deepEqual([restored.spec.service, restored.spec.network.receiveWindow], [spec.service, '1048576']);
 });
+
+test('a duration in seconds converts to a key in milliseconds and back, also if it is zero', () => {
+  for (const spareDelaySeconds of [0, 90]) {
+    const tables = nodeKeysOf(sampleCluster((document) => Object.assign(document.spec, { io: { spareDelaySeconds } })).spec);
+    assert.deepEqual(tables, { io: { spare_delay_ms: spareDelaySeconds * 1000 } });
+    assert.deepEqual(specFieldsOf(tables), { io: { spareDelaySeconds } });
+  }
+});
