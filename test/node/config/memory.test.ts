@@ -9,7 +9,6 @@ import { defaultMemoryBytes, deviceNumber, driveBytesOf, recommendedMemoryBytes 
 const GIB = 1024 ** 3;
 
 test('large drives raise the default budget, up to an eighth of the memory', () => {
-  const budgetGib = (hostGib: number, terabytes: number): number => defaultMemoryBytes(hostGib * GIB, terabytes * 1e12) / GIB;
   assert.deepEqual([budgetGib(4, 1), budgetGib(64, 1), budgetGib(2048, 8)], [0.25, 2, 4]);
   assert.deepEqual([budgetGib(2048, 8 * 30.72), budgetGib(64, 8 * 30.72), budgetGib(4, 8 * 30.72)], [30, 8, 0.25]);
 });
@@ -33,3 +32,7 @@ test('the recommended budget follows the capacity limits of drives, without spar
 test('device numbers are split as Linux encodes them, also with a large minor', () => {
   assert.deepEqual([0x801, 0x1_0305, 0xfff1_03ff].map(deviceNumber), ['8:1', '259:5', '259:1048575']);
 });
+
+function budgetGib(hostGib: number, terabytes: number): number {
+  return defaultMemoryBytes(hostGib * GIB, terabytes * 1e12) / GIB;
+}
