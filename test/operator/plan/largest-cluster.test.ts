@@ -143,9 +143,10 @@ async function queryLargest(options: { readonly isLinked: (from: number, to: num
   return { counts, answers, sets: sets.map((set) => ({ ...set, agreeing: set.agreeing.toSorted((left, right) => left - right) })) };
 }
 
+const isCutOff = (id: number): boolean => id < 20 || id === 100;
+const isLinked = (from: number, to: number): boolean => isCutOff(from) === isCutOff(to);
+
 test('a pass at 256 nodes reads only their own sets, and concludes the same as from all, also during a partition', async (context) => {
-  const isCutOff = (id: number): boolean => id < 20 || id === 100;
-  const isLinked = (from: number, to: number): boolean => isCutOff(from) === isCutOff(to);
   const own = await queryLargest({ isLinked, isEarlier: false });
   const all = await queryLargest({ isLinked, isEarlier: true });
   context.diagnostic(`${own.counts.requests} requests, ${own.counts.bytes} bytes; with every set ${all.counts.bytes} bytes`);
