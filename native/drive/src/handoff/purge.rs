@@ -3,7 +3,7 @@
 use crate::handoff::Handoff;
 use crate::handoff::purge_progress::Pass;
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Answer, Covers, HandoffState, Key, Residence};
+use crate::protocol::{Answer, Covers, Key, Residence};
 use crate::queries::Queries;
 use bytes::Bytes;
 use std::rc::Rc;
