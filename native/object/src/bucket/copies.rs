@@ -6,6 +6,7 @@
 
 pub(crate) mod copy;
 mod epochs;
+mod held;
 pub(crate) mod place;
 pub(crate) mod read;
 pub(crate) mod repair;

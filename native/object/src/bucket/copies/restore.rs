@@ -3,7 +3,7 @@
 //! The record `cluster-write-off/EPOCH` of the reserved bucket, without payload, marks that this is complete.
 
 use crate::bucket::copies::copy::{COMPLETE, Source, original_label};
-use crate::bucket::copies::epochs::{HeldCopy, copies_in};
+use crate::bucket::copies::held::{HeldCopy, copies_in};
 use crate::bucket::copies::place::{epoch_of, prefix_in, without_salt};
 use crate::bucket::copies::read::read_head;
 use crate::bucket::reserved::{at_home, read_stored};
