@@ -7,18 +7,21 @@
 //! run.rs     leads the set? --> enter.rs   lift a stale seal, enter the layout, find the running move
 //!                                  |
 //!            handoff.rs  for each range:  range.rs --> compare.rs --> seal --> compare.rs --> advance the cursor
-//!                                                      (targets.rs, rate.rs, budget.rs)
+//!                                                      (pacing.rs)    (budget.rs)  (sealed_copies.rs)
 //! ```
 
 mod budget;
+mod catch_up;
 mod compare;
 mod enter;
 mod handoff;
 mod mover;
+mod pacing;
 mod range;
 mod rate;
 mod run;
 mod running_move;
+mod sealed_copies;
 pub(crate) mod status;
 mod targets;
 

@@ -1,5 +1,8 @@
 //! Pools are added and decommissioned: keys move once and unchanged, and the mover waits, names its reason and resumes.
 
+#[path = "rebalancing/copies.rs"]
+mod copies;
+
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want};
 use openlake_io::SimOptions;

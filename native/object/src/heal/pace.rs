@@ -65,6 +65,10 @@ impl Pace {
     pub fn set_level(&self, level: Option<usize>) {
         self.level.set(level);
     }
+    /// Overrides a lower level until the next one is set.
+    pub fn raise_level(&self, least: usize) {
+        self.level.set(self.level.get().map(|level| level.max(least)));
+    }
     /// Makes [`Pace::resumed`] wait for this long from now.
     pub fn pause(&self, duration: Duration) {
         self.paused_until.set(self.coordinator.after(duration));
@@ -100,7 +104,8 @@ impl Pace {
         self.rest(began).await;
         result
     }
-    async fn rest(&self, began: Instant) {
+    /// Rests after work that began then.
+    pub async fn rest(&self, began: Instant) {
         let runtime = &self.coordinator.runtime;
         let now = runtime.now();
         self.measure(now);

@@ -2,6 +2,7 @@
 
 use crate::error::StoreError;
 use crate::set::operation::Operation;
+use crate::set::slot_mask::{SlotMask, bit, count};
 use bytes::Bytes;
 use futures_util::future::{Either, LocalBoxFuture, select};
 use futures_util::stream::FuturesUnordered;
@@ -134,6 +135,34 @@ pub async fn clean_pages(operation: &Rc<Operation>, request: &Request) -> Result
         }
     }
     Ok(pages)
+}
+
+/// Pages of at least `needed` drives, of which M are not backfilling, and the slots that are. It waits briefly for the other drives.
+pub async fn all_pages(operation: &Rc<Operation>, request: &Request, needed: usize) -> Result<(Vec<Page>, SlotMask), StoreError> {
+    let mut pending: FuturesUnordered<Reply> = operation.slots().map(|slot| ask(operation, slot, request.clone())).collect();
+    let (mut pages, mut incomplete) = (Vec::new(), 0);
+    let (runtime, read) = (&operation.coordinator.runtime, operation.quorum.read());
+    loop {
+        let (had, clean) = (pages.len(), pages.len() - count(incomplete));
+        let has_enough = had >= needed && clean >= read;
+        let reply = match has_enough {
+            true => runtime.timeout(operation.hedge_delay(), pending.next()).await.ok().flatten(),
+            false => pending.next().await,
+        };
+        match reply {
+            Some((slot, Ok(Answer::Page { rows, covers, backfilling }))) => {
+                incomplete |= if backfilling { bit(slot) } else { 0 };
+                pages.push(Page { slot, rows, covers });
+            }
+            Some(_) => {}
+            None if has_enough => return Ok((pages, incomplete)),
+            None => {
+                return Err(operation.unavailable(&format!(
+                    "list: {had} drives returned a page, {needed} needed; {clean} are not backfilling, {read} needed"
+                )));
+            }
+        }
+    }
 }
 
 /// Up to which name all pages know all that there is; `None`: to the end.

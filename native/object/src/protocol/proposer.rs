@@ -248,6 +248,13 @@ impl Proposer {
         while self.rounds.last().is_some_and(is_awaited) && self.next_reply(Some(until)).await {}
     }
 
+    /// Waits at most `wait` until `needed` slots have accepted the last proposal, or all have answered.
+    pub async fn await_acceptances(&mut self, needed: usize, wait: Duration) {
+        let until = self.operation.coordinator.after(wait);
+        let is_awaited = |round: &Round| count(round.accepted) < needed && round.open() != 0;
+        while self.rounds.last().is_some_and(is_awaited) && self.next_reply(Some(until)).await {}
+    }
+
     /// An attempt that W drives accepted, if there is one.
     pub fn own_committed(&self) -> Option<Ballot> {
         let write = self.operation.quorum.write();

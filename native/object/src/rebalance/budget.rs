@@ -32,6 +32,13 @@ impl SealBudget {
             limit: (elapsed * 2).clamp(SEAL_LIMIT, self.limit),
         }
     }
+    /// The time limit for a range whose comparison took this long without a seal.
+    pub fn allowing(self, comparison: Duration) -> SealBudget {
+        SealBudget {
+            limit: (comparison * 2).clamp(self.limit, LONGEST_SEAL_LIMIT),
+            ..self
+        }
+    }
     pub fn after_timeout(self, range_size: usize) -> SealBudget {
         match self.keys.min(range_size) / 2 {
             0 => SealBudget {

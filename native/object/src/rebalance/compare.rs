@@ -1,4 +1,5 @@
-//! One pass over a range: copies each leaving key that its target lacks or holds in another version (rebalancing.md, "Moving a range").
+//! One pass over a range: copies each leaving key that its target lacks, or holds in another version or on too few drives
+//! (rebalancing.md, "Moving a range").
 
 use crate::error::StoreError;
 use crate::heal::pace::MOST_AT_ONCE;
@@ -8,11 +9,12 @@ use crate::read::locate::{Need, locate};
 use crate::read::version::ReadError;
 use crate::rebalance::budget::MOST_KEYS;
 use crate::rebalance::mover::Mover;
-use crate::rebalance::range::{PAGE_ROWS, Range, SPACES, next_bucket, read_page, size_of};
+use crate::rebalance::pacing::CopyPace;
+use crate::rebalance::range::{PAGE_ROWS, Range, SPACES, is_same_version, next_bucket, read_page, read_target_page, size_of};
 use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::{Halt, MOST_STUCK, TARGET_DEGRADED, TARGET_FULL};
 use crate::set::operation::Operation;
-use crate::write::transfer::transfer;
+use crate::write::transfer::{needed_to_transfer, transfer};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
@@ -24,8 +26,6 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-/// While it waits for the rate limit, a mover rereads its options this often.
-const OPTIONS_INTERVAL: Duration = Duration::from_millis(200);
 /// The requests that a copy sends to one drive of its source, about.
 const REQUESTS_PER_COPY: u64 = 3;
 
@@ -37,6 +37,8 @@ pub(super) struct Tally {
     pub bytes: u64,
     /// Copied by this pass.
     pub copied_bytes: u64,
+    /// The time spent on pages of the source and the targets, without copies.
+    pub comparison: Duration,
 }
 
 /// A key that its target is not known to hold in the source's version.
@@ -55,10 +57,6 @@ pub(super) struct Pass<'run> {
     seal: Option<u64>,
     tally: Cell<Tally>,
     failed: RefCell<Vec<(Key, String)>>,
-}
-
-fn is_same_version(one: &Head, other: &Head) -> bool {
-    (one.origin, one.write_id) == (other.origin, other.write_id)
 }
 
 impl<'run> Pass<'run> {
@@ -117,9 +115,10 @@ impl<'run> Pass<'run> {
 
     /// Copies the keys of one space, from `from` to the end of the range. One family may fill many pages.
     async fn copy_space(&self, mut from: Key) -> Result<(), Halt> {
-        let end = &self.range.end;
+        let (end, runtime) = (&self.range.end, &self.mover.coordinator.runtime);
         let mut limit = (self.range.rows + 1).min(PAGE_ROWS);
         loop {
+            let began = runtime.now();
             let page = read_page(&self.in_source(from.clone())?, limit).await?;
             self.mover.pace.note_own(1);
             let mut leaving: BTreeMap<u32, Vec<(Key, Finding)>> = BTreeMap::new();
@@ -131,6 +130,7 @@ impl<'run> Pass<'run> {
                 }
             }
             let compared = try_join_all(leaving.into_iter().map(|(target, rows)| self.differences(target, rows))).await?;
+            self.count(|tally| tally.comparison += runtime.now().since(began));
             let differences: Vec<Difference> = compared.into_iter().flatten().collect();
             for batch in differences.chunks(MOST_KEYS) {
                 self.copy_batch(batch).await?;
@@ -149,7 +149,7 @@ impl<'run> Pass<'run> {
         // The target also has keys from other sets in between, so each page begins at the next key in question.
         while let Some(first) = rows.peek().map(|(key, _)| key.clone()) {
             let operation = self.mover.operation(&self.running.layout, target, first)?;
-            let page = read_page(&operation, (rows.len() * 4).min(PAGE_ROWS)).await;
+            let page = read_target_page(&operation, (rows.len() * 4).min(PAGE_ROWS)).await;
             let page = page.map_err(|error| Halt::Waiting(TARGET_DEGRADED, error.to_string()))?;
             let mut held: BTreeMap<Key, Finding> = page.rows.into_iter().collect();
             while let Some((key, in_source)) = rows.next_if(|(key, _)| page.cover.as_ref().is_none_or(|cover| key.name <= *cover)) {
@@ -201,22 +201,18 @@ impl<'run> Pass<'run> {
     /// A key that cannot be copied does not stop the pass, so that the status can name all such keys of the range.
     async fn copy_paced(&self, difference: &Difference) -> Result<(), Halt> {
         let mover = self.mover;
+        let pace = CopyPace::new(mover, self.running);
         let copied = if self.seal.is_some() {
             mover.rate.charge(difference.size);
-            self.copy(difference).await
+            self.copy(difference, &pace).await
         } else {
-            self.wait_for_rate().await?;
-            mover.rate.charge(difference.size);
-            mover.pace.resumed().await;
-            mover.pace.step(self.copy(difference)).await
+            pace.run(difference.size, self.copy(difference, &pace)).await?
         };
         mover.pace.note_own(REQUESTS_PER_COPY);
         let reason = match copied {
             Ok(bytes) => {
                 self.count(|tally| tally.copied_bytes += bytes);
-                mover.rate.note_copied(bytes);
-                mover.report(|status| status.copied_bytes += bytes);
-                mover.note_resumed();
+                mover.note_copied(bytes.saturating_sub(pace.reported_bytes.get()));
                 return Ok(());
             }
             // A client has overwritten it. The pass under the seal copies its last version.
@@ -236,23 +232,8 @@ impl<'run> Pass<'run> {
         Ok(())
     }
 
-    async fn wait_for_rate(&self) -> Result<(), Halt> {
-        let mover = self.mover;
-        loop {
-            mover.check_not_paused()?;
-            if mover.coordinator.slots.layout().placements.epoch != self.running.layout.placements.epoch {
-                return Err(Halt::Preempted("the layout has changed".to_owned()));
-            }
-            let limit = mover.options().rate_bytes_per_second;
-            match mover.rate.delay(limit.map(|limit| limit as f64 / self.running.sources as f64)) {
-                Some(delay) => mover.coordinator.runtime.sleep(delay.min(OPTIONS_INTERVAL)).await,
-                None => return Ok(()),
-            }
-        }
-    }
-
     /// Returns the payload bytes copied.
-    async fn copy(&self, difference: &Difference) -> Result<u64, ReadError> {
+    async fn copy(&self, difference: &Difference, pace: &CopyPace<'_>) -> Result<u64, ReadError> {
         let Difference {
             key, target, in_target, ..
         } = difference;
@@ -278,8 +259,13 @@ impl<'run> Pass<'run> {
         if is_held {
             return Ok(0);
         }
-        source.restart_clock();
-        target.restart_clock();
-        Box::pin(transfer(&source, located, &target)).await
+        let sealed_copies = &self.mover.sealed_copies;
+        if self.seal.is_some() {
+            return Box::pin(sealed_copies.transfer(&source, located, &target)).await;
+        }
+        let needed = needed_to_transfer(&target, &located.head);
+        let _memory = target.coordinator.admit(needed).await.map_err(ReadError::Failed)?;
+        sealed_copies.supersede(key, located.head.write_id);
+        Box::pin(transfer(&source, located, &target, Some(pace))).await
     }
 }

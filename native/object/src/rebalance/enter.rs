@@ -167,6 +167,12 @@ impl Mover {
         Ok(())
     }
 
+    /// An estimate of the payload bytes in the set.
+    pub fn held_bytes(&self, layout: &ClusterLayout) -> u64 {
+        let data = layout.sets.iter().find(|set| set.id == self.slot.set).map_or(1, |set| set.data);
+        self.drive.status().used_bytes.saturating_mul(u64::from(data))
+    }
+
     /// The state with which the set enters `placements`.
     fn state_in(&self, layout: &ClusterLayout, placements: &Placements, earlier: Option<&HandoffState>) -> HandoffState {
         let set = self.slot.set;
@@ -177,8 +183,7 @@ impl Mover {
         state.positions.resize(placements.moves.len(), Position::START);
         (state.placements, state.seal) = (placements.clone(), None);
         state.needs_purge = earlier.is_some_and(|earlier| earlier.needs_purge);
-        let data = layout.sets.iter().find(|found| found.id == set).map_or(1, |found| found.data);
-        let held_bytes = self.drive.status().used_bytes.saturating_mul(u64::from(data));
+        let held_bytes = self.held_bytes(layout);
         for (index, step) in placements.moves.iter().enumerate().skip(known_moves) {
             if placements.is_source(index, set) {
                 let leaving_bytes = (held_bytes as f64 * leaving_share(&step.from, placements.to(index))) as u64;
@@ -266,7 +271,7 @@ impl Mover {
 }
 
 /// The share of a source's families that a move reassigns.
-fn leaving_share(from: &Placement, to: &Placement) -> f64 {
+pub(super) fn leaving_share(from: &Placement, to: &Placement) -> f64 {
     let total = |placement: &Placement| placement.0.iter().map(|(_, weight)| f64::from(*weight)).sum::<f64>();
     if total(to) > total(from) {
         1.0 - total(from) / total(to)

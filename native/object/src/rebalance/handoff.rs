@@ -1,7 +1,7 @@
 //! Hands off one range after another: copy, seal, compare, advance (rebalancing.md, "Moving a range").
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff};
-use crate::rebalance::budget::{LONGEST_SEAL_LIMIT, SealBudget};
+use crate::rebalance::budget::{LONGEST_SEAL_LIMIT, MOST_KEYS, SealBudget};
 use crate::rebalance::compare::{Pass, Tally};
 use crate::rebalance::mover::{Mover, is_complete};
 use crate::rebalance::range::Range;
@@ -56,10 +56,23 @@ impl Mover {
     /// After a timeout, the cursor is unchanged and the budget is adjusted.
     async fn move_range(&self, running: &RunningMove, record: &mut StoredHandoff, range: &Range) -> Result<(), Halt> {
         let runtime = &self.coordinator.runtime;
+        let usual = self.budget.get();
+        let mut budget = usual;
         for _ in 0..MOST_UNSEALED_PASSES {
-            if Pass::new(self, running, range, None).run().await?.copied_bytes <= REPEAT_ABOVE_BYTES {
+            let tally = Pass::new(self, running, range, None).run().await?;
+            let has_large_family = tally.keys > MOST_KEYS as u64;
+            if has_large_family {
+                budget = usual.allowing(tally.comparison);
+            }
+            // Only a pass over a filled target shows how long a large family takes to compare.
+            if tally.copied_bytes <= if has_large_family { 0 } else { REPEAT_ABOVE_BYTES } {
                 break;
             }
+        }
+        if budget.limit > usual.limit && usual.keys.min(range.size()) > 1 {
+            // Other families must not share the long seal.
+            self.budget.set(usual.after_timeout(range.size()));
+            return Ok(());
         }
         // The copy may have taken hours, and the source's redundancy ends with the handoff.
         self.check_targets(running).await?;
@@ -71,7 +84,7 @@ impl Mover {
         // If the outcome is unknown, the next attempt reads the record and lifts the seal.
         self.commit(record, sealed).await?;
         self.report(|status| status.seals += 1);
-        let (began, budget) = (runtime.now(), self.budget.get());
+        let began = runtime.now();
         let comparing = async {
             self.publish(&running.layout, &record.state).await?;
             Pass::new(self, running, range, Some(record.state.sequence)).run().await
@@ -87,12 +100,13 @@ impl Mover {
         unsealed?;
         match compared {
             Ok(Ok(_)) => {
-                self.budget.set(budget.after_success(elapsed));
+                self.budget.set(usual.after_success(elapsed));
+                self.sealed_copies.discard_below(&range.end);
                 self.note_progress();
             }
             Ok(Err(halt)) => {
                 let keys = budget.keys.div_ceil(2);
-                self.budget.set(SealBudget { keys, ..budget });
+                self.budget.set(SealBudget { keys, ..usual });
                 runtime.sleep(sealed_for).await;
                 return Err(halt);
             }

@@ -4,7 +4,9 @@ use crate::error::StoreError;
 use crate::heal::options::HealOptions;
 use crate::heal::pace::Pace;
 use crate::rebalance::budget::SealBudget;
+use crate::rebalance::catch_up::CatchUp;
 use crate::rebalance::rate::Rate;
+use crate::rebalance::sealed_copies::SealedCopies;
 use crate::rebalance::status::{Halt, PAUSED, RebalanceOptions, RebalanceStatus, STUCK};
 use crate::set::coordinator::Coordinator;
 use crate::set::operation::Operation;
@@ -30,7 +32,12 @@ pub(super) struct Mover {
     pub drive: Drive,
     pub slot: SlotId,
     pub pace: Pace,
+    /// Determines when a copy begins.
     pub rate: Rate,
+    /// Determines when the next slice of a large copy begins.
+    pub slice_rate: Rate,
+    pub catch_up: Cell<CatchUp>,
+    pub sealed_copies: SealedCopies,
     pub budget: Cell<SealBudget>,
     /// The placement epoch that all sets are known to have entered, and for which the targets have reloaded.
     pub ready_epoch: Cell<u32>,
@@ -72,6 +79,9 @@ impl Mover {
             slot,
             pace: Pace::new(coordinator, drive, heal_options.busy_share),
             rate: Rate::new(&coordinator.runtime),
+            slice_rate: Rate::new(&coordinator.runtime),
+            catch_up: Cell::default(),
+            sealed_copies: SealedCopies::default(),
             budget: Cell::default(),
             ready_epoch: Cell::default(),
             failures: Cell::default(),
@@ -152,8 +162,14 @@ impl Mover {
         self.failed_keys.borrow_mut().clear();
         self.note_resumed();
     }
-    /// It has copied a key. Stuck keys are reported until their range has moved.
-    pub fn note_resumed(&self) {
+    /// It has copied a key or a slice of one.
+    pub fn note_copied(&self, bytes: u64) {
+        self.rate.note_copied(bytes);
+        self.report(|status| status.copied_bytes += bytes);
+        self.note_resumed();
+    }
+    /// Stuck keys are reported until their range has moved.
+    fn note_resumed(&self) {
         if self.failed_keys.borrow().is_empty() {
             self.report(|status| (status.waiting, status.message, status.stuck) = (None, String::new(), Vec::new()));
         }

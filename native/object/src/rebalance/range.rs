@@ -1,16 +1,17 @@
 //! Reads the keys of a set in order, and chooses the next range to move.
 
 use crate::error::StoreError;
-use crate::list::drive_pages::{clean_pages, common_cover, merged, scan, to_states};
+use crate::list::drive_pages::{Page, all_pages, clean_pages, common_cover, merged, scan, to_states};
 use crate::protocol::evaluate::{Finding, evaluate};
 use crate::rebalance::mover::Mover;
 use crate::rebalance::running_move::RunningMove;
 use crate::set::operation::Operation;
+use crate::set::slot_mask::bit;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
-use openlake_drive::{Answer, Key, LOCAL_BUCKET, Position, Request, Space};
+use openlake_drive::{Answer, Head, Key, KeyState, LOCAL_BUCKET, Position, Request, Space};
 use std::rc::Rc;
 
 pub(super) const SPACES: [Space; 4] = [Space::Object, Space::Upload, Space::Part, Space::Version];
@@ -33,7 +34,7 @@ pub(super) struct Range {
     pub keys: usize,
 }
 
-/// Consecutive keys of one space, as M drives show them.
+/// Consecutive keys of one space, as at least M drives show them.
 pub(super) struct KeyPage {
     pub rows: Vec<(Key, Finding)>,
     /// The last name that it covers. `None`: all that follow.
@@ -42,16 +43,46 @@ pub(super) struct KeyPage {
 
 /// Reads a page from the operation's key on.
 pub(super) async fn read_page(operation: &Rc<Operation>, limit: usize) -> Result<KeyPage, StoreError> {
+    let request = scan(operation, &Bytes::new(), operation.key.name.clone(), limit);
+    let pages = clean_pages(operation, &request).await?;
+    evaluate_pages(operation, &pages, |states| evaluate(operation.quorum, &states))
+}
+
+/// The same in a target. A version that too few drives hold for a handoff is shown as absent.
+pub(super) async fn read_target_page(operation: &Rc<Operation>, limit: usize) -> Result<KeyPage, StoreError> {
+    let (request, needed) = (
+        scan(operation, &Bytes::new(), operation.key.name.clone(), limit),
+        operation.quorum.handoff(),
+    );
+    let (pages, backfilling) = all_pages(operation, &request, needed).await?;
+    evaluate_pages(operation, &pages, |states| {
+        // A backfilling drive counts as a holder, but what it lacks proves nothing.
+        let (clean, others): (Vec<_>, Vec<_>) = states.into_iter().partition(|(slot, _)| backfilling & bit(*slot) == 0);
+        let finding = evaluate(operation.quorum, &clean);
+        let is_found = |head: &Head| finding.found().is_some_and(|found| is_same_version(head, &found.head));
+        let holders = clean
+            .iter()
+            .chain(&others)
+            .filter(|(_, state)| state.records.iter().any(is_found))
+            .count();
+        if holders >= needed { finding } else { Finding::Absent }
+    })
+}
+
+pub(super) fn is_same_version(one: &Head, other: &Head) -> bool {
+    (one.origin, one.write_id) == (other.origin, other.write_id)
+}
+
+fn evaluate_pages(operation: &Rc<Operation>, pages: &[Page], find: impl Fn(Vec<(u8, KeyState)>) -> Finding) -> Result<KeyPage, StoreError> {
     let Key { bucket, space, name: from } = &operation.key;
-    let pages = clean_pages(operation, &scan(operation, &Bytes::new(), from.clone(), limit)).await?;
-    let cover = common_cover(operation, &pages, from)?;
-    let (mut names, mut answers, mut rows) = (merged(&pages), Vec::new(), Vec::new());
+    let cover = common_cover(operation, pages, from)?;
+    let (mut names, mut answers, mut rows) = (merged(pages), Vec::new(), Vec::new());
     while let Some(name) = names.next(&mut answers) {
         if cover.as_ref().is_some_and(|cover| name > &cover[..]) {
             break;
         }
         let key = Key::new(*bucket, *space, Bytes::copy_from_slice(name));
-        rows.push((key, evaluate(operation.quorum, &to_states(&answers))));
+        rows.push((key, find(to_states(&answers))));
     }
     Ok(KeyPage { rows, cover })
 }

@@ -37,11 +37,15 @@ impl Rate {
         self.debt_bytes.set(debt_bytes);
         (debt_bytes >= 1.0).then(|| Duration::from_micros((debt_bytes / limit * 1e6).ceil() as u64))
     }
-    /// A copy begins.
+    /// Counts bytes toward the limit.
     pub fn charge(&self, bytes: u64) {
         self.debt_bytes.set(self.debt_bytes.get() + bytes as f64);
     }
-    /// A copy has ended.
+    /// Bytes that were charged will not be copied.
+    pub fn refund(&self, bytes: u64) {
+        self.debt_bytes.set((self.debt_bytes.get() - bytes as f64).max(0.0));
+    }
+    /// Counts bytes toward the measured rate.
     pub fn note_copied(&self, bytes: u64) {
         let mean = self.current_mean() + bytes as f64 / WINDOW.as_secs_f64();
         self.mean.set((self.runtime.now(), mean));

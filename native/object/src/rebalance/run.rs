@@ -1,7 +1,10 @@
 //! The task of one drive: works while its mover leads the set, and waits while nothing is due.
 
 use crate::heal::monitor::follow_latency;
+use crate::rebalance::catch_up::Sample;
+use crate::rebalance::enter::leaving_share;
 use crate::rebalance::mover::{Mover, is_complete};
+use crate::rebalance::running_move::RunningMove;
 use crate::rebalance::status::Halt;
 use futures_util::future::{Either, select};
 use openlake_drive::HandoffState;
@@ -48,8 +51,9 @@ impl Mover {
                 break;
             };
             let has_finished = {
+                let keep_up = || self.keep_up(&running);
                 let moving = pin!(self.move_ranges(&running, &mut record));
-                let watching = pin!(follow_latency(&self.coordinator, self.slot.set, &self.pace, &|| ()));
+                let watching = pin!(follow_latency(&self.coordinator, self.slot.set, &self.pace, &keep_up));
                 match select(moving, watching).await {
                     Either::Left((result, _)) => result?,
                     Either::Right((never, _)) => match never {},
@@ -60,6 +64,23 @@ impl Mover {
             }
         }
         Ok(())
+    }
+
+    /// Overrides the throttle while the move falls behind the writes of clients.
+    fn keep_up(&self, running: &RunningMove) {
+        let placements = &running.layout.placements;
+        let (Some(step), Some(status)) = (placements.moves.get(running.index), self.status()) else {
+            return;
+        };
+        let sample = Sample {
+            at: self.coordinator.runtime.now(),
+            held_bytes: self.held_bytes(&running.layout),
+            moved_bytes: status.moved_bytes,
+            copied_bytes: status.copied_bytes,
+        };
+        let share = leaving_share(&step.from, placements.to(running.index));
+        self.catch_up.set(self.catch_up.get().after(sample, share));
+        self.pace.raise_level(self.catch_up.get().least_level());
     }
 
     /// Whether the drive's own state shows that nothing is due.

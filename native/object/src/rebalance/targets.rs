@@ -59,7 +59,7 @@ impl Mover {
     /// The same for one target, which must also have room for payloads of these sizes.
     pub async fn check_target(&self, running: &RunningMove, target: u32, sizes: &[u64]) -> Result<(), Halt> {
         let set = self.set_operation(&running.layout, target)?;
-        let needed = set.quorum.slots().min(set.quorum.write() + 1);
+        let needed = set.quorum.handoff();
         let statuses = ask_drives(&set, None, needed, |_| true).await;
         if statuses.len() < needed {
             let message = format!("set {target} has {} available slots, {needed} needed", statuses.len());

@@ -31,6 +31,10 @@ impl Quorum {
         let slots = self.slots();
         (slots - self.parity().div_ceil(2)).max(slots / 2 + 1)
     }
+    /// This many drives of a target must hold a copy before its source hands it off: one to spare, if the set has one.
+    pub fn handoff(self) -> usize {
+        self.slots().min(self.write() + 1)
+    }
     /// M, read quorum: this many answers intersect every write quorum.
     pub fn read(self) -> usize {
         self.slots() - self.write() + 1

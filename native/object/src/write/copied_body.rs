@@ -8,6 +8,12 @@ use crate::read::stripe_reader::StripeReader;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
+use std::time::Duration;
+
+/// A paced copy waits after this many bytes.
+const SLICE_BYTES: u64 = 4 << 20;
+/// A copy that waits for longer gives back the memory of what it has read ahead.
+const KEEP_READ_AHEAD: Duration = Duration::from_secs(2);
 
 /// All bytes of a single-part version. Drives copy them locally if they can.
 pub(crate) struct CopiedBody {
@@ -49,5 +55,60 @@ impl Body for CopiedBody {
     }
     fn stored(&self) -> Option<StoredBytes> {
         self.reader.stored()
+    }
+}
+
+/// Slows a copy down.
+pub(crate) trait Pacer {
+    /// Waits until the next slice may begin. False: the copy must end.
+    fn after_slice(&self, bytes: u64) -> LocalBoxFuture<'_, bool>;
+}
+
+/// A copied body that waits between its slices.
+pub(crate) struct PacedBody<'copy> {
+    body: &'copy mut CopiedBody,
+    pacer: &'copy dyn Pacer,
+    slice_bytes: u64,
+    left_bytes: u64,
+}
+
+impl<'copy> PacedBody<'copy> {
+    pub fn new(body: &'copy mut CopiedBody, pacer: &'copy dyn Pacer) -> PacedBody<'copy> {
+        PacedBody {
+            left_bytes: body.length,
+            slice_bytes: 0,
+            body,
+            pacer,
+        }
+    }
+    async fn end_slice(&mut self) -> bool {
+        let (pacer, runtime) = (self.pacer, self.body.reader.coordinator().runtime.clone());
+        let mut waiting = pacer.after_slice(std::mem::take(&mut self.slice_bytes));
+        if let Ok(continues) = runtime.timeout(KEEP_READ_AHEAD, &mut waiting).await {
+            return continues;
+        }
+        self.body.reader.rest(0);
+        waiting.await
+    }
+}
+
+impl Body for PacedBody<'_> {
+    fn length(&self) -> u64 {
+        self.body.length
+    }
+    fn next(&mut self) -> LocalBoxFuture<'_, Result<Option<Bytes>, BodyError>> {
+        async move {
+            if self.slice_bytes >= SLICE_BYTES && self.left_bytes > 0 && !self.end_slice().await {
+                return Err(BodyError::new("ServiceUnavailable", "the copy was interrupted".to_owned()));
+            }
+            let next = self.body.next().await?;
+            let bytes = next.as_ref().map_or(0, Bytes::len) as u64;
+            (self.slice_bytes, self.left_bytes) = (self.slice_bytes + bytes, self.left_bytes.saturating_sub(bytes));
+            Ok(next)
+        }
+        .boxed_local()
+    }
+    fn finish(&mut self) -> Finish {
+        self.body.finish()
     }
 }

@@ -17,7 +17,8 @@ use crate::read::locate::{Need, locate};
 use crate::read::stripe_reader::{LEAST_BYTES, StripeReader, read_all};
 use crate::read::version::{Located, ReadError, Version};
 use crate::set::operation::Operation;
-use crate::write::copied_body::CopiedBody;
+use crate::set::slot_mask::count;
+use crate::write::copied_body::{CopiedBody, PacedBody, Pacer};
 use crate::write::encode::inline_shards;
 use crate::write::promises::{Promises, promises};
 use crate::write::put::needed_to_store;
@@ -30,18 +31,26 @@ use std::rc::Rc;
 /// How often the copy is proposed. Only other movers and the target's healers compete with it.
 const ROUNDS: u32 = 8;
 
-/// Commits the version `located` of the source in the target, with its origin, write id, metadata and stored bytes. Returns the size of
-/// its payload. `Vanished`: the source holds another version by now.
-pub(crate) async fn transfer(source: &Rc<Operation>, located: Located, target: &Rc<Operation>) -> Result<u64, ReadError> {
+/// The memory that a copy needs. It is taken at once: a copy that waited for memory while it holds some could wait for another one that
+/// does the same.
+pub(crate) fn needed_to_transfer(target: &Operation, head: &Head) -> u64 {
+    head.payload_size.min(LEAST_BYTES) + needed_to_store(target, head.payload_size)
+}
+
+/// Commits the version `located` of the source in the target, with its origin, write id, metadata and stored bytes, on enough drives for a
+/// handoff. Returns the size of its payload. `Vanished`: the source holds another version by now. The caller holds the memory.
+pub(crate) async fn transfer(
+    source: &Rc<Operation>,
+    located: Located,
+    target: &Rc<Operation>,
+    pacer: Option<&dyn Pacer>,
+) -> Result<u64, ReadError> {
     let (found, size) = (located.head.clone(), located.head.payload_size);
-    // Taken at once: a copy that waited for memory while it holds some could wait for another one that does the same.
-    let needed = size.min(LEAST_BYTES) + needed_to_store(target, size);
-    let _memory = target.coordinator.admit(needed).await.map_err(ReadError::Failed)?;
     source.restart_clock();
     target.restart_clock();
     target.note_storing();
     let coding = target.coding(size, found.coding.manifest);
-    let (shards, staged) = match copy_payload(source, located, target, coding).await {
+    let (shards, staged) = match copy_payload(source, located, target, coding, pacer).await {
         Ok(copied) => copied,
         // The bytes of an overwritten version are retained only briefly.
         Err(error) => return Err(ballot_in_source(source, &found).await.err().unwrap_or(error)),
@@ -63,6 +72,7 @@ async fn copy_payload(
     located: Located,
     target: &Rc<Operation>,
     coding: Coding,
+    pacer: Option<&dyn Pacer>,
 ) -> Result<(Vec<Option<Shard>>, Option<Staged>), ReadError> {
     let (write_id, size) = (located.head.write_id, located.head.payload_size);
     if Geometry::new(coding, size).shard_length(0) <= INLINE_BYTES as u64 {
@@ -86,7 +96,11 @@ async fn copy_payload(
         etag_algorithm: EtagAlgorithm::of_parts(head.etag_parts),
         failure: None,
     };
-    match stage(target, write_id, coding, &mut body).await {
+    let staged = match pacer {
+        Some(pacer) => stage(target, write_id, coding, &mut PacedBody::new(&mut body, pacer)).await,
+        None => stage(target, write_id, coding, &mut body).await,
+    };
+    match staged {
         Ok(staged) => Ok((staged.shards.clone(), Some(staged))),
         Err(error) => Err(ReadError::Failed(body.failure.unwrap_or(error))),
     }
@@ -125,7 +139,12 @@ async fn commit(source: &Rc<Operation>, head: &Head, target: &Rc<Operation>, dra
             Proposed::Committed => {
                 // The source's redundancy ends with its purge, so a slow slot should not be left to healing.
                 proposer.await_stragglers(target.hedge_delay() * STRAGGLER_FACTOR).await;
-                proposer.mark_committed(ballot);
+                let needed = target.quorum.handoff();
+                proposer.await_acceptances(needed, target.coordinator.deadline / 4).await;
+                let holders = count(proposer.mark_committed(ballot));
+                if holders < needed {
+                    return Err(failed(&format!("copy: {holders} slots accepted the record, {needed} needed")));
+                }
                 return Ok(());
             }
             Proposed::Refused => {

@@ -24,6 +24,10 @@ impl Cluster {
         }
         self.world.stop_node(self.host(node));
     }
+    /// The delay between two nodes from now on.
+    pub fn set_network_delay(&mut self, delay: Duration) {
+        self.world.change_options(|options| options.network_delay = (delay, delay));
+    }
     /// Additional latency of every disk read from now on.
     pub fn set_read_delay(&mut self, delay: Duration) {
         self.world

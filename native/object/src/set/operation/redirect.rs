@@ -4,7 +4,7 @@ use super::Operation;
 use crate::error::StoreError;
 use crate::set::destination::Destination;
 use openlake_drive::{Answer, Cursors, Key, Request, Route};
-use openlake_peer::ClusterLayout;
+use openlake_peer::{ClusterLayout, Urgency};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +24,8 @@ impl Operation {
     }
     /// Only drives whose state has this sequence serve it, and the siblings that are created from now on.
     pub fn under_seal(&self, sequence: u64) {
+        // Clients wait for the end of the seal.
+        self.urgency.set(Urgency::Read);
         let route = &self.destination.route;
         route.set(Route {
             seal: sequence,
