@@ -14,6 +14,7 @@ pub mod evaluate;
 pub mod explore;
 pub mod fencing;
 pub mod linearizability;
+pub mod lost_set;
 pub mod object_versioning;
 pub mod prepared;
 pub mod reachable;
