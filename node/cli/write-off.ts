@@ -8,7 +8,7 @@ import { askNode } from '../admin/ask-node.ts';
 import type { BucketsView, ConfigView, RebalanceView, RemainsView, SetsView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
-import { placementsOf, setsInUse } from '../layout/moves.ts';
+import { placementsOf, setsInUse, sourcesOf } from '../layout/moves.ts';
 import { setsWithKeys } from '../layout/placement.ts';
 import { newestProgress } from '../layout/progress.ts';
 import { quorums } from '../layout/quorum.ts';
@@ -28,6 +28,12 @@ Standard output has one line of JSON for each lost object, with its bucket, key 
   --help         show this help`;
 
 const TIMEOUT_MS = 60_000;
+
+/** Only the lost set knew which of the copies in its targets it had handed off. */
+const STALE_COPIES = `Objects were moving off a lost set. Those that it was copying, normally at most 256, can reappear in an
+earlier version or incomplete, even if they were deleted. Restore the listed objects even if they exist, and repeat
+recent deletions.
+`;
 
 type Member = NodeConfig['nodes'][number];
 
@@ -111,6 +117,7 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
     const weightOf = (ids: readonly number[]): number => ids.reduce((sum, id) => sum + (weights.get(id) ?? 0), 0);
     return (100 * weightOf(lost)) / weightOf([...weights.keys()]);
   });
+  const staleCopies = lost.some((id) => sourcesOf(layout).has(id)) ? STALE_COPIES : '';
   const confirmation = writeOffConfirmation(layout.hash, lost);
   const setting =
     wishes === undefined
@@ -119,7 +126,7 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
   console.error(`${textTable(rows)}
 
 ${layout.moves === undefined ? 'About' : 'Up to'} ${Math.max(...shares).toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
-Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
+${staleCopies}Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
 }
 
 function parse(): { readonly file: string; readonly sets: number[] } | string {
