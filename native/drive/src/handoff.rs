@@ -10,6 +10,7 @@ pub mod writes;
 use crate::acceptor::Acceptor;
 use crate::acceptor::collect::just_above;
 use crate::acceptor::layout_record::local_key;
+use crate::capacity::{Capacity, RecordParts};
 use crate::device::options::Tuning;
 use crate::format::{Feature, Superblock};
 use crate::handoff::purge::{PURGE_DELAY, PurgeProgress};
@@ -58,6 +59,7 @@ pub(crate) struct Handoff {
     health: Rc<Health>,
     volume: Rc<Volume>,
     log: Rc<LogWriter>,
+    capacity: Rc<Capacity>,
     acceptor: Rc<Acceptor>,
     set: u32,
     /// The superblock had the feature when the drive was opened.
@@ -76,12 +78,13 @@ pub(crate) struct Handoff {
 
 impl Handoff {
     /// Unknown until [`Handoff::restore`].
-    pub fn new(device: DeviceParts, log: &Rc<LogWriter>, acceptor: &Rc<Acceptor>, superblock: &Superblock, tuning: &Tuning) -> Handoff {
+    pub fn new(device: DeviceParts, records: RecordParts, acceptor: &Rc<Acceptor>, superblock: &Superblock, tuning: &Tuning) -> Handoff {
         Handoff {
             runtime: device.runtime.clone(),
             health: device.health.clone(),
             volume: device.volume.clone(),
-            log: log.clone(),
+            log: records.log.clone(),
+            capacity: records.capacity.clone(),
             acceptor: acceptor.clone(),
             set: superblock.identity.set,
             had_feature: superblock.features.has(Feature::Handoff),
@@ -135,13 +138,14 @@ impl Handoff {
         if self.is_unknown() {
             return unknown();
         }
-        let (stored, space) = (self.stored.borrow(), self.volume.space());
+        let (stored, supply) = (self.stored.borrow(), self.capacity.supply());
+        let space = self.volume.space();
         Answer::Handoff(HandoffStatus {
             sequence: stored.sequence(),
             epoch: stored.epoch(),
             is_purged: self.is_purged(),
-            used_bytes: space.used_bytes(),
-            capacity_bytes: space.geometry().capacity_bytes(),
+            used_bytes: space.counted_bytes(),
+            capacity_bytes: space.usable_bytes(supply),
         })
     }
     /// Makes the state unknown, durably. It sets no feature, so that a drive of a set without a state stays open to earlier releases.

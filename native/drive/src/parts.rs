@@ -102,7 +102,7 @@ impl Parts {
             cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks)),
             checkpoints: Rc::new(Checkpoints::new(device, records, &marks, &acceptor, roots)),
             ownership: Rc::new(Ownership::new(&io, &index, &acceptor, identity)),
-            handoff: Handoff::new(device, &log, &acceptor, &superblock, tuning),
+            handoff: Handoff::new(device, records, &acceptor, &superblock, tuning),
             io,
             health,
             volume,

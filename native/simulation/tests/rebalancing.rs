@@ -1,7 +1,7 @@
 //! Pools are added and decommissioned: keys move once and unchanged, and the mover waits, names its reason and resumes.
 
 use bytes::Bytes;
-use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want};
+use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want, WriteId};
 use openlake_io::SimOptions;
 use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus};
 use openlake_peer::SlotId;
@@ -168,7 +168,7 @@ fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
     }
     scene.verify();
     scene.cluster.set_capacity_bytes(1 << 30);
-    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 3_000 }]);
+    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 10_000 }]);
     scene.finish(&[]);
 }
 
@@ -184,7 +184,7 @@ fn a_move_waits_while_its_target_lacks_a_slot() {
     scene.finish(&[]);
 }
 
-/// Commits a version of which only slot 0 has a shard.
+/// Commits a version of which only slot 0 has a shard. It needs its own write id, or the other slots would hold its bytes.
 async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
     let ask = async |request| mesh.call(SlotId { set: 0, slot: 0 }, None, request, LIMIT).await;
     let (key, want) = (key.clone(), Want::Heads);
@@ -199,7 +199,7 @@ async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
     };
     let record = Record {
         ballot,
-        write_id: before.write_id,
+        write_id: WriteId([9; 16]),
         origin: ballot,
         base: None,
         kind: before.kind,
@@ -211,7 +211,7 @@ async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
         coding: before.coding,
         slot: 0,
         payload_size: before.payload_size,
-        shard: Shard::Held,
+        shard: Shard::Inline(Bytes::from(vec![9; before.payload_size as usize / 2])),
     };
     assert_eq!(ask(Request::Accept { key: key.clone(), record }).await, Ok(Answer::Ack));
     ask(Request::MarkCommitted { key, ballot }).await.expect("slot 0 responds");
@@ -228,7 +228,7 @@ fn an_unreadable_object_is_named_and_the_move_ends_once_it_is_deleted() {
             key: Bytes::from_static(b"lost"),
             condition: Condition::None,
         };
-        let mut body = ValueBody::new(1, 300_000, 1 << 16);
+        let mut body = ValueBody::new(1, 5_000, 1 << 16);
         serving.store.put(target.clone(), &mut body).await.expect("an object");
         serving.runtime.sleep(Duration::from_secs(2)).await;
         let key = Key::new(target.bucket.id, Space::Object, target.key.clone());

@@ -178,6 +178,8 @@ pub struct HandoffStatus {
     pub epoch: u32,
     /// That state has no moves, and the drive holds no family that has left.
     pub is_purged: bool,
+    /// Without what compaction can reclaim.
     pub used_bytes: u64,
+    /// What the drive can use before it is full, so without its reserve.
     pub capacity_bytes: u64,
 }

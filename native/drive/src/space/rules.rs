@@ -70,6 +70,9 @@ const LEAST_RESERVE: u32 = START + INDEX + MARKS + MOVES + REMOVAL;
 /// Of all segments, the share that is kept.
 const RESERVE_SHARE: u32 = 50;
 
+/// The log's current and next segment, and the last one for data: a drive reports that it is full once it begins that one.
+const OPEN_SEGMENTS: u32 = 3;
+
 /// Free segments that the log never takes but at a start.
 pub(crate) const WITHHELD_FROM_LOG: u32 = START + INDEX;
 /// Free segments that a merge leaves to checkpoints.
@@ -210,6 +213,14 @@ impl Space {
         let log = self.log_bytes() / segment_bytes;
         let gained = (u64::from(self.reachable_free_segments()) + log).saturating_sub(packed + 1) as u32;
         gained <= self.withheld_by(Claim::Data, supply) + WITHHELD_FROM_LOG || self.is_full_with(0, supply)
+    }
+    /// How many of [`Space::counted_bytes`] the drive holds without being full by either rule.
+    pub fn usable_bytes(&self, supply: Supply) -> u64 {
+        let (segment_bytes, segments) = (u64::from(self.geometry().segment_bytes), self.reachable_segments());
+        let withheld = self.withheld_by(Claim::Data, supply) + WITHHELD_FROM_LOG + self.index_segments(supply) + OPEN_SEGMENTS;
+        let by_segments = u64::from(segments.saturating_sub(withheld)) * segment_bytes;
+        let by_share = segment_bytes * u64::from(segments) / 100 * FULL_PERCENT;
+        by_segments.min(by_share.saturating_sub(supply.index_bytes + segment_bytes))
     }
     /// Log segments, with their numbers.
     pub fn log_segments(&self) -> impl Iterator<Item = (u32, &Segment)> {
