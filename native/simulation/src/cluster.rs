@@ -7,6 +7,7 @@ mod replacement;
 
 use crate::certificates::shared_certificate;
 use crate::history::History;
+use crate::interceptor::Interceptor;
 use crate::node::{self, Membership, NodeOptions, Serving, drive_path};
 use crate::places::{address, endpoint, layout};
 use crate::shape::Shape;
@@ -71,6 +72,7 @@ pub struct Cluster {
     healing: HealOptions,
     tls: Option<TlsOptions>,
     memory: Option<SimMemory>,
+    interceptor: Option<Rc<Interceptor>>,
     listener: ServingListener,
 }
 
@@ -112,6 +114,7 @@ impl Cluster {
             healing: node::usual_healing(),
             tls: None,
             memory: None,
+            interceptor: None,
             listener: Rc::new(|_, _, _| ()),
         }
     }
@@ -160,6 +163,10 @@ impl Cluster {
     pub fn share_memory(&mut self, memory: &SimMemory) {
         self.memory = Some(memory.clone());
     }
+    /// Nodes that start from now on send their requests through the result.
+    pub fn intercept(&mut self) -> Rc<Interceptor> {
+        self.interceptor.get_or_insert_default().clone()
+    }
     /// From now on transfers by RDMA arrive.
     pub fn repair_nics(&self) {
         if let Some(memory) = &self.memory {
@@ -201,6 +208,7 @@ impl Cluster {
             healing: self.healing.clone(),
             tls: self.tls.clone(),
             memory: self.memory.clone(),
+            interceptor: self.interceptor.clone(),
         };
         let runtime = self.world.start_node(self.host(node), address(self.host(node) as usize));
         for slot in &options.slots {

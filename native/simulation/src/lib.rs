@@ -16,6 +16,7 @@ pub mod drive;
 pub mod faults;
 pub mod history;
 pub mod incast;
+pub mod interceptor;
 mod leftovers;
 pub mod linearizability;
 pub mod mutants;

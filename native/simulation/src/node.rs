@@ -3,10 +3,11 @@
 //! The same steps as the real node's: open the drives, learn the boot number, start mesh and coordinator, join, serve clients.
 
 use crate::history::History;
+use crate::interceptor::{InterceptedSlots, Interceptor};
 use openlake_drive::{Adoption, Drive, DriveOptions, MountCheck, Tuning};
 use openlake_fabric::{RegionPool, SimMemory, SimRegions};
 use openlake_io::Runtime;
-use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, RebalanceOptions, Store, StoreOptions};
+use openlake_object::{HealOptions, LocalSlot, MasterKey, NodeState, RebalanceOptions, Slots, Store, StoreOptions};
 use openlake_peer::{
     Clock, ClusterLayout, DEFAULT_BUDGET_BYTES, Fences, IncarnationMap, LocalDrive, Mesh, MeshOptions, PeerTls, RemoteMemory, SlotId,
     TlsOptions, Versions,
@@ -69,6 +70,7 @@ pub struct NodeOptions {
     pub tls: Option<TlsOptions>,
     /// The fabric for bulk transfers; none: they use the links.
     pub memory: Option<SimMemory>,
+    pub interceptor: Option<Rc<Interceptor>>,
 }
 
 /// What serves once a node has joined. Ends with the node's process.
@@ -190,12 +192,21 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         slots,
         drives: drives.clone(),
     };
+    let way_to_slots: Rc<dyn Slots> = match options.interceptor {
+        None => Rc::new(mesh.clone()),
+        Some(interceptor) => Rc::new(InterceptedSlots {
+            interceptor,
+            runtime: runtime.clone(),
+            mesh: mesh.clone(),
+            node: options.node,
+        }),
+    };
     // Drives are looked after by one core.
     let others = (1..options.cores).map(|_| {
         let drives = Vec::new();
-        Store::new(
+        Store::over(
             &runtime,
-            &mesh,
+            way_to_slots.clone(),
             StoreOptions {
                 drives,
                 ..options_of_store.clone()
@@ -203,7 +214,7 @@ pub async fn start(runtime: Runtime, options: NodeOptions, history: History) -> 
         )
     });
     let others: Vec<Store> = others.collect();
-    let store = Store::new(&runtime, &mesh, options_of_store);
+    let store = Store::over(&runtime, way_to_slots, options_of_store);
     let stores: Vec<Store> = std::iter::once(store.clone()).chain(others).collect();
     store.set_rebalance(options.rebalance.get());
     let settling = store.clone();
