@@ -3,16 +3,18 @@
  *
  * Exit codes: 0 success, 1 the sets cannot be written off, 2 usage error.
  */
-import { parseArgs } from 'node:util';
+
 import { askNode } from '../admin/ask-node.ts';
 import type { BucketsView, ConfigView, RebalanceView, RemainsView, SetsView } from '../admin/schemas.ts';
 import { layoutOf } from '../config/layout-record.ts';
 import type { NodeConfig } from '../config/schema.ts';
+import { placementsOf, setsInUse } from '../layout/moves.ts';
 import { setsWithKeys } from '../layout/placement.ts';
 import { newestProgress } from '../layout/progress.ts';
 import { quorums } from '../layout/quorum.ts';
 import { whyNotWrittenOff, writeOffConfirmation } from '../layout/write-off.ts';
 import { messageOf } from '../text/message-of.ts';
+import { parseCommandLine, runCommand, UsageError } from './run-command.ts';
 import { loadRunningConfig } from './running-config.ts';
 import { textTable } from './text-table.ts';
 
@@ -44,7 +46,7 @@ async function checkQuorums(config: NodeConfig, lost: readonly number[]): Promis
     return (view?.sets ?? []).flatMap(({ id, slots }) => slots.flatMap((slot) => (slot.nodeId === member.id ? [{ ...slot, id }] : [])));
   });
   const serving = (await Promise.all(ownSlots)).flat().filter(({ state, heal }) => state === 'Serving' && heal !== 'Blank');
-  for (const set of setsWithKeys(config.sets)) {
+  for (const set of setsInUse(layoutOf(config))) {
     const { read, write } = quorums(set);
     const count = serving.filter(({ id }) => id === set.id).length;
     const found = `${count} of its ${set.slots.length} drives serve`;
@@ -60,7 +62,9 @@ async function checkPurged(config: NodeConfig, lost: readonly number[]): Promise
   const views = await Promise.all(config.nodes.map((member) => ask<RebalanceView>(config, member, '/v1/rebalance').catch(() => undefined)));
   const progress = newestProgress(views.flatMap((view) => view ?? []));
   const unpurged = setsWithKeys(config.sets).find(({ id }) => !lost.includes(id) && progress.get(id)?.needsPurge !== false);
-  if (unpurged !== undefined) throw new Error(`all drives of set ${unpurged.id} must first purge the objects that have moved`);
+  if (unpurged === undefined) return;
+  const advice = config.moves === undefined ? '' : ': pause rebalancing, and try again in a few minutes';
+  throw new Error(`all drives of set ${unpurged.id} must first purge the objects that have moved${advice}`);
 }
 
 /** Prints the objects that the remaining drives of a set know of; returns a row of the summary. */
@@ -103,9 +107,11 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
       console.error(`warning: the list of set ${set} is incomplete: ${messageOf(error)}`);
     }
   }
-  const weightOf = (ids: readonly number[]): number =>
-    layout.sets.reduce((sum, { id, weight }) => sum + (ids.includes(id) ? weight : 0), 0);
-  const percent = (100 * weightOf(lost)) / weightOf(layout.sets.map(({ id }) => id));
+  // During a move, the share lies between those before and after it.
+  const shares = placementsOf(layout).map((weights) => {
+    const weightOf = (ids: readonly number[]): number => ids.reduce((sum, id) => sum + (weights.get(id) ?? 0), 0);
+    return (100 * weightOf(lost)) / weightOf([...weights.keys()]);
+  });
   const confirmation = writeOffConfirmation(layout.hash, lost);
   const setting =
     wishes === undefined
@@ -113,33 +119,16 @@ async function report(file: string, lost: readonly number[]): Promise<void> {
       : `the file of every host:\n\n[write_off]\nsets = [${lost.join(', ')}]\nconfirmation = "${confirmation}"`;
   console.error(`${textTable(rows)}
 
-About ${percent.toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
+${layout.moves === undefined ? 'About' : 'Up to'} ${Math.max(...shares).toFixed(1)} % of the keys of every bucket are lost, with their noncurrent versions, locks and incomplete uploads.
 Buckets, their settings and all users remain. This cannot be undone, and every node restarts. To proceed, add this to ${setting}`);
 }
 
-function parse(): { readonly file: string; readonly sets: number[] } | string {
-  try {
-    const { values, positionals } = parseArgs({ options: { config: { type: 'string' } }, allowPositionals: true });
-    const wrong = positionals.find((word) => !/^[0-9]{1,5}$/.test(word));
-    if (wrong !== undefined || positionals.length === 0) return `SET is '${wrong ?? ''}': expected the ID of an erasure set`;
-    const file = values.config ?? `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`;
-    return { file, sets: [...new Set(positionals.map(Number))] };
-  } catch (error) {
-    return messageOf(error);
-  }
+async function main(): Promise<void> {
+  const { values, positionals } = parseCommandLine({ config: { type: 'string' } });
+  const wrong = positionals.find((word) => !/^[0-9]{1,5}$/.test(word));
+  if (wrong !== undefined || positionals.length === 0) throw new UsageError(`SET is '${wrong ?? ''}': expected the ID of an erasure set`);
+  await report(values.config ?? `/etc/openlake/${process.env['NODE_NAME'] ?? 'node'}.toml`, [...new Set(positionals.map(Number))]);
 }
 
-const request = parse();
-if (process.argv.includes('--help') || process.argv.includes('-h')) {
-  console.log(HELP);
-} else if (typeof request === 'string') {
-  console.error(`openlake write-off: ${request}\nTry 'openlake write-off --help'.`);
-  process.exitCode = 2;
-} else {
-  try {
-    await report(request.file, request.sets);
-  } catch (error) {
-    console.error(`openlake write-off: ${messageOf(error)}`);
-    process.exitCode = 1;
-  }
-}
+if (process.argv.includes('--help') || process.argv.includes('-h')) console.log(HELP);
+else await runCommand('write-off', main);

@@ -1,11 +1,13 @@
 //! Turns the configuration that JavaScript sends into the plan of a node. An error names the field and its value.
 
 pub mod folder;
+pub mod layout;
 pub mod live;
 pub mod rebalance;
 
 use crate::certificates::{PeerTlsConfig, S3TlsConfig, plan_tls};
-use crate::config::rebalance::{MoveConfig, RebalanceConfig, plan_placements, plan_rebalance};
+use crate::config::layout::LayoutConfig;
+use crate::config::rebalance::{RebalanceConfig, plan_placements, plan_rebalance};
 use crate::hex::{from_hex, hex16};
 use crate::master_keys::{MasterKeyConfig, plan_master_keys};
 use napi_derive::napi;
@@ -52,6 +54,8 @@ pub struct EngineConfig {
     /// 0: derived from the numbers of CPUs and drives.
     pub cores: u32,
     pub memory_bytes: f64,
+    /// The budget that the size of the drives calls for. If it is larger, the index gets a larger share.
+    pub recommended_memory_bytes: Option<f64>,
     pub drives: Vec<DriveConfig>,
     /// Drives that replace failed ones. Their `set` and `slot` are ignored.
     pub spares: Option<Vec<DriveConfig>>,
@@ -84,54 +88,6 @@ pub struct DriveConfig {
     pub capacity_bytes: f64,
 }
 
-/// The erasure sets, and the addresses of all nodes.
-#[napi(object)]
-pub struct LayoutConfig {
-    pub epoch: u32,
-    /// Only the first 32 hex digits are used.
-    pub hash: String,
-    pub write_offs: Vec<WriteOffConfig>,
-    /// The epoch in which weights or moves last changed. Absent: they never have.
-    pub placement_epoch: Option<u32>,
-    /// The unfinished moves, oldest first.
-    pub moves: Option<Vec<MoveConfig>>,
-    pub sets: Vec<SetConfig>,
-    pub nodes: Vec<PeerConfig>,
-}
-
-/// Sets that were given up as lost, with the epoch of that change.
-#[napi(object)]
-pub struct WriteOffConfig {
-    pub epoch: u32,
-    pub sets: Vec<u32>,
-}
-
-/// An erasure set.
-#[napi(object)]
-pub struct SetConfig {
-    pub id: u32,
-    pub data: u32,
-    pub parity: u32,
-    pub weight: u32,
-    pub slots: Vec<SlotConfig>,
-}
-
-/// The drive that fills a slot.
-#[napi(object)]
-pub struct SlotConfig {
-    pub node: u32,
-    pub drive: u32,
-}
-
-/// The address at which other nodes reach a node.
-#[napi(object)]
-pub struct PeerConfig {
-    pub id: u32,
-    pub address: String,
-    /// The incarnation of its current machine. Absent: 0.
-    pub incarnation: Option<u32>,
-}
-
 /// The settings that are read at startup, from JSON.
 pub fn node_settings(settings: &str) -> Result<NodeSettings, String> {
     serde_json::from_str(settings).map_err(|error| format!("settings: {error}"))
@@ -145,7 +101,8 @@ pub fn plan_engine(config: EngineConfig, settings: NodeSettings) -> Result<NodeP
         0 => choose_cores(openlake_io::available_cores(), config.drives.len()),
         cores => cores,
     };
-    let memory = MemoryShares::of(config.memory_bytes as u64, config.drives.len(), cores, config.rdma_nics);
+    let (budget, recommended) = (config.memory_bytes as u64, config.recommended_memory_bytes.unwrap_or(0.0) as u64);
+    let memory = MemoryShares::of(budget, recommended, config.drives.len(), cores, config.rdma_nics);
     let rdma_options = RdmaOptions {
         devices: config.rdma_devices.clone(),
         queue_pair_bytes: memory.queue_pairs,

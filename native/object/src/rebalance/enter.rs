@@ -1,42 +1,20 @@
 //! Brings a set's handoff record up to the layout, and finds the move to run (rebalancing.md, "Entering a layout").
 
 use crate::cluster::handoff_record::{StoredHandoff, read_handoff, write_handoff};
-use crate::rebalance::mover::{Mover, has_finished};
-use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, WAITING_FOR_NODES};
+use crate::rebalance::mover::{Mover, has_finished, is_complete};
+use crate::rebalance::running_move::RunningMove;
+use crate::rebalance::status::{Halt, SOURCE_UNAVAILABLE, STUCK, WAITING_FOR_NODES};
 use crate::rebalance::targets::ask_drives;
 use crate::set::routing::Routing;
 use futures_util::future::{join_all, try_join_all};
 use openlake_drive::mutation::{Mutation, is_on};
-use openlake_drive::{HandoffState, HandoffStatus, Key, Placement, Placements, Position, Space, is_pinned};
+use openlake_drive::{HandoffState, HandoffStatus, Placement, Placements, Position};
 use openlake_peer::{ClusterLayout, NodeAnswer, NodeRequest};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Nodes of earlier cluster versions would serve families that have moved.
 const MOVES_FROM_VERSION: u8 = 3;
-
-/// The move that a source works on.
-pub(super) struct RunningMove {
-    pub layout: Arc<ClusterLayout>,
-    pub index: usize,
-    pub source: u32,
-    /// The number of its sources.
-    pub sources: usize,
-    pub targets: Vec<u32>,
-    /// The cursors of other moves cannot change before this source has finished.
-    routing: Routing,
-}
-
-impl RunningMove {
-    /// Where a key goes, if it leaves and the source is its home. The source may also hold copies from an interrupted move.
-    pub fn target_of(&self, key: &Key) -> Option<u32> {
-        if is_pinned(key) || key.space != Space::Object && is_on(Mutation::RelativesStay) {
-            return None;
-        }
-        let target = self.layout.placements.reassigns(self.index, key)?;
-        (self.routing.home(&self.layout, key) == Some(self.source)).then_some(target)
-    }
-}
 
 fn waiting(message: String) -> Halt {
     Halt::Waiting(WAITING_FOR_NODES, message)
@@ -46,6 +24,9 @@ impl Mover {
     /// Enters the layout. Returns the record, which then has no seal. `None`: the set takes no part in the layout.
     pub async fn enter(&self, layout: &Arc<ClusterLayout>) -> Result<Option<StoredHandoff>, Halt> {
         let (set, placements) = (self.slot.set, &layout.placements);
+        if layout.is_written_off(set) {
+            return Ok(None);
+        }
         let mut record = read_handoff(&self.coordinator, set).await?;
         self.note_record(record.as_ref().map(|record| &record.state));
         if let Some(record) = &mut record {
@@ -62,6 +43,12 @@ impl Mover {
         }
         let mut record = match record {
             Some(record) if record.state.placements.epoch == placements.epoch => record,
+            // In that layout, the drives would purge the families that have not moved yet.
+            Some(StoredHandoff { state, .. }) if state.placements.series() != placements.series() && !is_complete(&state, set) => {
+                let (epoch, series) = (placements.epoch, state.placements.series());
+                let message = format!("placement epoch {epoch} omits the move of epoch {series}, which set {set} has not finished");
+                return Err(Halt::Waiting(STUCK, message));
+            }
             mut earlier => {
                 self.check_nodes_have(layout).await?;
                 if let Some(earlier) = &mut earlier {
@@ -73,7 +60,9 @@ impl Mover {
                 entered
             }
         };
-        if placements.moves.is_empty() && record.state.needs_purge {
+        // During a move, its own drive catches up only when the cursor stands still. A write-off then relies on the result.
+        let may_be_purged = placements.moves.is_empty() || placements.moves.len() == 1 && self.drive.is_purged();
+        if may_be_purged && record.state.needs_purge {
             self.finish_purge(layout, &mut record).await?;
         } else {
             self.publish(layout, &record.state).await?;
@@ -103,7 +92,9 @@ impl Mover {
 
     async fn check_nodes_have(&self, layout: &ClusterLayout) -> Result<(), Halt> {
         let (version, epoch) = (self.coordinator.cluster_version(), layout.placements.epoch);
-        if version < MOVES_FROM_VERSION && !layout.placements.moves.is_empty() {
+        // After a write-off, nodes cannot join and learn the version until the sets have entered. Its move began earlier.
+        let begins_move = layout.placements.moves.last().is_some_and(|last| last.epoch == epoch);
+        if version < MOVES_FROM_VERSION && begins_move {
             return Err(waiting(format!("the cluster version is {version}, {MOVES_FROM_VERSION} needed")));
         }
         let answers = self.ask_nodes(layout.nodes.iter().map(|node| node.id).collect(), 0).await;
@@ -129,17 +120,21 @@ impl Mover {
         join_all(calls).await.into_iter().flatten().collect()
     }
 
-    /// A set must not receive families while a drive may hold them from before an earlier series of moves.
+    /// A set must not receive families, by a move or a write-off, while a drive may hold them from before they left it.
     async fn purge_before_receiving(&self, layout: &Arc<ClusterLayout>, record: &mut StoredHandoff) -> Result<(), Halt> {
         let (set, placements) = (self.slot.set, &layout.placements);
         let is_target = (0..placements.moves.len()).any(|index| placements.is_target(index, set));
         let is_new_series = record.state.placements.series() != placements.series();
-        let Some(first) = placements.moves.first() else { return Ok(()) };
-        if !(is_target && is_new_series && record.state.needs_purge) || is_on(Mutation::ReturnBeforePurge) {
+        let written_off_in = layout.write_offs.last().map_or(0, |write_off| write_off.epoch);
+        let inherits = written_off_in > record.state.placements.epoch && placements.last.weight(set) > 0;
+        if !((is_target && is_new_series || inherits) && record.state.needs_purge) || is_on(Mutation::ReturnBeforePurge) {
             return Ok(());
         }
-        if !record.state.placements.moves.is_empty() {
-            // The set has missed the layout between the two series, and drives finish purging only in a layout without moves.
+        if let Some(first) = placements.moves.first()
+            && !inherits
+            && !record.state.placements.moves.is_empty()
+        {
+            // The set has missed the layout between the two series.
             let between = Placements {
                 epoch: first.epoch.saturating_sub(1).max(record.state.placements.epoch),
                 moves: Vec::new(),
@@ -197,12 +192,7 @@ impl Mover {
     /// Fails until all sets have entered and the targets have reloaded. `None`: only other sources have yet to finish the move.
     pub async fn running_move(&self, layout: &Arc<ClusterLayout>, own: &StoredHandoff) -> Result<Option<RunningMove>, Halt> {
         let (source, placements) = (self.slot.set, &layout.placements);
-        let sets: Vec<u32> = layout
-            .sets
-            .iter()
-            .map(|set| set.id)
-            .filter(|set| placements.has_weight(*set))
-            .collect();
+        let sets: Vec<u32> = layout.sets_with_keys().map(|position| layout.sets[position].id).collect();
         if self.ready_epoch.get() != placements.epoch {
             try_join_all(sets.iter().map(|set| self.check_entered(layout, *set))).await?;
             if !is_on(Mutation::TargetsNotReloaded) {
