@@ -1,12 +1,14 @@
-//! A bucket that no client changes while keys move: versions, delete markers, legal holds and open uploads must arrive as they were, and
-//! each must be copied only when its home changes.
+//! A bucket that no client changes while keys move: versions, delete markers, legal holds, parts and open uploads must arrive as they
+//! were, and each must be copied only when its home changes.
 
 use crate::cluster::Cluster;
 use crate::node::Serving;
 use crate::value::{ValueBody, first_wrong_byte, metadata};
 use bytes::Bytes;
 use openlake_drive::{Answer, Ballot, Key, Placement, Request, Space};
-use openlake_object::{BucketView, Condition, LockChange, PartRange, PutTarget, StoreError, VersionId, VersionMarker, Versioning};
+use openlake_object::{
+    BucketView, CompletePart, Condition, LockChange, PartRange, PutTarget, StoreError, VersionId, VersionMarker, Versioning,
+};
 use openlake_peer::SlotId;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -128,6 +130,19 @@ impl Archive {
         }
     }
 
+    /// Has a node sweep the bucket's uploads without a minimum age. It must find nothing to remove. No time passes.
+    pub fn sweep(&self, cluster: &Cluster, node: usize) {
+        let (Some(serving), bucket) = (cluster.serving(node), self.contents.bucket) else {
+            return;
+        };
+        let history = cluster.history().clone();
+        serving.runtime.spawn(async move {
+            if serving.store.sweep_uploads(bucket, Duration::ZERO).await.is_ok() {
+                history.count("sweeps");
+            }
+        });
+    }
+
     /// Checks that at most 1.1 times as many keys were copied as changed their home. Faults may force a mover to repeat a copy, so
     /// repetitions count only if `counts_repetitions`. Returns the number of copies.
     ///
@@ -228,7 +243,12 @@ async fn write_contents(serving: &Serving, keys: u64, size_of: fn(u64) -> u64) -
         for value in (number * 2..).take(if number.is_multiple_of(3) { 2 } else { 1 }) {
             let size = size_of(number);
             let put = async || store.put(target.clone(), &mut ValueBody::new(value, size, 1 << 16)).await;
-            let (id, is_held) = (patiently(serving, put).await?.version_id, value.is_multiple_of(4));
+            // One of these objects stays current, and one becomes a noncurrent version.
+            let id = match [6, 8].contains(&value) {
+                true => put_in_parts(serving, &target, value, size).await?,
+                false => patiently(serving, put).await?.version_id,
+            };
+            let is_held = value.is_multiple_of(4);
             if is_held {
                 patiently(serving, async || {
                     store.change_lock(bucket, &key, Some(id), LockChange::LegalHold(true)).await
@@ -258,6 +278,20 @@ async fn write_contents(serving: &Serving, keys: u64, size_of: fn(u64) -> u64) -
         }
     }
     Ok(Contents { bucket, versions, uploads })
+}
+
+async fn put_in_parts(serving: &Serving, target: &PutTarget, value: u64, size: u64) -> Result<VersionId, StoreError> {
+    let (store, bucket, key) = (&serving.store, target.bucket, &target.key);
+    let upload = patiently(serving, async || store.create_upload(bucket, key, metadata(value)).await).await?;
+    let put = async || {
+        store
+            .put_part(bucket, key, upload, 1, &mut ValueBody::new(value, size, 1 << 16))
+            .await
+    };
+    let etag = patiently(serving, put).await?.etag;
+    let parts = [CompletePart { number: 1, etag }];
+    let complete = async || store.complete_upload(bucket, key, upload, &parts, Condition::None).await;
+    Ok(patiently(serving, complete).await?.version_id)
 }
 
 impl Contents {

@@ -12,6 +12,8 @@ use openlake_object::RebalanceOptions;
 const ARCHIVE_KEYS: u64 = 12;
 /// Passes of the operator between two looks at the archive's keys.
 const WATCH_PASSES: u64 = 5;
+/// The same between two sweeps of its uploads, which the nodes do in turn.
+const SWEEP_PASSES: u64 = 7;
 /// Faults often stop a move altogether, so clients go on for this long after their repair.
 const REPAIRED_LOAD_MS: u64 = 6_000;
 /// The longest that the rest of a script may take once nothing is broken.
@@ -38,6 +40,9 @@ fn operate(
         operator.pass(cluster);
         if pass.is_multiple_of(WATCH_PASSES) || cluster.layout().epoch != epoch {
             archive.watch(cluster);
+        }
+        if pass.is_multiple_of(SWEEP_PASSES) {
+            archive.sweep(cluster, (pass / SWEEP_PASSES) as usize % cluster.nodes());
         }
         let next_ms = cluster.now_ms() + PASS.as_millis() as u64;
         pass_time(cluster, next_ms);
