@@ -882,6 +882,11 @@ spec:
                       maxLength: 20
                       default: 8Gi
                       description: Memory budget of a node's data plane. At least 64Mi.
+                    spareDelaySeconds:
+                      type: integer
+                      minimum: 0
+                      maximum: 604800
+                      description: How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.
                   default:
                     engine: Auto
                     cores: Auto
@@ -1771,6 +1776,24 @@ spec:
                     nextNodeId:
                       type: integer
                       description: Lowest member ID that was never used. Unset until the pools first change.
+                    retiredNodes:
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          nodeName:
+                            type: string
+                            maxLength: 253
+                          id:
+                            type: integer
+                          incarnation:
+                            type: integer
+                        required:
+                          - nodeName
+                          - id
+                          - incarnation
+                      maxItems: 256
+                      description: The last nodes of decommissioned pools, newest first. Selectors skip them until they are labeled as wiped.
                     provisional:
                       type: boolean
                       description: Set while `spec.adopt` waits for the layout that the drives store.

@@ -1,7 +1,10 @@
 //! Pools are added and decommissioned: keys move once and unchanged, and the mover waits, names its reason and resumes.
 
+#[path = "rebalancing/copies.rs"]
+mod copies;
+
 use bytes::Bytes;
-use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want};
+use openlake_drive::{Answer, Ballot, Key, Record, Request, Shard, Space, Want, WriteId};
 use openlake_io::SimOptions;
 use openlake_object::{Condition, PutTarget, RebalanceOptions, RebalanceStatus};
 use openlake_peer::SlotId;
@@ -137,6 +140,19 @@ fn an_added_pool_with_another_code_receives_its_share_once() {
 }
 
 #[test]
+fn a_node_of_a_joining_pool_joins_again_after_its_drive_was_wiped() {
+    let mut scene = Scene::new(None, 10, mixed_size);
+    scene.take(&[Step::Join(FIRST)]);
+    scene.run_until("the pool joins", |scene| (4..8).all(|node| scene.cluster.is_filled(node)));
+    scene.cluster.wipe(5);
+    scene.cluster.start(5);
+    scene.run_until("node 5 joins again", |scene| scene.cluster.is_filled(5));
+    // The move needs all four drives.
+    scene.take(&[Step::Grow { pool: 1, weight: 1 }]);
+    scene.finish(&[]);
+}
+
+#[test]
 fn a_decommissioned_pool_can_be_wiped() {
     let mut scene = Scene::new(Some(shape(1, 2)), 40, mixed_size);
     scene.take(&[Step::Decommission { pool: 0 }]);
@@ -168,7 +184,7 @@ fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
     }
     scene.verify();
     scene.cluster.set_capacity_bytes(1 << 30);
-    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 3_000 }]);
+    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 10_000 }]);
     scene.finish(&[]);
 }
 
@@ -235,7 +251,7 @@ fn a_layout_that_omits_an_unfinished_move_purges_nothing() {
     assert_eq!(scene.status(0).waiting, Some("Stuck"), "{state}");
 }
 
-/// Commits a version of which only slot 0 has a shard.
+/// Commits a version of which only slot 0 has a shard. It needs its own write id, or the other slots would hold its bytes.
 async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
     let ask = async |request| mesh.call(SlotId { set: 0, slot: 0 }, None, request, LIMIT).await;
     let (key, want) = (key.clone(), Want::Heads);
@@ -250,7 +266,7 @@ async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
     };
     let record = Record {
         ballot,
-        write_id: before.write_id,
+        write_id: WriteId([9; 16]),
         origin: ballot,
         base: None,
         kind: before.kind,
@@ -262,7 +278,7 @@ async fn make_unreadable(mesh: &openlake_peer::Mesh, key: &Key, wall_ms: u64) {
         coding: before.coding,
         slot: 0,
         payload_size: before.payload_size,
-        shard: Shard::Held,
+        shard: Shard::Inline(Bytes::from(vec![9; before.payload_size as usize / 2])),
     };
     assert_eq!(ask(Request::Accept { key: key.clone(), record }).await, Ok(Answer::Ack));
     ask(Request::MarkCommitted { key, ballot }).await.expect("slot 0 responds");
@@ -279,7 +295,7 @@ fn an_unreadable_object_is_named_and_the_move_ends_once_it_is_deleted() {
             key: Bytes::from_static(b"lost"),
             condition: Condition::None,
         };
-        let mut body = ValueBody::new(1, 300_000, 1 << 16);
+        let mut body = ValueBody::new(1, 5_000, 1 << 16);
         serving.store.put(target.clone(), &mut body).await.expect("an object");
         serving.runtime.sleep(Duration::from_secs(2)).await;
         let key = Key::new(target.bucket.id, Space::Object, target.key.clone());

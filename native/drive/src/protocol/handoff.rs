@@ -176,8 +176,10 @@ pub struct HandoffStatus {
     pub sequence: u64,
     /// The placement epoch of that state.
     pub epoch: u32,
-    /// That state has no moves, and the drive holds no family that has left.
+    /// The drive holds no family that has left according to that state.
     pub is_purged: bool,
+    /// Without what compaction can reclaim.
     pub used_bytes: u64,
+    /// What the drive can use before it is full, so without its reserve.
     pub capacity_bytes: u64,
 }
