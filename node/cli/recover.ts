@@ -59,6 +59,8 @@ function recover(surveys: readonly Survey[], wanted: string | undefined): Recove
   const result = recoverLayout(id, machines);
   if (result.kind === 'recovered') return result.recovery;
   if (result.kind === 'conflict') throw new Error(result.message);
+  if (surveys.some(({ drives }) => drives.some(({ place, problem }) => place?.cluster === id && problem !== '')))
+    throw new Error(`no layout could be read from the drives of cluster ${id}: see the warnings, and stop the nodes that have them open`);
   throw new Error(
     `no layout could be read from the drives of cluster ${id}. If an earlier release used them last, create the resource with its ` +
       `original pools and spec.adopt: ${id}`,

@@ -4,7 +4,7 @@ import { describeLostSets, type RecoveredMember, type Recovery } from '../config
 import { textTable } from './text-table.ts';
 
 export function formatRecovery(recovery: Recovery): string {
-  const { cluster, epoch, members, sets, foundSlots, replaced } = recovery;
+  const { cluster, epoch, members, sets, foundSlots, replaced, decommissioned } = recovery;
   const memberRows = members.map(({ id, pool, incarnation, address, machine }) =>
     [id, pool, incarnation, address, machine === undefined ? '(not found)' : machine.name || '(unknown)'].map(String),
   );
@@ -13,6 +13,9 @@ export function formatRecovery(recovery: Recovery): string {
   );
   const notes = [
     ...replaced.map(({ drives }) => `outdated, because another machine has their member: ${drives.map((drive) => drive.path).join(' ')}`),
+    ...decommissioned.map(
+      ({ drives }) => `not needed, because their pool was decommissioned: ${drives.map((drive) => drive.path).join(' ')}`,
+    ),
     ...describeLostSets(recovery),
     ...(recovery.moves ?? []).map((move) => `the move that began in epoch ${move.epoch} continues once the cluster runs`),
   ];

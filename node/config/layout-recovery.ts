@@ -36,6 +36,8 @@ export type Recovery = Layout & {
   readonly members: readonly RecoveredMember[];
   /** Machines with drives of a member that another machine has now. */
   readonly replaced: readonly Machine[];
+  /** Machines whose drives all belong to sets that a decommission has removed. */
+  readonly decommissioned: readonly Machine[];
   /** The number of slots whose drive was found, by set ID. */
   readonly foundSlots: ReadonlyMap<number, number>;
 };
@@ -69,7 +71,10 @@ export function recoverLayout(clusterId: string, machines: readonly Machine[]): 
   const { cluster, sets } = newest;
   const foundSlots = new Map(sets.map(({ id }) => [id, new Set(found.filter(({ set }) => set === id).map(({ slot }) => slot)).size]));
   const replaced = claims.filter((claim) => !isCurrent(claim)).map(({ machine }) => machine);
-  return { kind: 'recovered', recovery: { cluster, ...storable(newest), members, replaced, foundSlots } };
+  const removed = (newest.retiredSets ?? []).filter((id) => !foundSlots.has(id));
+  const isRemoved = ({ place }: SurveyedDrive): boolean => place?.cluster === clusterId && removed.includes(place.set);
+  const decommissioned = machines.filter(({ drives }) => drives.length > 0 && drives.every(isRemoved));
+  return { kind: 'recovered', recovery: { cluster, ...storable(newest), members, replaced, decommissioned, foundSlots } };
 }
 
 /** The member to whose slots most drives of the machine belong. */

@@ -86,7 +86,7 @@ export function planMoves({ layout: current, wishes, drives, rateBytesPerSecond:
 
 /** The plan as lines of text. */
 export function describeMovePlan({ moves, assumptions }: MovePlan): string[] {
-  if (moves.length === 0) return ['No further objects would move.'];
+  if (moves.length === 0) return ['No new move would begin.'];
   const lines = moves.flatMap(({ kind, pools, percent, bytes, seconds, fullest, tolerance, refusal }) => {
     const title = `${kind === 'growth' ? 'Fill' : 'Decommission'} ${pools.length === 1 ? 'pool' : 'pools'} ${pools.join(', ')}`;
     if (refusal !== undefined) return [`${title}: refused, because ${refusal}`];

@@ -46,7 +46,7 @@ export type RebalanceSummary = {
   readonly movedBytes: number;
   readonly plannedBytes: number;
   readonly bytesPerSecond: number;
-  /** At the current rate; absent while nothing moves. */
+  /** At the current rate; absent while nothing moves, or a set waits. */
   readonly secondsLeft?: number;
   /** The first ten. */
   readonly stuck: readonly StuckObject[];
@@ -81,16 +81,19 @@ export function summarizeRebalance(layout: Layout, reports: readonly NodeReport[
   const sum = (of: (set: SetProgress) => number): number => Math.round(sources.reduce((total, set) => total + of(set), 0));
   const movedBytes = sum((set) => set.movedBytes);
   const plannedBytes = sum((set) => (isComplete(layout, set) ? set.movedBytes : Math.max(set.movedBytes, set.plannedBytes)));
-  const bytesPerSecond = sum((set) => set.bytesPerSecond);
+  // A mover reports a mean, which outlasts its last copy.
+  const bytesPerSecond = sum((set) => (set.waiting === undefined ? set.bytesPerSecond : 0));
+  const state = stateOf(
+    used,
+    [...sourceIds].find((id) => !progress.has(id)),
+  );
+  const isMoving = state.state === 'Moving' && bytesPerSecond > 0;
   return {
-    ...stateOf(
-      used,
-      [...sourceIds].find((id) => !progress.has(id)),
-    ),
+    ...state,
     movedBytes,
     plannedBytes,
     bytesPerSecond,
-    ...(bytesPerSecond > 0 && { secondsLeft: Math.ceil((plannedBytes - movedBytes) / bytesPerSecond) }),
+    ...(isMoving && { secondsLeft: Math.ceil((plannedBytes - movedBytes) / bytesPerSecond) }),
     stuck: sources.flatMap(({ stuck }) => stuck).slice(0, MOST_STUCK),
   };
 }

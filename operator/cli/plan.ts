@@ -89,10 +89,12 @@ which failures the cluster tolerates meanwhile. During a move, it shows the prog
       warnings: result.warnings,
       notes: [...repairs, ...chosen.notes, ...notes, ...others.notes],
     };
+    // As a block of text, because YAML would quote each line of a list.
+    const readable = rebalance.length === 0 ? summary : { ...summary, rebalance: `${rebalance.join('\n')}\n` };
     if (values.json) print(JSON.stringify({ ...summary, objects }, null, 2));
     else
       print(
-        [summary, ...objects]
+        [readable, ...objects]
           .map((object) => stringify(object, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 }))
           .join('---\n'),
       );

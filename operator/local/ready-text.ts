@@ -24,7 +24,7 @@ export function readyText(input: ReadyTextInput): string {
   const folder = typedFolder(paths.root);
   const environment = folder.startsWith('/') ? `${folder}/env` : `./${folder}/env`;
   const ready = state.pods.filter((pod) => pod.ready).length;
-  const nodes = `${countNodes(state.members.length)}, ${pools.join('; ')}`;
+  const nodes = `${countNodes(state.members.length)}, ${[...new Set(pools)].join('; ')}`;
   const { name } = input.cluster.metadata;
   return [
     '',

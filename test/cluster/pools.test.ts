@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCluster } from './cluster.ts';
+import { openlake, startCluster } from './cluster.ts';
 import { editPools } from './pool-changes.ts';
 import { bench } from './steady-load.ts';
 
@@ -44,6 +44,7 @@ test('a pool takes over from another', async (context) => {
         ['Filling', undefined],
       ],
     );
+    assert.ok((paused.pools[0]?.usedBytes ?? 0) >= 100 * 200 * 1024, JSON.stringify(paused.pools));
   });
 
   await context.test('nodes export what the alert and the dashboard query', async () => {
@@ -63,5 +64,12 @@ test('a pool takes over from another', async (context) => {
     const read = await bench(cluster, [status.endpoint], ['get', ...OBJECTS, '--prepared', '--verify', '--count', '100']);
     assert.deepEqual([read.errors, read.violations], [0, 0], read.failures.join('\n'));
     assert.match((await attempt({ pools: [first, second] })).stderr, /a decommission that has begun cannot be canceled/);
+  });
+
+  await context.test('recovery tells drives that are in use from those that are not needed', async () => {
+    const [old, current] = ['p0-0', 'p1-0'].map((name) => join(cluster.dataFolder, name, 'drives/d0')) as [string, string];
+    assert.match((await openlake(['recover', current])).stderr, /stop the nodes that have them open/);
+    await cluster.down();
+    assert.match((await openlake(['recover', old, current])).stdout, /their pool was decommissioned: \S+p0-0\/drives\/d0$/m);
   });
 });

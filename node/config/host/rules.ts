@@ -42,7 +42,8 @@ function parityIsBelowSetSize(file: HostFile): Problem[] {
   });
 }
 
-function poolsAreListed({ nodes, pools = [], layout_host: host }: HostFile): Problem[] {
+function poolsAreListed(file: HostFile): Problem[] {
+  const { nodes, pools = [] } = file;
   const names = pools.map(({ name }) => name);
   const unlisted = nodes.flatMap(({ pool = DEFAULT_POOL }, index): Problem[] =>
     pool === DEFAULT_POOL || names.includes(pool) ? [] : [{ path: `nodes[${index}].pool`, value: pool, expected: 'a name in [[pools]]' }],
@@ -52,8 +53,16 @@ function poolsAreListed({ nodes, pools = [], layout_host: host }: HostFile): Pro
     if (names.indexOf(name) < index) return [{ ...place, expected: `a name that pools[${names.indexOf(name)}] does not have` }];
     return nodes.some(({ pool = DEFAULT_POOL }) => pool === name) ? [] : [{ ...place, expected: 'the pool of some entry of [[nodes]]' }];
   });
-  const isKnown = host === undefined || nodes.some(({ id }) => id === host);
-  return [...unlisted, ...unused, ...(isKnown ? [] : [{ path: 'layout_host', value: host, expected: 'an id listed in [[nodes]]' }])];
+  return [...unlisted, ...unused, ...layoutHostStays(file)];
+}
+
+/** A host that decided its own removal would exit, perhaps before any other has copied that layout. */
+function layoutHostStays({ nodes, pools = [], layout_host: host }: HostFile): Problem[] {
+  if (host === undefined) return [];
+  const node = nodes.find(({ id }) => id === host);
+  if (node === undefined) return [{ path: 'layout_host', value: host, expected: 'an id listed in [[nodes]]' }];
+  const isLeaving = pools.some(({ name, decommission }) => decommission === true && name === (node.pool ?? DEFAULT_POOL));
+  return isLeaving ? [{ path: 'layout_host', value: host, expected: 'a host of a pool that is not decommissioned' }] : [];
 }
 
 function nodesAreDistinct({ nodes }: HostFile): Problem[] {

@@ -11,7 +11,7 @@ import { candidatesFor } from '../members/former-nodes.ts';
 import type { PlacedCluster } from '../members/place-members.ts';
 import { chooseRdma } from '../members/rdma.ts';
 import { decidePools, type Hold, type PoolsDecision } from './decide-pools.ts';
-import { describePools, describeRebalance, isChanging } from './states.ts';
+import { describePools, describeRebalance, isChanging, withRoundedUsage } from './states.ts';
 
 /** Holds that last until an administrator acts. */
 const LASTING: readonly Reason[] = ['NodesNotEligible', 'LayoutImpossible', 'InsufficientCapacity', 'LastPool', 'UpgradeRequired'];
@@ -36,7 +36,7 @@ export function changePools(
     isBusy && mayChange && status.bootstrapped && !resource.spec.paused
       ? decidePools({ ...input, reports, candidatesOf: (pool) => candidatesFor(pool, { ...input, nodes }), whyImpossible })
       : undefined;
-  status.pools = decision?.pools ?? describePools(pools, recorded, reports);
+  status.pools = (decision?.pools ?? describePools(pools, recorded, reports)).map(withRoundedUsage);
   status.rebalance = describeRebalance(decision?.layout ?? layout, reports);
   const holds = decision?.holds ?? [];
   findings.Rebalancing = describeProgress(draft, { holds, isBusy });

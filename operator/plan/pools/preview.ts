@@ -21,7 +21,8 @@ export function previewPools(
   input: Omit<PoolsInput, 'reports'> & { readonly drives: readonly DriveReport[]; readonly rebalance: RebalanceStatus | undefined },
 ): Preview {
   const { cluster, drives, rebalance } = input;
-  const running = rebalance === undefined ? [] : describeMove(rebalance);
+  const unreported = input.layout.moves === undefined ? [] : ['a move is unfinished, and continues when the nodes run'];
+  const running = rebalance === undefined ? unreported : describeMove(rebalance);
   if (!isChanging(cluster.spec.pools, input)) return { lines: running, isRefused: false };
   const { wishes, added, holds, warnings } = proposePools(input);
   const rate = cluster.spec.rebalance?.ratePerSecond;
@@ -37,6 +38,9 @@ export function previewPools(
       ...members,
       ...[...warnings.values()].flat().map((warning) => `warning: ${warning}`),
       ...describeMovePlan(plan),
+      ...(running.length > 0 && plan.moves.length > 0
+        ? ['Note: these sizes include copies that the previous move has not purged yet']
+        : []),
       ...(cluster.spec.rebalance?.paused === true ? ['no object moves while spec.rebalance.paused is true'] : []),
     ],
     isRefused: holds.some(({ reason }) => reason === 'LayoutImpossible') || plan.moves.some(({ refusal }) => refusal !== undefined),

@@ -34,9 +34,15 @@ export function describePools(pools: readonly PoolSpec[], recorded: RecordedPool
     if (sets.length === 0 || sets.some(({ id }) => !space.has(id))) return { name, state };
     const sum = (field: 'usedBytes' | 'capacityBytes'): number =>
       sets.reduce((total, { id, data }) => total + data * (space.get(id)?.[field] ?? 0), 0);
-    const usedBytes = roundToTwoDigits(Math.round(sum('usedBytes') / USAGE_STEP_BYTES) * USAGE_STEP_BYTES);
-    return { name, state, usedBytes, capacityBytes: roundToTwoDigits(sum('capacityBytes')) };
+    return { name, state, usedBytes: sum('usedBytes'), capacityBytes: sum('capacityBytes') };
   });
+}
+
+/** The pool as the resource's status stores it. */
+export function withRoundedUsage(pool: PoolStatus): PoolStatus {
+  if (pool.usedBytes === undefined || pool.capacityBytes === undefined) return pool;
+  const usedBytes = roundToTwoDigits(Math.round(pool.usedBytes / USAGE_STEP_BYTES) * USAGE_STEP_BYTES);
+  return { ...pool, usedBytes, capacityBytes: roundToTwoDigits(pool.capacityBytes) };
 }
 
 /** Whether a pool is still to be added or decommissioned. */

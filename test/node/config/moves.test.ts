@@ -96,6 +96,8 @@ test('mistakes in pools name their key', () => {
     /^pools\[0\].set_drive_count = 3: .* of pool b/,
   );
   assert.match(problemOf(hostText({ top: { layout_host: '9' } })), /^layout_host = 9: expected an id listed/);
+  const leaving = hostText({ ...EIGHT, top: { layout_host: '5' }, tables: `${EIGHT.tables}decommission = true\n` });
+  assert.match(problemOf(leaving), /^layout_host = 5: expected a host of a pool that is not decommissioned/);
   assert.match(
     problemOf(hostText({ tables: '[rebalance]\nrate_bytes_per_second = 0\n' })),
     /^rebalance.rate_bytes_per_second = 0: expected/,

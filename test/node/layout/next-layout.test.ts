@@ -182,6 +182,8 @@ test('the summary adds up the sources and names the most serious reason', () => 
     { state: 'Moving', message: '', movedBytes: 200, plannedBytes: 800, bytesPerSecond: 20, secondsLeft: 30, stuck: [] },
   );
   assert.equal(summary((set) => ({ ...half, waiting: set === 1 ? 'TargetFull' : 'Paused' }))?.state, 'TargetFull');
+  const halted = summary((set) => (set === 1 ? { ...half, waiting: 'TargetFull' } : half));
+  assert.deepEqual([halted?.bytesPerSecond, halted?.secondsLeft], [10, undefined]);
   assert.equal(summary(() => ({ needsPurge: true }), withoutMoves(layout))?.state, 'Purging');
   assert.equal(
     summary(() => ({}), withoutMoves(layout)),

@@ -130,6 +130,18 @@ test('hosts add a pool, and decommission the first', async (context) => {
     await shows(fresh[1], /^layout epoch 7; node 4 decides[^]*^b +Active/m);
     assert.deepEqual(await readAll(fresh[3]), KEYS);
   });
+
+  await context.test('a new machine, whose file knows nothing of the first pool, replaces the deciding host', async () => {
+    await fresh[0].end('SIGKILL');
+    const successor = stack.use(new Host(folder.path, 4, 1));
+    const replaced = { order: [4, 5, 6, 7], pools, tables: poolB, incarnations: { 4: 1 } };
+    for (const host of fresh.slice(1)) host.write(replaced);
+    successor.write({ ...replaced, top: { self_incarnation: '1', adopt_blank: 'true' } });
+    successor.start();
+    await successor.reports('/redundancyz', /^fully redundant/);
+    await successor.reports('/readyz', /^ready/);
+    assert.deepEqual(await readAll(successor), KEYS);
+  });
 });
 
 test('hosts write off a lost set', async () => {

@@ -119,7 +119,8 @@ test('a set of weight 0 joins while nodes of both epochs serve, and the drives a
   assert.ok(outdated !== undefined && second !== undefined);
   const stale = stack.use(new NodeProcess(cwd, outdated));
   await until(async () => stale.log.includes('layout.epoch = 1: expected at least 2'), 'the contradiction');
-  const guess = { ...second, node: { ...second.node, id: 2 }, layout: { ...second.layout, provisional: true } };
+  const swapped = second.nodes.map((member) => ({ ...member, id: [0, 2, 1, 3][member.id] ?? 0 }));
+  const guess = { ...second, node: { ...second.node, id: 2 }, nodes: swapped, layout: { ...second.layout, provisional: true } };
   const guessed = stack.use(new NodeProcess(cwd, guess));
   const reported = async (): Promise<number | undefined> =>
     ((await guessed.admin('/v1/survey').catch(() => ({}))) as Partial<SurveyView>).surveys?.[0]?.record?.writer.id;
