@@ -102,6 +102,9 @@ export class Cluster implements Store, AsyncDisposable {
     await this.redundant();
     await settle(this, 10_000);
     await publish(withMove(joined, new Map(newSets(joined).map(({ id }) => [id, DEFAULT_WEIGHT]))));
+    const isMoving = async () =>
+      (await this.metric(/^openlake_rebalance_planned_bytes\{/)) > 0 && (await this.metric(/^openlake_rebalance_waiting\{/)) === 0;
+    await waitForStart('the move', isMoving);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -77,6 +77,8 @@ function startLargeLoad(cluster: Cluster, words: readonly string[]): Child {
   return startPinned(CLIENT_PROCESSOR, command, { ...testEnvironment(process.env), ...cluster.env });
 }
 
+const DRIVE_WRITES = /^openlake_drive_transfer_bytes_total\{.*direction="write"/;
+
 const BACKGROUNDS: Readonly<Record<string, Background>> = {
   get: {
     title: 'beside 16 MiB GETs',
@@ -86,7 +88,7 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
   },
   put: {
     title: 'beside 16 MiB PUTs',
-    series: /^openlake_drive_transfer_bytes_total\{.*direction="write"/,
+    series: DRIVE_WRITES,
     verb: 'written to drives',
     load: ['put', ...large('uploads/', 8)],
   },
@@ -109,8 +111,9 @@ const BACKGROUNDS: Readonly<Record<string, Background>> = {
   // Last, because the added nodes stay.
   move: {
     title: 'while objects move',
-    series: /^openlake_rebalance_moved_bytes\{/,
-    verb: 'moved',
+    // The metric of moved bytes advances only at the end of a range, which may outlast a round.
+    series: DRIVE_WRITES,
+    verb: 'written to drives',
     trigger: (cluster) => cluster.addPool(),
   },
 };

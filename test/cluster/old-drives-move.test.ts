@@ -29,7 +29,6 @@ for (const commit of commits) {
 
     let load = startLoad(cluster, endpointsOf(started, 'p0'), LOAD);
     try {
-      await load.oneRun();
       assert.match(await apply({ pools: [first, second] }), /Fill pool p1: moves about .*, 60% of all objects/);
       const grown = await waitFor('p1', 'Active');
       assert.deepEqual(pidsOf(grown, 'p0'), pidsOf(started, 'p0'));
