@@ -87,7 +87,7 @@ impl Archive {
         let listing = contents.clone();
         let mut archive = Archive {
             listed: at_some_node(cluster, async move |serving: Serving| listing.list(&serving).await)?,
-            usage: usage(cluster, contents.bucket.id),
+            usage: settled_usage(cluster, contents.bucket.id)?,
             contents,
             seen: Rc::default(),
             placements: Vec::new(),
@@ -188,7 +188,7 @@ impl Archive {
     /// # Errors
     /// The usage before and after.
     pub fn check_purged(&self, cluster: &mut Cluster) -> Result<(), String> {
-        let (before, now) = (self.usage, usage(cluster, self.contents.bucket.id));
+        let (before, now) = (self.usage, usage(cluster, self.contents.bucket.id).0);
         if now != before {
             return Err(format!(
                 "the sets hold {now:?} objects, versions and parts of the archive, not {before:?}"
@@ -198,27 +198,44 @@ impl Archive {
     }
 }
 
-/// Objects, noncurrent versions and parts, summed over the fullest drive of each set.
-fn usage(cluster: &mut Cluster, bucket: u64) -> [u64; 3] {
+/// The usage once the drives of each set agree. A drive that stalls for longer than `SETTLED` still counts a deleted object.
+fn settled_usage(cluster: &mut Cluster, bucket: u64) -> Result<[u64; 3], String> {
+    for _ in 0..ATTEMPTS {
+        let (usage, differing) = usage(cluster, bucket);
+        let Some(counts) = differing else {
+            return Ok(usage);
+        };
+        cluster.event(&format!("the drives of a set count {counts:?} in the archive"));
+        cluster.run_for(PAUSE);
+    }
+    Err(format!(
+        "the drives never agree on the archive's usage: {:?}",
+        usage(cluster, bucket).1
+    ))
+}
+
+/// Objects, noncurrent versions and parts, summed over the fullest drive of each set; and the counts of a set whose drives differ.
+fn usage(cluster: &mut Cluster, bucket: u64) -> ([u64; 3], Option<Vec<[u64; 3]>>) {
     let counted = at_some_node(cluster, async move |serving: Serving| {
-        let mut sum = [0; 3];
+        let (mut sum, mut differing) = ([0; 3], None);
         for set in &serving.mesh.layout().sets {
-            let mut most = [0; 3];
+            let mut counts = vec![[0; 3]; set.slots.len()];
             for slot in 0..set.slots.len() as u8 {
                 let (slot, request) = (SlotId { set: set.id, slot }, Request::Usage { from: bucket, limit: 1 });
                 if let Ok(Answer::Usage { buckets, .. }) = serving.mesh.call(slot, None, request, LIMIT / 30).await
                     && let Some((_, usage)) = buckets.first().filter(|(id, _)| *id == bucket)
                 {
-                    most = [
-                        most[0].max(usage.objects),
-                        most[1].max(usage.older_versions),
-                        most[2].max(usage.parts),
-                    ];
+                    counts[usize::from(slot.slot)] = [usage.objects, usage.older_versions, usage.parts];
                 }
             }
-            sum = [sum[0] + most[0], sum[1] + most[1], sum[2] + most[2]];
+            for (kind, total) in sum.iter_mut().enumerate() {
+                *total += counts.iter().map(|count| count[kind]).max().unwrap_or(0);
+            }
+            if counts.iter().any(|count| *count != counts[0]) {
+                differing = Some(counts);
+            }
         }
-        Ok(sum)
+        Ok((sum, differing))
     });
     counted.unwrap_or_default()
 }

@@ -1,17 +1,19 @@
-//! The backfill's pipeline: its cursor, its batches and its throttle; and the scrub across restarts.
+//! The backfill's pipeline: its order, its cursor, its batches and its throttle; and the scrub across restarts.
 
 use bytes::Bytes;
 use futures_util::future::join_all;
 use openlake_drive::mutation::{Mutation, switch_on};
-use openlake_drive::{Key, ScrubProgress, Space};
+use openlake_drive::{Answer, Ballot, Drive, Key, Request, ScrubProgress, Space};
 use openlake_io::SimOptions;
 use openlake_object::{BucketView, Condition, HealOptions, HealStatus, PutTarget, Store};
 use openlake_simulation::cluster::Cluster;
 use openlake_simulation::history::History;
+use openlake_simulation::interceptor::Action;
 use openlake_simulation::node::usual_healing;
 use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::cell::Cell;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -35,7 +37,10 @@ fn key(number: usize) -> Bytes {
 
 /// A cluster with three cores a node, and `count` objects of `bytes` each.
 fn filled(count: usize, bytes: u64, world: SimOptions) -> (Cluster, BucketView) {
-    let mut cluster = Cluster::new(7, (FOUR, 3), world, History::default());
+    fill(Cluster::new(7, (FOUR, 3), world, History::default()), count, bytes)
+}
+
+fn fill(mut cluster: Cluster, count: usize, bytes: u64) -> (Cluster, BucketView) {
     cluster.set_healing(HealOptions {
         compare_every: Duration::from_secs(100_000),
         scrub_every: SCRUB_EVERY,
@@ -48,24 +53,27 @@ fn filled(count: usize, bytes: u64, world: SimOptions) -> (Cluster, BucketView) 
     let (runtime, store) = (serving.runtime, serving.store);
     let bucket = cluster.run_on(&runtime, LIMIT, async move {
         let bucket = store.create_bucket("b").await.expect("a bucket");
-        let store = &store;
-        let writers = if bytes == SMALL_BYTES { CLIENTS } else { 1 };
-        let writing = (0..writers).map(|first| async move {
-            for number in (first..count).step_by(writers) {
-                let target = PutTarget {
-                    bucket,
-                    key: key(number),
-                    condition: Condition::None,
-                };
-                let mut body = ValueBody::new(number as u64, bytes, 65_536);
-                store.put(target, &mut body).await.expect("an object is stored");
-            }
-        });
-        join_all(writing).await;
+        write(&store, bucket, 0..count, bytes).await;
         bucket
     });
     cluster.run_for(Duration::from_secs(2));
     (cluster, bucket.expect("the objects are written in time"))
+}
+
+async fn write(store: &Store, bucket: BucketView, numbers: Range<usize>, bytes: u64) {
+    let writers = if bytes == SMALL_BYTES { CLIENTS } else { 1 };
+    let writing = numbers.clone().take(writers).map(|first| async move {
+        for number in (first..numbers.end).step_by(writers) {
+            let target = PutTarget {
+                bucket,
+                key: key(number),
+                condition: Condition::None,
+            };
+            let mut body = ValueBody::new(number as u64, bytes, 65_536);
+            store.put(target, &mut body).await.expect("an object is stored");
+        }
+    });
+    join_all(writing).await;
 }
 
 async fn read(store: &Store, bucket: BucketView, number: usize) {
@@ -142,6 +150,63 @@ fn cursor_follows_the_fills(mutation: Option<Mutation>) -> bool {
 fn the_cursor_passes_only_keys_that_are_filled() {
     assert!(cursor_follows_the_fills(None));
     assert!(!cursor_follows_the_fills(Some(Mutation::CursorAhead)));
+}
+
+/// The first names that a drive holds, from a key on.
+async fn names_from(drive: &Drive, bucket: BucketView, number: usize) -> Vec<Bytes> {
+    let request = Request::HealScan {
+        bucket: bucket.id,
+        space: Space::Object,
+        from: key(number),
+        limit: 100,
+        barrier: Ballot::ZERO,
+    };
+    match drive.handle_own(request).await {
+        Answer::Page { rows, .. } => rows.iter().map(|row| Bytes::copy_from_slice(row.name)).collect(),
+        _ => Vec::new(),
+    }
+}
+
+#[test]
+fn the_objects_with_the_fewest_shards_are_filled_first_although_their_keys_are_last() {
+    const ORDINARY: usize = 2_500;
+    const ENDANGERED: usize = 50;
+    const BEHIND: u32 = 2;
+    const DEAD: usize = 5;
+    let six = Shape {
+        parity: 4,
+        nodes: 6,
+        ..FOUR
+    };
+    let mut cluster = Cluster::new(7, (six, 1), SimOptions::default(), History::default());
+    let interceptor = cluster.intercept();
+    let (mut cluster, bucket) = fill(cluster, ORDINARY, SMALL_BYTES);
+    // One drive misses the last objects and cannot heal them.
+    interceptor.add(Action::Lose, |call| call.from == BEHIND);
+    let missing = interceptor.add(Action::Lose, |call| u32::from(call.to.slot) == BEHIND);
+    let serving = cluster.serving(0).expect("node 0 serves");
+    let (runtime, store) = (serving.runtime, serving.store);
+    let writing = async move { write(&store, bucket, ORDINARY..ORDINARY + ENDANGERED, SMALL_BYTES).await };
+    cluster.run_on(&runtime, LIMIT, writing).expect("the objects are written in time");
+    cluster.run_for(Duration::from_secs(2));
+    missing.end();
+    cluster.cut_power(DEAD);
+
+    // How many of the endangered objects the drive holds when it first holds the first key.
+    let held = Rc::new(Cell::new(None));
+    replace(&mut cluster, |cluster| {
+        let Some(serving) = cluster.serving(REPLACED).filter(|_| held.get().is_none()) else {
+            return;
+        };
+        let (drive, held) = (serving.drives[0].clone(), held.clone());
+        serving.runtime.spawn(async move {
+            if names_from(&drive, bucket, 0).await.first() == Some(&key(0)) {
+                let endangered = names_from(&drive, bucket, ORDINARY).await.len();
+                held.set(held.get().or(Some(endangered)));
+            }
+        });
+    });
+    assert_eq!(held.get(), Some(ENDANGERED));
 }
 
 #[test]
