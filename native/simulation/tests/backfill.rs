@@ -35,6 +35,13 @@ fn key(number: usize) -> Bytes {
     Bytes::from(format!("key-{number:04}"))
 }
 
+fn distant() -> SimOptions {
+    SimOptions {
+        network_delay: (Duration::from_millis(15), Duration::from_millis(16)),
+        ..SimOptions::default()
+    }
+}
+
 /// A cluster with three cores a node, and `count` objects of `bytes` each.
 fn filled(count: usize, bytes: u64, world: SimOptions) -> (Cluster, BucketView) {
     fill(Cluster::new(7, (FOUR, 3), world, History::default()), count, bytes)
@@ -124,7 +131,8 @@ fn assert_shards_are_right(cluster: &mut Cluster, bucket: BucketView, count: usi
 /// Whether the drive had written at least as many shards as there are keys behind its cursor, at all times.
 fn cursor_follows_the_fills(mutation: Option<Mutation>) -> bool {
     switch_on(mutation);
-    let (mut cluster, bucket) = filled(4_000, SMALL_BYTES, SimOptions::default());
+    // A round trip takes longer than storing the cursor. Otherwise the fills catch up with a premature cursor before it is seen.
+    let (mut cluster, bucket) = filled(4_000, SMALL_BYTES, distant());
     let (mut moved, mut follows) = (false, true);
     replace(&mut cluster, |cluster| {
         let cursor = cluster
@@ -234,11 +242,7 @@ fn large_shards_are_reconstructed_on_a_node_with_several_cores() {
 #[test]
 fn clients_of_another_node_throttle_a_backfill_which_still_ends_and_estimates_its_time() {
     const COUNT: usize = 6_000;
-    let distant = SimOptions {
-        network_delay: (Duration::from_millis(15), Duration::from_millis(16)),
-        ..SimOptions::default()
-    };
-    let (mut cluster, bucket) = filled(COUNT, SMALL_BYTES, distant);
+    let (mut cluster, bucket) = filled(COUNT, SMALL_BYTES, distant());
     let serving = cluster.serving(0).expect("node 0 serves");
     let is_over = Rc::new(Cell::new(false));
     for number in 0..CLIENTS {
