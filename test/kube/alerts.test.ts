@@ -109,6 +109,12 @@ const cases: readonly { readonly name: string; readonly samples: Samples; readon
     samples: { [`openlake_rebalance_waiting{${node(1)},set="0",reason="TargetFull"}`]: steady(1) },
     fires: ['OpenLakeRebalanceStalled'],
   },
+  {
+    name: 'a decommission that does not fit',
+    samples: { [condition('Rebalancing', 'True', 'InsufficientCapacity')]: steady(1) },
+    fires: ['OpenLakePoolChangeBlocked'],
+  },
+  { name: 'a move in progress', samples: { [condition('Rebalancing', 'True', 'Moving')]: steady(1) }, fires: [] },
   { name: 'a paused rebalance', samples: { [`openlake_rebalance_waiting{${node(1)},set="0",reason="Paused"}`]: steady(1) }, fires: [] },
   {
     name: 'a replacement in progress',

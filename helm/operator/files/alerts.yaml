@@ -56,6 +56,17 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: a node cannot be replaced: {{ $labels.reason }}"
           runbook_url: RUNBOOK_URL#a-node-replacement-is-blocked
+      - alert: OpenLakePoolChangeBlocked
+        # No move has begun, so the nodes report nothing.
+        expr: |
+          max by (exported_namespace, name, reason) (openlake_operator_condition{type="Rebalancing",
+            reason=~"InsufficientCapacity|LastPool|NodesNotEligible|LayoutImpossible|UpgradeRequired"}) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Cluster {{ $labels.exported_namespace }}/{{ $labels.name }}: a pool cannot be added or decommissioned: {{ $labels.reason }}"
+          runbook_url: RUNBOOK_URL#a-pool-change-is-blocked
       - alert: OpenLakeCertificateExpiresSoon
         expr: max by (exported_namespace, name) (openlake_operator_condition{type="CertificatesValid", reason="CertificateExpiresSoon"}) == 1
         for: 15m
