@@ -1,22 +1,26 @@
 /**
- * The commands of docs/operating/pools.md on a real control plane, under a load that checks every byte. The tests build on each other, in
- * this order.
+ * The commands of docs/operating/pools.md on a real control plane, under a load that checks every byte, and then those of recovery.md.
+ * The tests build on each other, in this order.
  */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { stringify } from 'yaml';
+import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
+import { identitySecretName } from '../../operator/desired/names.ts';
+import { readSource } from '../architecture/sources.ts';
 import type { Finished } from '../cluster/cluster.ts';
 import { commandsOf } from '../cluster/users-page.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
 import { runScript, startLoad } from './page-commands.ts';
-import { sharedControlPlane } from './shared.ts';
+import { root, sharedControlPlane } from './shared.ts';
 import type { VerifiedLoad } from './verified-load.ts';
 
 const PAGE = 'docs/operating/pools.md';
+const RECOVERY_PAGE = 'docs/operating/recovery.md';
 const SPEC = { version: '0.2.0', io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
 const [OLD = {}] = FOUR_NODE_POOLS;
 const NEW = { ...OLD, name: 'p1', nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } };
@@ -117,6 +121,42 @@ describe('pools', () => {
   test('no request failed, and the new pool holds every object', async () => {
     await load.pause();
     assert.deepEqual(load.failures, []);
+    assert.deepEqual(await load.verify(endpointOf(5)), []);
+  });
+
+  test('without resource and identity Secret, the cluster is recovered from the drives of all former and current members', async () => {
+    const { plane, namespace, nodes, runner } = cluster;
+    const original = await cluster.waitFor('the cluster to serve', allMembersServe);
+    await cluster.remove();
+    await cluster.waitUntil('its pods to be gone', () => runner.pods().length === 0);
+    await plane.kubectlMust('-n', namespace, 'delete', 'secret', identitySecretName({ name: 'minimal' }), '--ignore-not-found');
+
+    const folder = join(plane.folder, `${namespace}-recovery`);
+    mkdirSync(folder);
+    const run = (script: string): Promise<string> =>
+      must(`cd '${folder}'\nopenlake() { node '${root}/node/cli/openlake.ts' "$@"; }\n${script}`, [NEW]);
+    const [survey = '', ...recover] = commandsOf('Read the layout from the drives', RECOVERY_PAGE).split('\n');
+    for (const { name } of nodes)
+      await run(`hostname() { echo ${name}; }\n${survey.replace('/mnt/openlake', runner.hostFolder(name, '/mnt/openlake'))}`);
+    assert.match(await run(recover.join('\n')), /not needed, because their pool was decommissioned/);
+
+    // The settings that the drives do not store.
+    const file = join(folder, 'cluster.json');
+    const resource = JSON.parse(readFileSync(file, 'utf8')) as OpenLakeCluster;
+    const pools = resource.spec.pools.map((pool) => ({ ...NEW, nodes: pool.nodes, name: pool.name, erasure: pool.erasure }));
+    writeFileSync(file, JSON.stringify({ ...resource, spec: { ...resource.spec, ...SPEC, pools } }));
+    const [, create = 'false'] = /`(kubectl -n openlake apply [^`]+)`/.exec(readSource(RECOVERY_PAGE)) ?? [];
+    await run(create.replace('-n openlake', '-n "$NAMESPACE"'));
+
+    const status = await cluster.waitFor('the recovered cluster to serve', allMembersServe);
+    const [recovered, expected] = [status, original].map(({ clusterId, layout, members }) => [
+      clusterId,
+      layout?.hash,
+      members?.map(({ id, nodeName }) => [id, nodeName]),
+    ]);
+    assert.deepEqual(recovered, expected);
+    const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');
+    load.use({ accessKey, secretKey });
     assert.deepEqual(await load.verify(endpointOf(5)), []);
   });
 });

@@ -69,6 +69,27 @@ test('a pool that cannot join says why, and changes nothing', () => {
   }
 });
 
+test('a pool that an earlier release ignored can be removed until the nodes are upgraded, and joins afterwards', () => {
+  const fleet = Object.assign(new GrowingFleet(), { clusterVersion: 2 });
+  const document = (): object => ({ ...(sampleDocument() as object), spec: fleet.snapshot.cluster.spec, status: fleet.status });
+  const original = document();
+  const mayBeRemoved = (): boolean => {
+    const previous = validateCluster(document());
+    assert.ok(previous.kind === 'ok', JSON.stringify(previous));
+    return validateCluster(original, previous.cluster).kind === 'ok';
+  };
+  const { configs } = fleet;
+  fleet.setPools(P0, P1);
+  fleet.run();
+  assert.deepEqual([fleet.states, mayBeRemoved()], ['p0 Active, p1 Pending', true]);
+  assert.ok(!kinds(fleet.last).includes('apply DaemonSet sample-p1'));
+  assert.deepEqual(fleet.configs, configs);
+
+  fleet.clusterVersion = 3;
+  fleet.run();
+  assert.deepEqual([fleet.states, mayBeRemoved()], ['p0 Active, p1 Filling', false]);
+});
+
 test('a decommissioned pool loses its pods only after its objects have moved, and its IDs are not reused', () => {
   const fleet = grown();
   const stuck = [{ bucket: 'logs', key: 'a/b', kind: 'object', reason: 'too few shards' }];
