@@ -32,7 +32,7 @@ mod slot_ownership;
 pub(crate) mod status;
 pub(crate) mod supervise;
 pub(crate) mod sweep_loop;
-mod throttle;
+pub(crate) mod throttle;
 mod unrecoverable;
 mod walk;
 mod window;

@@ -2,7 +2,7 @@
 
 use crate::heal::healer::Healer;
 use crate::heal::pace::Pace;
-use crate::heal::throttle::{Histogram, Throttle};
+use crate::heal::throttle::{Histogram, Throttle, Tolerance};
 use crate::set::client_latency::BUCKETS;
 use crate::set::coordinator::Coordinator;
 use futures_util::future::join_all;
@@ -40,14 +40,20 @@ impl Healer {
                 }
             });
         };
-        follow_latency(&self.coordinator, self.slot.set, &self.pace, &estimate).await
+        follow_latency(&self.coordinator, self.slot.set, &self.pace, Tolerance::HEALING, &estimate).await
     }
 }
 
 /// Adjusts `pace` to the latency of clients on the nodes of a set, and calls `on_interval` each time. Runs until it is dropped.
-pub(crate) async fn follow_latency(coordinator: &Coordinator, set: u32, pace: &Pace, on_interval: &dyn Fn()) -> Infallible {
+pub(crate) async fn follow_latency(
+    coordinator: &Coordinator,
+    set: u32,
+    pace: &Pace,
+    tolerance: Tolerance,
+    on_interval: &dyn Fn(),
+) -> Infallible {
     let runtime = &coordinator.runtime;
-    let (mut throttle, mut totals, mut paused_intervals) = (Throttle::default(), Totals::new(), 0);
+    let (mut throttle, mut totals, mut paused_intervals) = (Throttle::new(tolerance), Totals::new(), 0);
     client_requests(coordinator, set, &mut totals).await;
     loop {
         let in_cycle_ms = coordinator.wall_ms() % (CYCLE_INTERVALS * INTERVAL_MS);

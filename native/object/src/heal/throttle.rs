@@ -1,6 +1,6 @@
 //! Derives the speed of a backfill from the latency of clients (decisions/0009-healing.md, "Priority and throttling"). Pure.
 //!
-//! The level rises by one for each interval in which the 99th percentile stays below twice that of the pauses, and is halved otherwise.
+//! The level rises by one for each interval in which the 99th percentile stays close enough to that of the pauses, and is halved otherwise.
 
 use crate::heal::pace::MOST_AT_ONCE;
 use crate::set::client_latency::{BUCKETS, BUCKETS_PER_DOUBLING};
@@ -13,24 +13,34 @@ const BUSY_INTERVALS: u32 = 5;
 /// Requests of one interval, by the buckets of `set/client_latency.rs`.
 pub(crate) type Histogram = [u64; BUCKETS];
 
+/// How far the 99th percentile may rise above that of the pauses, in buckets.
+#[derive(Clone, Copy)]
+pub(crate) struct Tolerance(usize);
+
+impl Tolerance {
+    /// Up to twice, because redundancy is missing.
+    pub const HEALING: Tolerance = Tolerance(BUCKETS_PER_DOUBLING);
+    /// Up to 1.4 times. The level oscillates around its limit, and clients must stay below twice.
+    pub const MOVE: Tolerance = Tolerance(BUCKETS_PER_DOUBLING / 2);
+}
+
 pub(crate) struct Throttle {
+    tolerance: Tolerance,
     /// Requests during pauses. Each pause halves the weight of the earlier ones.
     baseline: Histogram,
     level: usize,
     busy_intervals: u32,
 }
 
-impl Default for Throttle {
-    fn default() -> Throttle {
+impl Throttle {
+    pub fn new(tolerance: Tolerance) -> Throttle {
         Throttle {
+            tolerance,
             baseline: [0; BUCKETS],
             level: 1,
             busy_intervals: 0,
         }
     }
-}
-
-impl Throttle {
     /// From 1 to `MOST_AT_ONCE`. `None`: there are too few requests to measure.
     pub fn level(&self) -> Option<usize> {
         (self.busy_intervals > 0).then_some(self.level)
@@ -51,7 +61,7 @@ impl Throttle {
         if self.busy_intervals == 0 {
             self.level = 1;
         } else if let Some(tail) = p99(requests) {
-            let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + BUCKETS_PER_DOUBLING);
+            let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + self.tolerance.0);
             let level = if is_tolerable { self.level + 1 } else { self.level / 2 };
             self.level = level.clamp(1, MOST_AT_ONCE);
         }
@@ -89,7 +99,7 @@ mod tests {
 
     #[test]
     fn the_level_follows_the_tail_latency_relative_to_the_pauses() {
-        let mut throttle = Throttle::default();
+        let mut throttle = Throttle::new(Tolerance::HEALING);
         assert_eq!(level_after(&mut throttle, 30, &requests(0, 200)), Some(1), "without a baseline");
         throttle.note_paused(&requests(50, 1_000));
         assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_500)), Some(MOST_AT_ONCE));
@@ -102,8 +112,16 @@ mod tests {
     }
 
     #[test]
+    fn a_move_yields_sooner_than_healing() {
+        let mut throttle = Throttle::new(Tolerance::MOVE);
+        throttle.note_paused(&requests(50, 1_000));
+        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_100)), Some(MOST_AT_ONCE));
+        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_500)), Some(1));
+    }
+
+    #[test]
     fn throttling_ends_only_after_several_intervals_without_requests() {
-        let mut throttle = Throttle::default();
+        let mut throttle = Throttle::new(Tolerance::HEALING);
         assert_eq!(throttle.level(), None);
         throttle.note_healing(&requests(0, 200));
         assert_eq!(level_after(&mut throttle, BUSY_INTERVALS - 1, &[0; BUCKETS]), Some(1));

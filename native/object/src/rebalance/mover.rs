@@ -77,7 +77,8 @@ impl Mover {
             coordinator: coordinator.clone(),
             drive: drive.clone(),
             slot,
-            pace: Pace::new(coordinator, drive, heal_options.busy_share),
+            // A move restores no redundancy, so it takes less from clients than healing does.
+            pace: Pace::new(coordinator, drive, heal_options.busy_share / 2),
             rate: Rate::new(&coordinator.runtime),
             slice_rate: Rate::new(&coordinator.runtime),
             catch_up: Cell::default(),

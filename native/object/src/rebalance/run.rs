@@ -1,6 +1,7 @@
 //! The task of one drive: works while its mover leads the set, and waits while nothing is due.
 
 use crate::heal::monitor::follow_latency;
+use crate::heal::throttle::Tolerance;
 use crate::rebalance::catch_up::Sample;
 use crate::rebalance::enter::leaving_share;
 use crate::rebalance::mover::{Mover, is_complete};
@@ -53,7 +54,13 @@ impl Mover {
             let has_finished = {
                 let keep_up = || self.keep_up(&running);
                 let moving = pin!(self.move_ranges(&running, &mut record));
-                let watching = pin!(follow_latency(&self.coordinator, self.slot.set, &self.pace, &keep_up));
+                let watching = pin!(follow_latency(
+                    &self.coordinator,
+                    self.slot.set,
+                    &self.pace,
+                    Tolerance::MOVE,
+                    &keep_up
+                ));
                 match select(moving, watching).await {
                     Either::Left((result, _)) => result?,
                     Either::Right((never, _)) => match never {},
