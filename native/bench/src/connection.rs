@@ -8,6 +8,10 @@ use openlake_tls::{NoSession, Room, Session};
 use rustls::Connection as TlsConnection;
 use std::io;
 
+/// A kernel without preemption runs one send for as long as the receiver keeps up, and other generators on the CPU would report that wait
+/// as the server's latency.
+const SEND_BYTES: usize = 256 << 10;
+
 const ROOM: Room = Room {
     quiet_bytes: 32 << 10,
     busy_bytes: 256 << 10,
@@ -31,8 +35,17 @@ impl Connection {
     pub async fn send(&self, parts: Vec<Bytes>) -> io::Result<()> {
         match &self.session {
             Some(session) => session.send(&self.socket, parts).await,
-            None => self.socket.send(parts).await,
+            None => self.send_in_pieces(parts).await,
         }
+    }
+
+    async fn send_in_pieces(&self, mut parts: Vec<Bytes>) -> io::Result<()> {
+        while let Some(index) = parts.iter().position(|part| part.len() > SEND_BYTES) {
+            let mut piece: Vec<Bytes> = parts.drain(..index).collect();
+            piece.push(parts[0].split_to(SEND_BYTES));
+            self.socket.send(piece).await?;
+        }
+        self.socket.send(parts).await
     }
     /// The buffer with more bytes, and how many; 0 at the end.
     pub async fn receive(&self, buffer: AlignedBuffer) -> io::Result<(AlignedBuffer, usize)> {
