@@ -45,9 +45,8 @@ export function viewSets(config: NodeConfig, status: Pick<EngineStatus, 'drives'
 export function viewOwnSets(config: NodeConfig, status: Pick<EngineStatus, 'drives' | 'peers'>): { sets: SetView[]; otherSets: number[] } {
   const writtenOff = writtenOffSets(config.layout.write_offs);
   const sets = config.sets.filter(({ id }) => !writtenOff.includes(id));
-  const { own = [], other = [] } = Object.groupBy(sets, ({ slots }) =>
-    slots.some(({ node }) => node === config.node.id) ? 'own' : 'other',
-  );
+  const byOwnership = Map.groupBy(sets, ({ slots }) => slots.some(({ node }) => node === config.node.id));
+  const [own, other] = [byOwnership.get(true) ?? [], byOwnership.get(false) ?? []];
   return { sets: viewSets({ ...config, sets: own }, status), otherSets: other.map(({ id }) => id) };
 }
 

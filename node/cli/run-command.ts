@@ -1,13 +1,14 @@
 /** Argument parsing and exit codes of the subcommands that read drives or a node's file: 1 for a failure, 2 for a usage error. */
-import { type ParseArgsOptionsConfig, parseArgs } from 'node:util';
+import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { messageOf } from '../text/message-of.ts';
 
 export class UsageError extends Error {}
 
-type Parsed<Options extends ParseArgsOptionsConfig> = ReturnType<typeof parseArgs<{ options: Options; allowPositionals: true }>>;
+type OptionsConfig = NonNullable<ParseArgsConfig['options']>;
+type Parsed<Options extends OptionsConfig> = ReturnType<typeof parseArgs<{ options: Options; allowPositionals: true }>>;
 
 /** The options and positional arguments of this process. */
-export function parseCommandLine<Options extends ParseArgsOptionsConfig>(options: Options): Parsed<Options> {
+export function parseCommandLine<Options extends OptionsConfig>(options: Options): Parsed<Options> {
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
