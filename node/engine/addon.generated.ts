@@ -343,6 +343,8 @@ export type EngineConfig = {
   /** 0: derived from the numbers of CPUs and drives. */
   readonly cores: number;
   readonly memoryBytes: number;
+  /** The budget that the size of the drives calls for. If it is larger, the index gets a larger share. */
+  readonly recommendedMemoryBytes?: number | undefined;
   readonly drives: readonly DriveConfig[];
   /** Drives that replace failed ones. Their `set` and `slot` are ignored. */
   readonly spares?: readonly DriveConfig[] | undefined;
