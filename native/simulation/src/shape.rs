@@ -10,6 +10,13 @@ pub struct Shape {
 }
 
 impl Shape {
+    pub const fn new(data: u8, parity: u8, nodes: usize, sets: usize) -> Shape {
+        Shape { data, parity, nodes, sets }
+    }
+    /// One set with a node for each slot.
+    pub const fn one_set(data: u8, parity: u8) -> Shape {
+        Shape::new(data, parity, (data + parity) as usize, 1)
+    }
     /// Slots of a set.
     pub fn slots(self) -> usize {
         usize::from(self.data) + usize::from(self.parity)

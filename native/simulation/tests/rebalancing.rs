@@ -20,16 +20,7 @@ use openlake_simulation::theme::Theme;
 use openlake_simulation::value::ValueBody;
 use std::time::Duration;
 
-const fn shape(data: u8, parity: u8) -> Shape {
-    Shape {
-        data,
-        parity,
-        nodes: (data + parity) as usize,
-        sets: 1,
-    }
-}
-
-const FIRST: Shape = shape(2, 2);
+const FIRST: Shape = Shape::one_set(2, 2);
 const LIMIT: Duration = Duration::from_secs(120);
 /// With this weight, a pool takes practically all keys from one of weight 1.
 const ALL: u32 = 100_000;
@@ -154,7 +145,7 @@ fn a_node_of_a_joining_pool_joins_again_after_its_drive_was_wiped() {
 
 #[test]
 fn a_decommissioned_pool_can_be_wiped() {
-    let mut scene = Scene::new(Some(shape(1, 2)), 40, mixed_size);
+    let mut scene = Scene::new(Some(Shape::one_set(1, 2)), 40, mixed_size);
     scene.take(&[Step::Decommission { pool: 0 }]);
     scene.run_until("set 0 is drained", |scene| {
         let status = scene.status(0);
@@ -176,7 +167,7 @@ fn a_decommissioned_pool_can_be_wiped() {
 fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
     let mut scene = Scene::new(None, 26, |_| 2 << 20);
     scene.cluster.set_capacity_bytes(64 << 20);
-    scene.take(&[Step::Join(shape(1, 1)), Step::Grow { pool: 1, weight: 1_000 }]);
+    scene.take(&[Step::Join(Shape::one_set(1, 1)), Step::Grow { pool: 1, weight: 1_000 }]);
     scene.wait_for_reason("TargetFull");
     for node in scene.cluster.pools()[1].nodes.clone() {
         let has_room = scene.cluster.open_drives(node).iter().all(|drive| !drive.status().full);
@@ -184,7 +175,7 @@ fn a_move_stops_before_its_target_is_full_and_ends_once_a_pool_is_added() {
     }
     scene.verify();
     scene.cluster.set_capacity_bytes(1 << 30);
-    scene.take(&[Step::Join(shape(2, 1)), Step::Grow { pool: 2, weight: 10_000 }]);
+    scene.take(&[Step::Join(Shape::one_set(2, 1)), Step::Grow { pool: 2, weight: 10_000 }]);
     scene.finish(&[]);
 }
 

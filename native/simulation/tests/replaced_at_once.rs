@@ -12,15 +12,6 @@ use openlake_simulation::shape::Shape;
 use openlake_simulation::value::{ValueBody, content};
 use std::time::Duration;
 
-const fn shape(data: u8, parity: u8) -> Shape {
-    Shape {
-        data,
-        parity,
-        nodes: (data + parity) as usize,
-        sets: 1,
-    }
-}
-
 const LIMIT: Duration = Duration::from_secs(60);
 const OBJECTS: usize = 30;
 const OBJECT_BYTES: u64 = 20_000;
@@ -160,22 +151,22 @@ fn most_unknown(shape: Shape, count: usize, disturbed: bool, seeds: std::ops::Ra
 #[test]
 fn two_drives_replaced_at_once_are_filled_one_after_the_other() {
     switch_on(None);
-    assert_eq!(most_unknown(shape(2, 2), 2, false, 1..7), 1);
-    assert_eq!(most_unknown(shape(2, 2), 2, true, 11..17), 1);
+    assert_eq!(most_unknown(Shape::one_set(2, 2), 2, false, 1..7), 1);
+    assert_eq!(most_unknown(Shape::one_set(2, 2), 2, true, 11..17), 1);
 }
 
 #[test]
 fn as_many_are_filled_at_once_as_the_set_bears() {
     switch_on(None);
-    assert_eq!(most_unknown(shape(3, 4), 3, false, 21..24), 2);
-    assert_eq!(most_unknown(shape(4, 4), 3, false, 31..34), 2);
-    assert_eq!(most_unknown(shape(4, 4), 4, true, 41..44), 2);
+    assert_eq!(most_unknown(Shape::one_set(3, 4), 3, false, 21..24), 2);
+    assert_eq!(most_unknown(Shape::one_set(4, 4), 3, false, 31..34), 2);
+    assert_eq!(most_unknown(Shape::one_set(4, 4), 4, true, 41..44), 2);
 }
 
 #[test]
 fn drives_that_do_not_see_each_other_are_found() {
     switch_on(Some(Mutation::AdoptUnseen));
-    let seen = most_unknown(shape(2, 2), 2, false, 1..7);
+    let seen = most_unknown(Shape::one_set(2, 2), 2, false, 1..7);
     switch_on(None);
     assert_eq!(seen, 2);
 }

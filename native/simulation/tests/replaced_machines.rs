@@ -15,10 +15,6 @@ use openlake_simulation::theme::Theme;
 use openlake_simulation::value::ValueBody;
 use std::time::Duration;
 
-const fn shape(data: u8, parity: u8, nodes: usize, sets: usize) -> Shape {
-    Shape { data, parity, nodes, sets }
-}
-
 const LIMIT: Duration = Duration::from_secs(60);
 /// Longer than reconnecting, the grace period of sessions, and an adoption together.
 const SETTLING: Duration = Duration::from_secs(30);
@@ -36,7 +32,7 @@ struct Scene {
 impl Scene {
     fn new(mutation: Option<Mutation>) -> Scene {
         switch_on(mutation);
-        let mut cluster = Cluster::new(1, (shape(2, 2, 5, 1), 1), SimOptions::default(), History::default());
+        let mut cluster = Cluster::new(1, (Shape::new(2, 2, 5, 1), 1), SimOptions::default(), History::default());
         cluster.allow_replacements();
         cluster.start_all();
         assert!(cluster.wait_until_serving(LIMIT), "{:?}", cluster.joining());
@@ -189,7 +185,12 @@ fn two_lost_machines_heal_once_both_are_replaced() {
 
 #[test]
 fn machines_replaced_all_the_time() {
-    for (seed, shape) in (601..).zip([shape(2, 2, 4, 1), shape(1, 2, 3, 1), shape(2, 2, 6, 3), shape(4, 2, 6, 1)]) {
+    for (seed, shape) in (601..).zip([
+        Shape::new(2, 2, 4, 1),
+        Shape::new(1, 2, 3, 1),
+        Shape::new(2, 2, 6, 3),
+        Shape::new(4, 2, 6, 1),
+    ]) {
         let report = run(&Plan::of_theme(Theme::Machines, seed, Some(shape)), false);
         let Shape { data, parity, nodes, sets } = shape;
         assert!(

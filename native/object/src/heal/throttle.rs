@@ -1,6 +1,6 @@
 //! Derives the speed of a backfill from the latency of clients (decisions/0009-healing.md, "Priority and throttling"). Pure.
 //!
-//! The level rises by one for each interval in which the 99th percentile stays close enough to that of the pauses, and is halved otherwise.
+//! The level rises by one while the 99th percentile stays close enough to that of the pauses, and is halved when it does not.
 
 use crate::heal::pace::MOST_AT_ONCE;
 use crate::set::client_latency::{BUCKETS, BUCKETS_PER_DOUBLING};
@@ -13,15 +13,29 @@ const BUSY_INTERVALS: u32 = 5;
 /// Requests of one interval, by the buckets of `set/client_latency.rs`.
 pub(crate) type Histogram = [u64; BUCKETS];
 
-/// How far the 99th percentile may rise above that of the pauses, in buckets.
+/// With fewer requests in an interval, their 99th percentile is their maximum, which often exceeds the baseline by chance.
+const MEASURABLE_REQUESTS: u64 = 100;
+
 #[derive(Clone, Copy)]
-pub(crate) struct Tolerance(usize);
+pub(crate) struct Tolerance {
+    /// How far the 99th percentile may rise above that of the pauses.
+    buckets: usize,
+    /// Successive tolerable intervals before the level rises.
+    intervals: u32,
+}
 
 impl Tolerance {
-    /// Up to twice, because redundancy is missing.
-    pub const HEALING: Tolerance = Tolerance(BUCKETS_PER_DOUBLING);
-    /// Up to 1.4 times. The level oscillates around its limit, and clients must stay below twice.
-    pub const MOVE: Tolerance = Tolerance(BUCKETS_PER_DOUBLING / 2);
+    /// Up to twice, and a quick rise, because redundancy is missing.
+    pub const HEALING: Tolerance = Tolerance {
+        buckets: BUCKETS_PER_DOUBLING,
+        intervals: 1,
+    };
+    /// Up to 1.4 times, because clients must stay below twice. The level finds its limit by exceeding it, so it rises slowly: that makes
+    /// such intervals rare, and one disturbed baseline cannot take it far.
+    pub const MOVE: Tolerance = Tolerance {
+        buckets: BUCKETS_PER_DOUBLING / 2,
+        intervals: 10,
+    };
 }
 
 pub(crate) struct Throttle {
@@ -29,6 +43,8 @@ pub(crate) struct Throttle {
     /// Requests during pauses. Each pause halves the weight of the earlier ones.
     baseline: Histogram,
     level: usize,
+    /// Since the level last changed.
+    tolerable_intervals: u32,
     busy_intervals: u32,
 }
 
@@ -38,6 +54,7 @@ impl Throttle {
             tolerance,
             baseline: [0; BUCKETS],
             level: 1,
+            tolerable_intervals: 0,
             busy_intervals: 0,
         }
     }
@@ -61,9 +78,13 @@ impl Throttle {
         if self.busy_intervals == 0 {
             self.level = 1;
         } else if let Some(tail) = p99(requests) {
-            let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + self.tolerance.0);
+            let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + self.tolerance.buckets);
+            self.tolerable_intervals += 1;
+            if is_tolerable && total >= MEASURABLE_REQUESTS && self.tolerable_intervals < self.tolerance.intervals {
+                return;
+            }
             let level = if is_tolerable { self.level + 1 } else { self.level / 2 };
-            self.level = level.clamp(1, MOST_AT_ONCE);
+            (self.level, self.tolerable_intervals) = (level.clamp(1, MOST_AT_ONCE), 0);
         }
     }
 }
@@ -112,11 +133,12 @@ mod tests {
     }
 
     #[test]
-    fn a_move_yields_sooner_than_healing() {
+    fn a_move_accelerates_more_slowly_and_yields_sooner_than_healing() {
         let mut throttle = Throttle::new(Tolerance::MOVE);
         throttle.note_paused(&requests(50, 1_000));
-        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_100)), Some(MOST_AT_ONCE));
-        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_500)), Some(1));
+        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_100)), Some(4));
+        assert_eq!(level_after(&mut throttle, 120, &requests(50, 1_100)), Some(MOST_AT_ONCE));
+        assert_eq!(level_after(&mut throttle, 4, &requests(50, 1_500)), Some(1));
     }
 
     #[test]

@@ -9,18 +9,14 @@ use crate::theme::Theme;
 use crate::workload::Load;
 use openlake_object::RebalanceOptions;
 
-const fn shape(data: u8, parity: u8, nodes: usize, sets: usize) -> Shape {
-    Shape { data, parity, nodes, sets }
-}
-
 /// The first three may lose a node's drives at any time.
 const SHAPES: [(u64, Shape); 6] = [
-    (35, shape(1, 2, 3, 1)),
-    (25, shape(2, 2, 4, 1)),
-    (8, shape(1, 2, 3, 2)),
-    (20, shape(2, 1, 3, 1)),
-    (6, shape(1, 1, 2, 1)),
-    (6, shape(2, 2, 2, 1)),
+    (35, Shape::new(1, 2, 3, 1)),
+    (25, Shape::new(2, 2, 4, 1)),
+    (8, Shape::new(1, 2, 3, 2)),
+    (20, Shape::new(2, 1, 3, 1)),
+    (6, Shape::new(1, 1, 2, 1)),
+    (6, Shape::new(2, 2, 2, 1)),
 ];
 const LOSABLE_SHAPES: usize = 3;
 
