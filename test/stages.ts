@@ -40,6 +40,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'replace-node',
     's3-tls',
     'tenants',
+    'write-off',
   ]),
   ...onlyInAll('faults', ['availability', 'crowds', 'stopped-node', 'wrong-drives']),
   ...onlyInAll('drive', ['lacking-drives']),
@@ -202,7 +203,7 @@ function systemTests(): readonly Job[] {
   const virtualMachines = /^test\/drive\/(debian-11|power-cut)\./;
   return [
     ...files(
-      { ...withNodes('process', 'standard'), uses: ['vault', 'libfabric'] },
+      { ...withNodes('process', 'standard'), uses: ['vault', 'libfabric', 'command-line tools'] },
       /^test\/(bench|native|node|operator)\/.*\.process\.test/,
     ),
     ...files(

@@ -41,6 +41,12 @@ export async function openlake(words: readonly string[], env: Readonly<Record<st
   return runProgram(process.execPath, { args: [join(root, 'operator/cli/main.ts'), ...words], env });
 }
 
+/** Runs commands of the manual that call `openlake`, until one fails. */
+export function openlakeShell(commands: string, options: Omit<Parameters<typeof runProgram>[1], 'args'> = {}): Promise<Finished> {
+  const command = `openlake() { '${process.execPath}' '${join(root, 'operator/cli/main.ts')}' "$@"; }`;
+  return runProgram('bash', { ...options, args: ['--norc', '-euc', `${command}\n${commands}`] });
+}
+
 function must(finished: Finished, what: string): Finished {
   if (finished.code !== 0) throw new Error(`${what} ended with ${finished.code}:\n${finished.stdout}\n${finished.stderr}`);
   return finished;

@@ -8,10 +8,8 @@ import type { PoolSpec } from '../../operator/api/pool.ts';
 import { dataPaths } from '../../operator/local/directory/paths.ts';
 import { readState } from '../../operator/local/directory/state-file.ts';
 import type { StatusReport } from '../../operator/local/status.ts';
-import { type Finished, runProgram, type TestCluster } from './cluster.ts';
+import { type Finished, openlakeShell, type TestCluster } from './cluster.ts';
 import { commandsOf } from './users-page.ts';
-
-const MAIN = join(import.meta.dirname, '../../operator/cli/main.ts');
 
 export type PoolEditor = {
   /** The pool that the cluster began with. */
@@ -30,10 +28,10 @@ export function editPools(cluster: TestCluster): PoolEditor {
   const folder = join(cluster.dataFolder, 'manifests');
   mkdirSync(folder);
   const env = { FILE: join(folder, 'cluster.yaml'), DATA: cluster.dataFolder };
-  const script = `openlake() { "${process.execPath}" "${MAIN}" "$@"; }\n${commandsOf('Local clusters', 'docs/operating/pools.md')}`;
+  const script = commandsOf('Local clusters', 'docs/operating/pools.md');
   const attempt: PoolEditor['attempt'] = (spec) => {
     writeFileSync(env.FILE, stringify({ ...resource, spec: { ...resource.spec, ...spec } }, { aliasDuplicateObjects: false }));
-    return runProgram('bash', { args: ['--norc', '-euc', script], env });
+    return openlakeShell(script, { env });
   };
   return {
     first,

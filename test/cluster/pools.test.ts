@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openlake, startCluster } from './cluster.ts';
+import { openlake, openlakeShell, startCluster } from './cluster.ts';
 import { editPools } from './pool-changes.ts';
 import { bench } from './steady-load.ts';
+import { inlineCommand } from './users-page.ts';
 
 const OBJECTS = '--objects 100 --size 200KiB --seed 1 --keep'.split(' ');
 const MONITORING = ['alerts', 'dashboard'].map((name) =>
@@ -67,9 +68,13 @@ test('a pool takes over from another', async (context) => {
   });
 
   await context.test('recovery tells drives that are in use from those that are not needed', async () => {
-    const [old, current] = ['p0-0', 'p1-0'].map((name) => join(cluster.dataFolder, name, 'drives/d0')) as [string, string];
+    const current = join(cluster.dataFolder, 'p1-0/drives/d0');
     assert.match((await openlake(['recover', current])).stderr, /stop the nodes that have them open/);
     await cluster.down();
-    assert.match((await openlake(['recover', old, current])).stdout, /their pool was decommissioned: \S+p0-0\/drives\/d0$/m);
+    const command = inlineCommand('openlake recover', 'docs/operating/recovery.md');
+    const { code, stdout, stderr } = await openlakeShell(command.replace('DIR', cluster.dataFolder));
+    assert.deepEqual([code, stderr], [0, '']);
+    assert.match(stdout, /their pool was decommissioned: \S+p0-0\/drives\/d0/);
+    assert.match(stdout, /^1 +p1 +2\+2 +\d+ +4\/4/m);
   });
 });

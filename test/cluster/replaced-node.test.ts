@@ -7,7 +7,8 @@ import { CreateBucketCommand, GetObjectCommand, PutObjectCommand, S3Client } fro
 import { dataPaths } from '../../operator/local/directory/paths.ts';
 import { readState } from '../../operator/local/directory/state-file.ts';
 import { waitUntil } from '../support/wait.ts';
-import { type Finished, openlake, startCluster, type TestCluster } from './cluster.ts';
+import { type Finished, openlake, openlakeShell, startCluster, type TestCluster } from './cluster.ts';
+import { inlineCommand } from './users-page.ts';
 
 const OBJECT = { Bucket: 'replaced', Key: 'a' };
 const BODY = 'shard'.repeat(100_000);
@@ -55,7 +56,9 @@ test('the nodes of a local cluster are replaced', async (context) => {
 
   await context.test('while the cluster runs, and no other node restarts', async () => {
     const before = await pids(cluster);
-    assert.equal((await run('replace', 'p0-3', 'fresh')).stdout, 'node fresh replaces p0-3\n');
+    const command = inlineCommand('openlake replace', 'docs/operating/replace-node.md');
+    const { stdout, stderr } = await openlakeShell(command.replace('OLD NEW', 'p0-3 fresh').replace('DIR', paths.root));
+    assert.equal(stdout, 'node fresh replaces p0-3\n', stderr);
     await settled();
     assert.deepEqual(await pids(cluster), before);
     assert.match((await run('replace', 'fresh', 'p0-3')).stderr, /p0-3.drives has data/);

@@ -18,13 +18,25 @@ type Reached = {
   readonly credentials: readonly Keys[];
 };
 
-/** The commands below a heading of the page, or of another one. */
-export function commandsOf(heading: string, page = 'docs/operating/users.md'): string {
+/** The code blocks in one language below a heading of a page. */
+export function blocksOf(heading: string, page: string, language = 'sh'): string[] {
   const [, section = ''] = readSource(page).split(`\n## ${heading}\n`);
   const [own = ''] = section.split('\n## ');
-  const commands = [...own.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block).join('');
-  assert.notEqual(commands, '', heading);
-  return commands;
+  const blocks = [...own.matchAll(/^```(\w+)\n(.*?)^```$/gms)].flatMap(([, kind, block = '']) => (kind === language ? [block] : []));
+  assert.notEqual(blocks.length, 0, heading);
+  return blocks;
+}
+
+/** The commands below a heading of the page, or of another one. */
+export function commandsOf(heading: string, page = 'docs/operating/users.md'): string {
+  return blocksOf(heading, page).join('');
+}
+
+/** The first command within the text of a page that begins with these words. */
+export function inlineCommand(words: string, page: string): string {
+  const [, rest] = readSource(page).split(`\`${words} `);
+  assert.ok(rest !== undefined, words);
+  return `${words} ${rest.slice(0, rest.indexOf('`'))}`;
 }
 
 /** The keys that a command has shown last. */

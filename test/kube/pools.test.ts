@@ -1,17 +1,16 @@
 /**
- * The commands of docs/operating/pools.md on a real control plane, under a load that checks every byte, and then those of recovery.md.
- * The tests build on each other, in this order.
+ * The commands of docs/operating/pools.md on a real control plane, under a load that checks every byte, and then those of
+ * docs/operating/recovery.md. The tests build on each other, in this order.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import type { OpenLakeCluster } from '../../operator/api/cluster.ts';
 import { identitySecretName } from '../../operator/desired/names.ts';
-import { readSource } from '../architecture/sources.ts';
 import type { Finished } from '../cluster/cluster.ts';
-import { commandsOf } from '../cluster/users-page.ts';
+import { blocksOf, commandsOf, inlineCommand } from '../cluster/users-page.ts';
 import { GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
@@ -70,8 +69,9 @@ describe('pools', () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  test('a pool without enough nodes waits, harms nothing, and can be removed', async () => {
-    await must(APPLY, [OLD, { ...NEW, name: 'large', nodes: { count: 6 } }]);
+  test("the page's pool, for which there are too few nodes, waits, harms nothing, and can be removed", async () => {
+    const [large] = parse(blocksOf('Add a pool', PAGE, 'yaml').join('')) as [object];
+    await must(APPLY, [OLD, { ...large, name: 'large' }]);
     const status = await cluster.waitFor('the shortage', (seen) => condition(seen, 'Rebalancing').reason === 'NodesNotEligible');
     assert.deepEqual([status.pools?.[1]?.state, condition(status, 'Ready').status], ['Pending', 'True']);
     await must(APPLY, [OLD]);
@@ -145,7 +145,7 @@ describe('pools', () => {
     const resource = JSON.parse(readFileSync(file, 'utf8')) as OpenLakeCluster;
     const pools = resource.spec.pools.map((pool) => ({ ...NEW, nodes: pool.nodes, name: pool.name, erasure: pool.erasure }));
     writeFileSync(file, JSON.stringify({ ...resource, spec: { ...resource.spec, ...SPEC, pools } }));
-    const [, create = 'false'] = /`(kubectl -n openlake apply [^`]+)`/.exec(readSource(RECOVERY_PAGE)) ?? [];
+    const create = inlineCommand('kubectl -n openlake apply', RECOVERY_PAGE);
     await run(create.replace('-n openlake', '-n "$NAMESPACE"'));
 
     const status = await cluster.waitFor('the recovered cluster to serve', allMembersServe);

@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { parse } from 'yaml';
 import type { ClusterStatus } from '../../operator/api/status.ts';
 import type { Finished } from '../cluster/cluster.ts';
-import { commandsOf } from '../cluster/users-page.ts';
+import { blocksOf, commandsOf } from '../cluster/users-page.ts';
 import { createNode, type FakeNode, GPU_AND_RDMA } from './fake-node.ts';
 import { FOUR_NODE_POOLS } from './four-nodes.ts';
 import { allMembersServe, condition, type KubeCluster, startKubeCluster } from './kube-cluster.ts';
@@ -81,7 +82,8 @@ describe('node replacement', () => {
     const commands = commandsOf('Replace it manually', PAGE).replace('72h', '4m');
     assert.match(await must(commands), /Replaced nodes:\n .* \(online, fenced\): was member 3/);
     assert.match(await must(commands), /has already replaced/);
-    await cluster.apply({ ...SPEC, replacement: { members: [{ id: 3, incarnation: 1, nodeName: node(4).name }] } });
+    const { spec } = parse(blocksOf('GitOps', PAGE, 'yaml').join('').replace('gpu-9', node(4).name)) as { spec: object };
+    await cluster.apply({ ...SPEC, ...spec });
     const status = await cluster.waitFor(
       'the manifest',
       (seen, { metadata }) => seen.observedGeneration === metadata.generation && isStable(seen),

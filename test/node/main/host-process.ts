@@ -71,9 +71,10 @@ export class Host implements AsyncDisposable {
     writeFileSync(wish.file ?? this.file, text);
   }
 
-  start(): void {
+  /** `program` is a script with its first arguments. */
+  start(program: readonly string[] = [MAIN, '--config']): void {
     this.#log = '';
-    this.#child = spawn(process.execPath, [MAIN, '--config', this.file], { stdio: ['ignore', 'ignore', 'pipe'] });
+    this.#child = spawn(process.execPath, [...program, this.file], { stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child.stderr?.on('data', (chunk: Buffer) => {
       this.#log += chunk.toString();
     });

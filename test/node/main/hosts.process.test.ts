@@ -1,11 +1,17 @@
 /** Four hosts with a short file each and no operator: formed once, and never again. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { type HostRecord, hostRecordPath } from '../../../node/config/host/record.ts';
+import { type Finished, openlakeShell } from '../../cluster/cluster.ts';
+import { blocksOf, commandsOf, inlineCommand } from '../../cluster/users-page.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
 import { type Credential, FIRST_CREDENTIAL, Host } from './host-process.ts';
 
+const PAGE = 'docs/operating/hosts.md';
+const OPENLAKE = path.join(import.meta.dirname, '../../../operator/cli/openlake.mjs');
 const READY = /info {2}ready/;
 
 function isBlank(host: Host): boolean {
@@ -22,6 +28,19 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
   await using stack = new AsyncDisposableStack();
   const hosts = [0, 1, 2, 3].map((id) => stack.use(new Host(folder.path, id)));
   const [first, second, third, last] = hosts as [Host, Host, Host, Host];
+
+  await context.test("the page's check accepts their files, and names a key that differs", async () => {
+    const check = (): Promise<Finished> => {
+      for (const { id, file } of hosts) copyFileSync(file, path.join(folder.path, `node${id}.toml`));
+      return openlakeShell(commandsOf('Install', PAGE), { cwd: folder.path });
+    };
+    const accepted = await check();
+    assert.equal(accepted.code, 0, accepted.stderr);
+    last.write({ top: { default_parity_count: '1' } });
+    const { code, stdout, stderr } = await check();
+    assert.equal(code, 2);
+    assert.match(stdout + stderr, /default_parity_count/);
+  });
 
   await context.test('they wait while one of them disagrees, and name it, the key and both values', async () => {
     last.write({ top: { default_parity_count: '1' } });
@@ -45,6 +64,11 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     await client.send(new PutObjectCommand({ Bucket: 'hosts', Key: 'a', Body: 'kept' }));
     await second.end('SIGKILL');
     assert.equal(await read(third), 'kept');
+    // The command of the systemd unit passes on SIGTERM, and reports a clean exit.
+    const [, words = ''] = /^ExecStart=\S+ (.*) \S+$/m.exec(blocksOf('systemd', PAGE, 'ini').join('')) ?? [];
+    second.start([OPENLAKE, ...words.split(' ')]);
+    await second.says(READY).finally(() => second.signal('SIGTERM'));
+    assert.equal(await second.exit(), 0);
     second.start();
     await second.says(READY);
   });
@@ -82,6 +106,12 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
     await last.says(/the last valid one.*default_parity_count = .*: expected 2, with which the cluster was formed/);
     await last.says(READY);
     assert.equal(await read(last), 'kept');
+  });
+
+  await context.test('a drive shows the ID of the cluster', async () => {
+    const { cluster } = JSON.parse(readFileSync(hostRecordPath(first.file), 'utf8')) as HostRecord;
+    const { stdout, stderr } = await openlakeShell(inlineCommand('openlake drive identify', PAGE).replace('/data', first.folder));
+    assert.ok(stdout.includes(cluster), stdout + stderr);
   });
 
   await context.test('credentials are renewed while all hosts run', async () => {

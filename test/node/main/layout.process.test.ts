@@ -11,16 +11,17 @@ import { layoutHash } from '../../../node/layout/hash.ts';
 import { writeOff, writeOffConfirmation } from '../../../node/layout/write-off.ts';
 import { validateCluster } from '../../../operator/api/validate.ts';
 import { type Finished, runProgram } from '../../cluster/cluster.ts';
+import { blocksOf } from '../../cluster/users-page.ts';
 import { clusterConfigs, NodeProcess, temporaryFolder, until } from '../engine/node-process.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 const KEYS = Array.from({ length: 30 }, (_, number) => `key-${String(number).padStart(2, '0')}`);
 const CAPACITY_BYTES = 256 * 1024 ** 2;
 
-const runbook = readFileSync(path.join(ROOT, 'docs/operating/recovery.md'), 'utf8');
-const [surveyCommand = '', recoverCommands = '', writeOffCommand = ''] = [...runbook.matchAll(/```sh\n([^`]*)```/g)].map(
-  ([, text]) => text,
-);
+const PAGE = 'docs/operating/recovery.md';
+const [surveyCommand = '', recoverCommands = ''] = blocksOf('Read the layout from the drives', PAGE);
+/** The part that runs in the pod. */
+const [, writeOffCommand = ''] = blocksOf('Write off a lost set', PAGE)[0]?.split(' -- ') ?? [];
 
 /** Runs commands in `cwd` as on a machine of this name. */
 function shell(commands: string, { cwd, host = '', more = '' }: { cwd: string; host?: string; more?: string }): Promise<Finished> {

@@ -1,8 +1,11 @@
-/** Hosts without an operator: a host is replaced while it still runs, and a spare drive replaces a lost one. */
+/** Hosts without an operator: a running host is replaced as docs/operating/hosts.md says, and a spare drive replaces a lost one. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
+import { runProgram } from '../../cluster/cluster.ts';
+import { blocksOf } from '../../cluster/users-page.ts';
+import { waitForValue } from '../../support/wait.ts';
 import { temporaryFolder } from '../engine/node-process.ts';
 import { Host } from './host-process.ts';
 
@@ -32,18 +35,27 @@ test('a replaced host is fenced for good', async (context) => {
   await using stack = new AsyncDisposableStack();
   const [first, second, third, old] = [0, 1, 2, 3].map((id) => stack.use(new Host(folder.path, id))) as [Host, Host, Host, Host];
   const successor = stack.use(new Host(folder.path, 3, 1));
-  const incarnations = { 3: 1 };
+  const steps = (language: string): string[] =>
+    blocksOf('Maintenance', 'docs/operating/hosts.md', language).map((block) => block.replaceAll('10.0.0.9', successor.address));
+  const [entry = '', ownKeys = ''] = steps('toml');
+  const replaced = { order: [0, 1, 2], tables: entry };
+  const top = Object.fromEntries([...ownKeys.matchAll(/^(\w+) = (.*)$/gm)].map(([, key = '', value = '']) => [key, value]));
   await form([first, second, third, old]);
 
   await context.test('the hosts get the new file at different times', async () => {
     old.signal('SIGSTOP');
-    for (const host of [first, second]) host.write({ incarnations });
-    successor.write({ incarnations, top: { self_incarnation: '1', adopt_blank: 'true' } });
+    for (const host of [first, second]) host.write(replaced);
+    successor.write({ ...replaced, top: { ...top, adopt_blank: 'true' } });
     successor.start();
     await successor.reports('/readyz', /^ready/);
     assert.ok(await holds(successor, 'old'));
-    third.write({ incarnations });
-    await successor.reports('/redundancyz', REDUNDANT);
+    third.write(replaced);
+    const { stdout } = await waitForValue(
+      'the backfill',
+      () => runProgram('bash', { args: ['--norc', '-ec', steps('sh').join('')], env: { no_proxy: '*' } }),
+      ({ code }) => code === 0,
+    );
+    assert.match(stdout, REDUNDANT);
     await write(first, 'new');
   });
 
@@ -58,7 +70,7 @@ test('a replaced host is fenced for good', async (context) => {
   await context.test('a file with the lower incarnation is rejected', async () => {
     third.write();
     await third.says(/was rejected.*incarnation of node 3 = 0: expected at least 1/);
-    third.write({ incarnations });
+    third.write(replaced);
   });
 
   await context.test('after all hosts restart, also without its successor', async () => {
