@@ -8,7 +8,7 @@ use crate::engine::{Operation, Output, mismatch};
 use crate::memory::buffer::AlignedBuffer;
 use crate::runtime::executor::Executor;
 use crate::runtime::pending_operation::PendingOperation;
-use crate::system::files::total_bytes;
+use crate::system::files::{VECTORS_PER_CALL, total_bytes};
 use bytes::{Buf, Bytes};
 use futures_util::future::{Either, select};
 use std::cell::{Cell, RefCell};
@@ -274,7 +274,8 @@ impl Socket {
 
 impl State {
     fn may_write_behind(&self, buffers: &[Bytes]) -> bool {
-        self.is_write_behind.get() && total_bytes(buffers) <= WRITE_BEHIND_BYTES
+        // The engine takes a successful attempt for the whole send, so one call must cover all buffers.
+        self.is_write_behind.get() && buffers.len() <= VECTORS_PER_CALL && total_bytes(buffers) <= WRITE_BEHIND_BYTES
     }
 
     /// Starts a send on a flushed socket, and returns its length.

@@ -10,6 +10,7 @@ use crate::system::sockets;
 use crate::uring::registered::{BUFFER_INDEX, Registered};
 use crate::uring::zero_copy::{self, REPORT_USAGE, ZeroCopy};
 use crate::work::count_registered_bytes;
+use bytes::Bytes;
 use io_uring::{IoUring, opcode, squeue, types};
 use std::io;
 use std::os::fd::{FromRawFd, OwnedFd};
@@ -233,6 +234,13 @@ impl Slot {
             Access::Quiet => {
                 // If the socket was full, the rest waits for room like any other send.
                 self.access = Access::Plain;
+                if code != self.total as i32
+                    && let Operation::Send { buffers, .. } = &mut *operation
+                {
+                    // A slice would keep its whole block allocated for as long as the peer stalls, and no budget covers that any more.
+                    let copy: Vec<u8> = buffers.concat();
+                    *buffers = vec![Bytes::from(copy)];
+                }
                 false
             }
             Access::Plain | Access::Fallback => false,

@@ -4,6 +4,7 @@ use super::transfer_tests::{loopback, pattern, read_all};
 use super::{UringEngine, plain_ring};
 use crate::engine::Engine;
 use crate::engine::handle::Handle;
+use crate::system::files::VECTORS_PER_CALL;
 use crate::{AlignedBuffer, Runtime, Socket, WRITE_BEHIND_BYTES, skip_test, work_counts};
 use bytes::Bytes;
 use std::future::{pending, ready};
@@ -118,6 +119,35 @@ fn a_blocked_send_continues_while_its_sender_only_receives() {
         });
         assert_eq!(receive(&socket).await.expect("the peer responds"), 1);
         assert!(peer.join().expect("the peer's thread"));
+    });
+}
+
+#[test]
+fn a_blocked_send_releases_the_block_that_it_was_cut_from() {
+    with_runtime(async |runtime| {
+        let (socket, _far) = connection(runtime);
+        let block = Bytes::from(pattern(0, 8 * WRITE_BEHIND_BYTES));
+        loop {
+            let given_up = runtime.sleep(Duration::from_millis(50));
+            let sent = socket.send_some(vec![block.slice(..WRITE_BEHIND_BYTES)], given_up).await;
+            if sent.expect("the connection is open") == 0 {
+                break;
+            }
+        }
+        assert!(block.is_unique());
+    });
+}
+
+#[test]
+fn a_small_send_of_more_buffers_than_one_call_takes_is_complete() {
+    with_runtime(async |runtime| {
+        let (socket, far) = connection(runtime);
+        let (buffers, reader) = (message(0, 2 * VECTORS_PER_CALL), read_all(far));
+        let expected: Vec<u8> = buffers.concat();
+        socket.send(buffers).await.expect("the peer reads");
+        socket.flush().await.expect("the peer reads");
+        socket.shutdown();
+        assert!(reader.join().expect("it reads") == expected);
     });
 }
 
