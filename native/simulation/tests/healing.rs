@@ -160,7 +160,9 @@ fn a_large_shard_is_rebuilt_with_one_request_to_each_source_for_several_stripes(
 
 #[test]
 fn a_fill_resumes_where_it_was_interrupted() {
-    let (mut cluster, bucket) = filled(1_500, 100, usual_healing());
+    // More than the four ranges that are filled at once.
+    const COUNT: usize = 5_000;
+    let (mut cluster, bucket) = filled(COUNT, 100, usual_healing());
     cluster.wipe(1);
     cluster.start(1);
     assert!(cluster.wait_until_serving(LIMIT));
@@ -181,8 +183,8 @@ fn a_fill_resumes_where_it_was_interrupted() {
     wait_filled(&mut cluster, 1);
     let status = store(&cluster, 1).heal_status();
     let healed = status.values().next().map_or(0, |status| status.objects);
-    assert!(healed < 1_100, "{healed} objects were filled again after the restart");
-    assert!(reads_all(&mut cluster, 1, bucket, 1_500));
+    assert!(healed < COUNT as u64 - 400, "{healed} objects were filled again after the restart");
+    assert!(reads_all(&mut cluster, 1, bucket, COUNT));
 }
 
 #[test]

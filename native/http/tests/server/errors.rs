@@ -28,6 +28,7 @@ fn sample(name: &str) -> StoreError {
         "Unavailable" => StoreError::Unavailable(slots()),
         "Unknown" => StoreError::Unknown(slots()),
         "Busy" => StoreError::Busy,
+        "Moved" => StoreError::Moved,
         "Full" => StoreError::Full,
         "QuotaExceeded" => StoreError::QuotaExceeded("The bucket may hold 5 objects, and holds 5.".to_owned()),
         "Body" => StoreError::Body(BodyError::new("BadDigest", "two digests")),
