@@ -137,13 +137,14 @@ fn world() -> SimWorld {
 }
 
 /// Starts the node, runs `test` on its drive in simulated time, and cuts the power.
-fn life(world: &SimWorld, test: impl AsyncFnOnce(Runtime, Drive) + 'static) {
+fn life<T: 'static>(world: &SimWorld, test: impl AsyncFnOnce(Runtime, Drive) -> T + 'static) -> T {
     let runtime = start_node(world);
     let own = runtime.clone();
     let run = async move {
         let drive = open(&own, Path::new(DATA)).await;
-        test(own, drive).await;
+        test(own, drive).await
     };
-    world.run(&runtime, run, Duration::from_secs(3600));
+    let result = world.run(&runtime, run, Duration::from_secs(3600));
     world.crash_node(NODE);
+    result
 }

@@ -87,6 +87,7 @@ fn a_purge_leaves_no_row_usage_or_work_behind_even_after_a_rebuild() {
 
 #[test]
 fn a_purge_continues_after_a_power_cut_at_any_moment() {
+    let mut forgotten = 0;
     for cut_us in (0..20_000).step_by(500) {
         let world = world();
         life(&world, async move |runtime, drive| {
@@ -96,15 +97,22 @@ fn a_purge_continues_after_a_power_cut_at_any_moment() {
             let cut = Duration::from_secs(61) + Duration::from_micros(cut_us);
             runtime.timeout(cut, purge_when_due(&drive)).await.ok();
         });
-        life(&world, async |runtime, drive| {
+        forgotten += life(&world, async |runtime, drive| {
+            // A torn sector at the end of the log may have held a later state. The healer then reads the state by quorum.
+            let is_unknown = drive.is_handoff_unknown();
+            if is_unknown {
+                drive.learn_handoff(Some(grown(1))).await.expect("the state is stored");
+            }
             assert!(!status(&drive).await.is_purged);
             purge_when_due(&drive).await;
             assert_eq!(held(&drive).await, [staying("b")]);
             drive.close().await;
             drop(drive);
             audit_at_rest(&runtime, Path::new(DATA)).await;
+            u32::from(is_unknown)
         });
     }
+    assert!(forgotten < 10, "{forgotten} of 40 power cuts lost the handoff state");
 }
 
 #[test]
