@@ -13,14 +13,14 @@ const BUSY_INTERVALS: u32 = 5;
 /// Requests of one interval, by the buckets of `set/client_latency.rs`.
 pub(crate) type Histogram = [u64; BUCKETS];
 
-/// With fewer requests in an interval, their 99th percentile is their maximum, which often exceeds the baseline by chance.
+/// With fewer requests, the 99th percentile is the maximum. That of several intervals would exceed the baseline's by chance.
 const MEASURABLE_REQUESTS: u64 = 100;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Tolerance {
     /// How far the 99th percentile may rise above that of the pauses.
     buckets: usize,
-    /// Successive tolerable intervals before the level rises.
+    /// The requests of this many intervals are judged together.
     intervals: u32,
 }
 
@@ -30,11 +30,11 @@ impl Tolerance {
         buckets: BUCKETS_PER_DOUBLING,
         intervals: 1,
     };
-    /// Up to 1.4 times, because clients must stay below twice. The level finds its limit by exceeding it, so it rises slowly: that makes
-    /// such intervals rare, and one disturbed baseline cannot take it far.
+    /// Up to 1.4 times, because clients must stay below twice. A single interval exceeds that too often by chance, and a slow rise keeps
+    /// one disturbed baseline from taking the level far.
     pub const MOVE: Tolerance = Tolerance {
         buckets: BUCKETS_PER_DOUBLING / 2,
-        intervals: 10,
+        intervals: 4,
     };
 }
 
@@ -43,8 +43,8 @@ pub(crate) struct Throttle {
     /// Requests during pauses. Each pause halves the weight of the earlier ones.
     baseline: Histogram,
     level: usize,
-    /// Since the level last changed.
-    tolerable_intervals: u32,
+    /// The requests and the intervals since the last judgment.
+    recent: (Histogram, u32),
     busy_intervals: u32,
 }
 
@@ -54,7 +54,7 @@ impl Throttle {
             tolerance,
             baseline: [0; BUCKETS],
             level: 1,
-            tolerable_intervals: 0,
+            recent: ([0; BUCKETS], 0),
             busy_intervals: 0,
         }
     }
@@ -75,16 +75,19 @@ impl Throttle {
             true => BUSY_INTERVALS,
             false => self.busy_intervals.saturating_sub(1),
         };
+        let (recent, intervals) = &mut self.recent;
+        recent.iter_mut().zip(requests).for_each(|(sum, count)| *sum += count);
+        *intervals += 1;
+        if total >= MEASURABLE_REQUESTS && *intervals < self.tolerance.intervals {
+            return;
+        }
+        let (recent, _) = std::mem::replace(&mut self.recent, ([0; BUCKETS], 0));
         if self.busy_intervals == 0 {
             self.level = 1;
-        } else if let Some(tail) = p99(requests) {
+        } else if let Some(tail) = p99(&recent) {
             let is_tolerable = p99(&self.baseline).is_some_and(|usual| tail < usual + self.tolerance.buckets);
-            self.tolerable_intervals += 1;
-            if is_tolerable && total >= MEASURABLE_REQUESTS && self.tolerable_intervals < self.tolerance.intervals {
-                return;
-            }
             let level = if is_tolerable { self.level + 1 } else { self.level / 2 };
-            (self.level, self.tolerable_intervals) = (level.clamp(1, MOST_AT_ONCE), 0);
+            self.level = level.clamp(1, MOST_AT_ONCE);
         }
     }
 }
@@ -136,9 +139,15 @@ mod tests {
     fn a_move_accelerates_more_slowly_and_yields_sooner_than_healing() {
         let mut throttle = Throttle::new(Tolerance::MOVE);
         throttle.note_paused(&requests(50, 1_000));
-        assert_eq!(level_after(&mut throttle, 30, &requests(50, 1_100)), Some(4));
-        assert_eq!(level_after(&mut throttle, 120, &requests(50, 1_100)), Some(MOST_AT_ONCE));
-        assert_eq!(level_after(&mut throttle, 4, &requests(50, 1_500)), Some(1));
+        assert_eq!(level_after(&mut throttle, 12, &requests(50, 1_100)), Some(4));
+        assert_eq!(level_after(&mut throttle, 48, &requests(50, 1_100)), Some(MOST_AT_ONCE));
+        throttle.note_healing(&requests(30, 9_000));
+        assert_eq!(
+            level_after(&mut throttle, 3, &requests(50, 1_100)),
+            Some(MOST_AT_ONCE),
+            "one outlier"
+        );
+        assert_eq!(level_after(&mut throttle, 16, &requests(50, 1_500)), Some(1));
     }
 
     #[test]

@@ -36,6 +36,9 @@ pub(super) struct Mover {
     pub rate: Rate,
     /// Determines when the next slice of a large copy begins.
     pub slice_rate: Rate,
+    /// Copies outside a seal that have begun, and those of them that wait for their turn.
+    pub copying: Cell<usize>,
+    pub parked: Cell<usize>,
     pub catch_up: Cell<CatchUp>,
     pub sealed_copies: SealedCopies,
     pub budget: Cell<SealBudget>,
@@ -81,6 +84,8 @@ impl Mover {
             pace: Pace::new(coordinator, drive, heal_options.busy_share / 2),
             rate: Rate::new(&coordinator.runtime),
             slice_rate: Rate::new(&coordinator.runtime),
+            copying: Cell::default(),
+            parked: Cell::default(),
             catch_up: Cell::default(),
             sealed_copies: SealedCopies::default(),
             budget: Cell::default(),

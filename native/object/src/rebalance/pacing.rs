@@ -1,5 +1,6 @@
 //! Applies the pause, the rate limit and the throttle to a copy outside a seal, before it begins and after each slice.
 
+use crate::heal::pace::MOST_AT_ONCE;
 use crate::rebalance::mover::Mover;
 use crate::rebalance::rate::Rate;
 use crate::rebalance::running_move::RunningMove;
@@ -17,6 +18,22 @@ const OPTIONS_INTERVAL: Duration = Duration::from_millis(200);
 const LONGEST_SLICE_WAIT: Duration = Duration::from_secs(60);
 /// A copy sends about one request to a drive of its source for this many bytes.
 const BYTES_PER_REQUEST: u64 = 512 << 10;
+
+/// Adds one to a count until it is dropped.
+struct Counted<'count>(&'count Cell<usize>);
+
+impl<'count> Counted<'count> {
+    fn new(count: &'count Cell<usize>) -> Counted<'count> {
+        count.set(count.get() + 1);
+        Counted(count)
+    }
+}
+
+impl Drop for Counted<'_> {
+    fn drop(&mut self) {
+        self.0.set(self.0.get() - 1);
+    }
+}
 
 /// The pace of one copy.
 pub(super) struct CopyPace<'run> {
@@ -50,6 +67,7 @@ impl<'run> CopyPace<'run> {
         // The time before the copy does not pay for its first slice.
         mover.slice_rate.delay(self.limit());
         self.slice_began.set(runtime.now());
+        let _copying = Counted::new(&mover.copying);
         let background = mover.drive.background_work();
         let result = copy.await;
         drop(background);
@@ -70,6 +88,12 @@ impl<'run> CopyPace<'run> {
         mover.slice_rate.charge(bytes);
         let until = mover.coordinator.after(LONGEST_SLICE_WAIT);
         while self.sleep_for(&mover.slice_rate).await? && mover.coordinator.runtime.now() < until {}
+        // Otherwise the copies that began at a higher level would keep it until they end.
+        while mover.copying.get() - mover.parked.get() > mover.pace.at_once(MOST_AT_ONCE) && mover.coordinator.runtime.now() < until {
+            self.check_may_continue()?;
+            let _parked = Counted::new(&mover.parked);
+            mover.coordinator.runtime.sleep(OPTIONS_INTERVAL).await;
+        }
         mover.pace.resumed().await;
         self.slice_began.set(mover.coordinator.runtime.now());
         Ok(())
@@ -81,15 +105,19 @@ impl<'run> CopyPace<'run> {
         limit.map(|limit| limit as f64 / self.running.sources as f64)
     }
 
-    /// Sleeps briefly if `rate` is ahead of the limit, and returns whether it did.
-    async fn sleep_for(&self, rate: &Rate) -> Result<bool, Halt> {
-        let coordinator = &self.mover.coordinator;
+    fn check_may_continue(&self) -> Result<(), Halt> {
         self.mover.check_not_paused()?;
-        if coordinator.slots.layout().placements.epoch != self.running.layout.placements.epoch {
+        if self.mover.coordinator.slots.layout().placements.epoch != self.running.layout.placements.epoch {
             return Err(Halt::Preempted("the layout has changed".to_owned()));
         }
+        Ok(())
+    }
+
+    /// Sleeps briefly if `rate` is ahead of the limit, and returns whether it did.
+    async fn sleep_for(&self, rate: &Rate) -> Result<bool, Halt> {
+        self.check_may_continue()?;
         let Some(delay) = rate.delay(self.limit()) else { return Ok(false) };
-        coordinator.runtime.sleep(delay.min(OPTIONS_INTERVAL)).await;
+        self.mover.coordinator.runtime.sleep(delay.min(OPTIONS_INTERVAL)).await;
         Ok(true)
     }
 }
