@@ -128,11 +128,29 @@ pub enum Mutation {
     BaseOfTarget,
     /// Families move before the targets' nodes have reloaded buckets and access keys.
     TargetsNotReloaded,
+    /// A drive adopts a higher generation without emptying its cache.
+    CacheKeepsGeneration,
+    /// A drive applies a conditional cache write whatever the key's current ballot is.
+    CacheIgnoresBase,
+    /// A drive that declines a cache write keeps the key's previous value.
+    CacheDeclineKeeps,
+    /// A purge leaves the cached objects of moved families.
+    CacheNotPurged,
+    /// Durable data takes a borrowed segment while a cache write to it is in flight.
+    CacheWriteIgnored,
+    /// A coordinator acknowledges a cache write that its home did not, without closing the slot.
+    CacheNotClosed,
+    /// A coordinator admits an operation by the cache record that it read last.
+    CacheRecordKept,
+    /// A coordinator admits a cache operation without confirming that its family has not moved.
+    CacheHomeUnconfirmed,
+    /// The read of the cache record and the requests to the home do not carry the client's terms.
+    CacheUnfenced,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Mutation; 62] = [
+    pub const ALL: [Mutation; 71] = [
         Mutation::NoWriteBack,
         Mutation::BlindRetry,
         Mutation::EarlySuccess,
@@ -195,6 +213,15 @@ impl Mutation {
         Mutation::ReturnBeforePurge,
         Mutation::BaseOfTarget,
         Mutation::TargetsNotReloaded,
+        Mutation::CacheKeepsGeneration,
+        Mutation::CacheIgnoresBase,
+        Mutation::CacheDeclineKeeps,
+        Mutation::CacheNotPurged,
+        Mutation::CacheWriteIgnored,
+        Mutation::CacheNotClosed,
+        Mutation::CacheRecordKept,
+        Mutation::CacheHomeUnconfirmed,
+        Mutation::CacheUnfenced,
     ];
     /// Those of a single drive.
     pub const OF_DRIVE: [Mutation; 20] = [
