@@ -10,6 +10,7 @@
 mod access;
 mod admin_request;
 mod allocator;
+mod cache;
 mod certificates;
 mod config;
 mod convert;
@@ -19,6 +20,7 @@ mod master_keys;
 mod places;
 mod primitives;
 mod queue;
+mod start;
 mod status;
 mod tools;
 mod usage;
@@ -26,17 +28,13 @@ mod version_page;
 mod versions;
 
 use admin_request::{AdminRequest, admin_request};
-use certificates::read_tables;
-use config::folder::{FolderConfig, plan_folder};
+use cache::RawCache;
 use config::live::{LiveConfig, plan_live};
-use config::{EngineConfig, node_settings, plan_engine};
 use convert::{RawBatch, RawCondition, RawPart, RawQuery};
-use napi::bindgen_prelude::{Buffer, Function};
-use napi::threadsafe_function::ThreadsafeFunctionCallMode;
+use napi::bindgen_prelude::Buffer;
 use napi::{Error, Result};
 use napi_derive::napi;
-use openlake_http::Tables;
-use openlake_node::{Node, NodePlan, Serving};
+use openlake_node::{Node, Serving};
 use places::{object_place, read_version, upload_place};
 use primitives::Outcome;
 use queue::{Completion, Payload, Queue};
@@ -58,45 +56,6 @@ pub struct NativeEngine {
 struct Running {
     node: Arc<Node>,
     queue: Arc<Queue>,
-}
-
-/// Starts all cores; the call completes when all of them serve. `settings` is JSON, for `Tables` and `NodeSettings`.
-#[napi]
-pub fn start_engine(call: u32, mut config: EngineConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
-    let tables = read_tables(&settings, config.s3_tls.take());
-    allocator::set_budget(config.memory_bytes as u64);
-    start(
-        call,
-        node_settings(&settings).and_then(|settings| plan_engine(config, settings)),
-        tables,
-        wake,
-    )
-}
-
-/// Like `startEngine`, but serves a local directory instead of drives.
-#[napi]
-pub fn serve_folder(call: u32, config: FolderConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
-    let plan = node_settings(&settings).and_then(|settings| plan_folder(config, settings));
-    start(call, plan, read_tables(&settings, None), wake)
-}
-
-fn start(call: u32, plan: Checked<NodePlan>, tables: Checked<Tables>, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
-    let tables = tables.map_err(Error::from_reason)?;
-    let plan = plan.map_err(Error::from_reason)?;
-    let wake = wake
-        .build_threadsafe_function::<()>()
-        .callee_handled::<false>()
-        .weak::<true>()
-        .build()?;
-    let queue = Queue::new(Box::new(move || {
-        // This fails only while JavaScript shuts down.
-        let _ = wake.call((), ThreadsafeFunctionCallMode::NonBlocking);
-    }));
-    let start = Completion::new(call, &queue);
-    let node = openlake_node::start(plan, tables, queue.clone(), start.into_done());
-    Ok(NativeEngine {
-        running: Some(Running { node, queue }),
-    })
 }
 
 #[napi]
@@ -294,6 +253,16 @@ impl NativeEngine {
     #[napi]
     pub fn create_bucket(&self, call: u32, bucket: String) -> Result<()> {
         self.run(call, move |serving| primitives::create_bucket(serving, bucket))
+    }
+    /// Creates a cache bucket.
+    #[napi]
+    pub fn create_cache_bucket(&self, call: u32, bucket: String, cache: RawCache) -> Result<()> {
+        self.run(call, move |serving| primitives::create_cache_bucket(serving, bucket, cache))
+    }
+    /// Replaces the limits of a cache bucket.
+    #[napi]
+    pub fn resize_cache(&self, call: u32, bucket: String, cache: RawCache) -> Result<()> {
+        self.run(call, move |serving| primitives::resize_cache(serving, bucket, cache))
     }
     /// Deletes a bucket.
     #[napi]

@@ -1,5 +1,6 @@
 //! The store operations that the control plane calls. Each looks up its bucket by name.
 
+use crate::cache::{RawCache, read_limits};
 use crate::list_page::pack_page;
 use crate::queue::{Failure, Found, Payload, RawDeletion};
 use bytes::Bytes;
@@ -96,6 +97,18 @@ pub async fn create_bucket(serving: Serving, bucket: String) -> Outcome {
         .await
         .map(|_view| Payload::Nothing)
         .map_err(Failure::from)
+}
+
+/// Creates a cache bucket; `PreconditionFailed` if the name is taken.
+pub async fn create_cache_bucket(serving: Serving, bucket: String, cache: RawCache) -> Outcome {
+    serving.storage.create_cache_bucket(&bucket, read_limits(&cache)?).await?;
+    Ok(Payload::Nothing)
+}
+
+/// Replaces the limits of a cache bucket.
+pub async fn resize_cache(serving: Serving, bucket: String, cache: RawCache) -> Outcome {
+    serving.storage.resize_cache(&bucket, read_limits(&cache)?).await?;
+    Ok(Payload::Nothing)
 }
 
 /// Deletes a bucket; false if it is not empty.

@@ -3,6 +3,7 @@
 mod counters;
 mod rebalance;
 
+use crate::cache::{NodeCache, node_cache_object};
 use crate::status::counters::{Counter, counter_object, drive_counters, heal_counters, lifecycle_counters};
 use crate::status::rebalance::{SetRebalance, rebalance_object};
 use napi_derive::napi;
@@ -30,6 +31,8 @@ pub struct EngineStatus {
     pub control_refused: f64,
     pub drives: Vec<DriveStatus>,
     pub spares: Vec<SpareStatus>,
+    /// Absent if the drives of this node know no cache bucket.
+    pub caches: Option<Vec<NodeCache>>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     /// Of the sets that this node leads.
@@ -256,6 +259,7 @@ pub fn status_object(status: NodeStatus) -> EngineStatus {
             .into_iter()
             .map(|(path, problem)| SpareStatus { path, problem })
             .collect(),
+        caches: (!status.caches.is_empty()).then(|| status.caches.into_iter().map(node_cache_object).collect()),
         peers: status.peers.into_iter().map(peer_object).collect(),
         port: port_object(&status.port),
         rebalance: status.rebalance.into_iter().map(rebalance_object).collect(),

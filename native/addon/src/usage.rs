@@ -1,5 +1,6 @@
 //! Bucket usage for JavaScript.
 
+use crate::cache::{BucketCache, bucket_cache_object};
 use napi_derive::napi;
 use openlake_object::BucketReport;
 
@@ -25,12 +26,14 @@ pub struct BucketUsage {
     /// Its quota, if it has one.
     pub max_objects: Option<f64>,
     pub max_bytes: Option<f64>,
+    /// Present for a cache bucket.
+    pub cache: Option<BucketCache>,
 }
 
 /// Converts the store's report.
 pub fn usage_object((buckets, missing_sets): (Vec<BucketReport>, usize)) -> Usage {
     let limit = |limit: u64| (limit != u64::MAX).then_some(limit as f64);
-    let convert = |BucketReport { name, usage, quota }| {
+    let convert = |BucketReport { name, usage, quota, cache }| {
         let (upload_parts, upload_bytes) = usage.loose_parts();
         BucketUsage {
             name,
@@ -42,6 +45,7 @@ pub fn usage_object((buckets, missing_sets): (Vec<BucketReport>, usize)) -> Usag
             upload_bytes: upload_bytes as f64,
             max_objects: limit(quota.objects),
             max_bytes: limit(quota.bytes),
+            cache: cache.map(bucket_cache_object),
         }
     };
     Usage {

@@ -1,6 +1,7 @@
 //! The drive's protocol types: keys, ballots, versions, requests and answers. Depends on nothing else of the drive.
 
 pub mod ballot;
+pub mod cache;
 pub(crate) mod chunk;
 pub mod common_prefix;
 pub mod handoff;
@@ -16,6 +17,7 @@ pub mod state_codec;
 pub mod usage;
 
 pub use ballot::{Ballot, WriteId};
+pub use cache::{CacheRoute, CacheUsage, MOST_LOOKUPS, cache_key, cache_slot};
 pub use chunk::{Block, Chunk};
 pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};

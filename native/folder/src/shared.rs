@@ -29,6 +29,7 @@ pub(crate) const VIEW: BucketView = BucketView {
     versioning: Versioning::Off,
     access: Access::Marked(0),
     signer: None,
+    cache: None,
 };
 
 /// Files have no versions.

@@ -3,7 +3,7 @@
 //! The status and default message of each code come with the tables, from `node/s3/errors.ts`.
 
 use crate::date::http_date;
-use openlake_object::{DeleteMarker, KMS_KEY_NOT_FOUND, StoreError};
+use openlake_object::{BucketView, DeleteMarker, KMS_KEY_NOT_FOUND, StoreError};
 
 macro_rules! codes {
     ($($code:ident)*) => {
@@ -205,6 +205,13 @@ impl Failure {
             self.elements.push((name, value));
         }
         self
+    }
+    /// For a failure to read the body of an object before the response has begun. In a cache bucket, an outage is a miss.
+    pub(crate) fn or_cache_miss(self, bucket: BucketView) -> Failure {
+        match bucket.cache {
+            Some(_) if self.code == code::ServiceUnavailable => StoreError::NoSuchKey.into(),
+            _ => self,
+        }
     }
 }
 

@@ -106,6 +106,19 @@ pub trait Objects: Clone + 'static {
     }
     /// An object's metadata.
     fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> impl Future<Output = Result<ObjectInfo, StoreError>>;
+    /// For each key of a cache bucket, whether it has an object.
+    fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> impl Future<Output = Result<Vec<bool>, StoreError>> {
+        async move {
+            let mut found = Vec::with_capacity(keys.len());
+            for key in keys {
+                found.push(match self.head(bucket, key, None).await {
+                    Err(StoreError::NoSuchKey) => false,
+                    other => other.map(|_| true)?,
+                });
+            }
+            Ok(found)
+        }
+    }
     /// The metadata, and the part's span in the object as (first, length). `with_checksum` returns the part's checksum instead of the
     /// object's.
     fn part_span(
@@ -283,6 +296,9 @@ impl Objects for Store {
     }
     async fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         Store::head(self, bucket, key, version).await
+    }
+    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
+        Store::exists_cached(self, bucket, keys).await
     }
     async fn part_span(
         &self,

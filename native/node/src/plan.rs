@@ -48,6 +48,9 @@ pub struct NodeSettings {
     pub pin: bool,
     #[serde(rename = "io.spare_delay_ms", default)]
     pub spare_delay_ms: u64,
+    /// For each drive; 0: no limit.
+    #[serde(rename = "io.cache_bytes_per_day", default)]
+    pub cache_bytes_per_day: u64,
     #[serde(rename = "limits.peer_timeout_ms")]
     pub peer_timeout_ms: u64,
     /// `None`: sized automatically.

@@ -5,7 +5,7 @@ mod links;
 use crate::data_core;
 use crate::node::Node;
 use crate::node::drive_record::DriveRecord;
-use openlake_drive::{DriveState, DriveStatus, Neighbor, shared_storage};
+use openlake_drive::{CacheUsage, DriveState, DriveStatus, Neighbor, shared_storage};
 use openlake_fabric::{Device, PinnedMemory};
 use openlake_http::{Latency, RdmaCounters, ServerCounters};
 use openlake_io::{BufferMemory, WorkCounts};
@@ -43,6 +43,8 @@ pub struct NodeStatus {
     pub drives: Vec<DriveReport>,
     /// The path of each spare drive, and why it cannot be used, or an empty text if it can.
     pub spares: Vec<(String, String)>,
+    /// By bucket name, the sums over the drives of this node.
+    pub caches: BTreeMap<String, CacheUsage>,
     pub peers: Vec<PeerStatus>,
     pub port: PortStatus,
     /// Of the sets that this node leads, by ascending id.
@@ -76,6 +78,8 @@ pub struct DriveReport {
 /// The report of one core.
 struct Part {
     drives: Vec<(u32, DriveStatus)>,
+    /// One entry per drive and cache bucket whose name is known.
+    caches: Vec<(String, CacheUsage)>,
     peers: Vec<PeerStatus>,
     counters: ServerCounters,
     healing: BTreeMap<SlotId, HealStatus>,
@@ -131,8 +135,12 @@ fn part_of_core() -> Part {
     let serving = data_core::serving();
     let serving = serving.as_ref();
     let store = serving.and_then(|serving| serving.storage.store());
+    let drives: Vec<_> = drives.collect();
+    let caches = drives.iter().flat_map(|(_, status)| &status.cache_buckets);
+    let caches = caches.filter_map(|(id, usage)| Some((store?.bucket_name(*id)?, *usage)));
     Part {
-        drives: drives.collect(),
+        caches: caches.collect(),
+        drives,
         peers: serving
             .and_then(|serving| serving.mesh.as_ref())
             .map(Mesh::peers)
@@ -169,6 +177,7 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         control_refused: node.control.refused.load(Ordering::Relaxed),
         drives: Vec::new(),
         spares: node.places.spares(),
+        caches: BTreeMap::new(),
         peers: Vec::new(),
         port: node.port.status(),
         rebalance: Vec::new(),
@@ -191,6 +200,10 @@ fn merge(node: &Node, parts: Vec<Part>) -> NodeStatus {
         }
         for (operation, latency) in part.counters.latencies {
             status.latencies.entry(operation).or_default().merge(&latency);
+        }
+        for (bucket, usage) in part.caches {
+            let sum = status.caches.entry(bucket).or_default();
+            *sum = sum.plus(usage);
         }
         status.rdma.merge(part.counters.rdma);
         part.peers.into_iter().for_each(|link| links::add(&mut peers, link));

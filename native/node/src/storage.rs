@@ -4,9 +4,9 @@ use bytes::Bytes;
 use openlake_folder::Folder;
 use openlake_http::Objects;
 use openlake_object::{
-    AskedEncryption, AskedLock, BucketQuery, BucketReport, BucketSettings, BucketView, CompletePart, Condition, ListPage, LockChange,
-    Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, Removed, Sealing, Store, StoreError, VersionId,
-    VersionMarker, VersionPage, Versioning, cannot_lock,
+    AskedEncryption, AskedLock, BodyError, BucketQuery, BucketReport, BucketSettings, BucketView, CacheLimits, CompletePart, Condition,
+    ListPage, LockChange, Metadata, MetadataChange, ObjectInfo, PartInfo, PartList, PartRange, PutTarget, Removed, Sealing, Store,
+    StoreError, VersionId, VersionMarker, VersionPage, Versioning, cannot_lock,
 };
 
 /// One core's access to the objects. [`Store`] documents the guarantees of each operation.
@@ -24,6 +24,10 @@ macro_rules! either {
             Storage::Folder(folder) => folder.$name($($argument),*).await,
         }
     };
+}
+
+fn no_caches() -> StoreError {
+    StoreError::Body(BodyError::new("NotImplemented", "A served folder cannot be a cache bucket."))
 }
 
 #[allow(missing_docs)]
@@ -94,6 +98,12 @@ impl Storage {
     }
     pub async fn create_bucket(&self, name: &str) -> Result<BucketView, StoreError> {
         either!(self, create_bucket(name))
+    }
+    pub async fn create_cache_bucket(&self, name: &str, limits: CacheLimits) -> Result<BucketView, StoreError> {
+        self.store().ok_or_else(no_caches)?.create_cache_bucket(name, limits).await
+    }
+    pub async fn resize_cache(&self, name: &str, limits: CacheLimits) -> Result<(), StoreError> {
+        self.store().ok_or_else(no_caches)?.resize_cache(name, limits).await
     }
     pub async fn delete_bucket(&self, name: &str) -> Result<bool, StoreError> {
         either!(self, delete_bucket(name))

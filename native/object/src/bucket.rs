@@ -2,6 +2,8 @@
 
 pub(crate) mod access;
 pub(crate) mod buckets;
+pub(crate) mod cache_limits;
+pub(crate) mod cache_usage;
 pub(crate) mod copies;
 pub(crate) mod delete;
 pub(crate) mod deleted;

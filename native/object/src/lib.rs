@@ -18,13 +18,14 @@
 //! set         operation.rs: asks each slot of the key's erasure set, within the deadline
 //! ```
 //!
-//! `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, `rebalance` moves objects between
-//! sets, and `lifecycle` applies lifecycle rules.
+//! `cache`, `list`, `bucket` and `cluster` build on reads and writes; `heal` repairs the drives of this node, `rebalance` moves objects
+//! between sets, and `lifecycle` applies lifecycle rules.
 
 #![forbid(unsafe_code)]
 
 mod body;
 mod bucket;
+mod cache;
 mod cluster;
 mod error;
 mod heal;
@@ -70,16 +71,18 @@ pub use multipart::complete::{etag_of as etag_of_parts, must_have as must_have_c
 pub use multipart::part::{CompletePart, PartInfo, PartList, PartRange};
 pub use multipart::part_checksum::{PartChecksum, finished as finished_metadata, named as checksum_of_upload, of_part as checksum_of_part};
 pub use multipart::upload::UploadInfo;
+pub use openlake_drive::CacheUsage;
 pub use openlake_encryption::{DataKey, KeyRing, MasterKey};
 pub use openlake_peer::Signer;
 pub use openlake_peer::{AddressCredits, CLIENT_KEEPALIVE_TIMEOUT, ClientCredit, ClientRegion};
 pub use read::rdma::Piece;
 pub use rebalance::status::{RebalanceOptions, RebalanceStatus};
-pub use set::bucket_view::{Access, BucketView, RESERVED_BUCKET, Versioning};
+pub use set::bucket_view::{Access, BucketView, CacheLimits, RESERVED_BUCKET, Versioning};
 pub use set::cluster_version::NEWEST_CLUSTER_VERSION;
 pub use set::degraded_reads::DegradedReads;
 pub use set::placement::place;
 pub use set::slots::{Slots, TouchedListener};
+pub use store::cache_bucket::CacheReport;
 pub use store::change_metadata::MetadataChange;
 pub use store::encryption::opens as opens_object;
 pub use store::get::{Range, clip};

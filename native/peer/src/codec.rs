@@ -15,6 +15,7 @@
 
 mod answer;
 pub mod arena;
+mod cache;
 mod cursor;
 mod envelope;
 pub mod frame;
@@ -30,6 +31,7 @@ mod step;
 mod tests;
 mod writer;
 
+pub use cache::CACHES_SINCE;
 pub use cursor::{Cursor, DecodeError};
 pub use envelope::{AnswerEnvelope, NodeEnvelope, RequestEnvelope};
 pub use handoff::HANDOFFS_SINCE;

@@ -102,6 +102,7 @@ pub fn drive_counters(status: &DriveStatus) -> Vec<Counter> {
         ("keys", status.keys),
         ("capacity_bytes", status.capacity_bytes),
         ("used_bytes", status.used_bytes),
+        ("borrowed_bytes", status.borrowed_bytes),
         ("full", u64::from(status.full)),
         ("reads", status.reads),
         ("read_bytes", status.read_bytes),

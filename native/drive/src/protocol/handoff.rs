@@ -1,5 +1,6 @@
 //! The state of a set's handoff of families to other sets, and what follows from it for a key (rebalancing.md).
 
+use crate::protocol::cache::{CACHE_PREFIX, CacheRoute};
 use crate::protocol::key::{Key, LOCAL_BUCKET, RESERVED_BUCKET, Space};
 use crate::protocol::placement::Placements;
 use bytes::Bytes;
@@ -151,13 +152,14 @@ pub(crate) fn is_handoff_key(key: &Key) -> bool {
     key.bucket == RESERVED_BUCKET && key.name.starts_with(HANDOFF_PREFIX.as_bytes())
 }
 
-/// Whether the key stays in the set that it was written to: handoff records and copies of records.
+/// Whether the key stays in the set that it was written to: handoff records, cache records and copies of records.
 pub fn is_pinned(key: &Key) -> bool {
     is_pinned_name(key.bucket, &key.name)
 }
 
 fn is_pinned_name(bucket: u64, name: &[u8]) -> bool {
-    bucket == RESERVED_BUCKET && (name.starts_with(HANDOFF_PREFIX.as_bytes()) || name.starts_with(b"copy/"))
+    let prefixes = [HANDOFF_PREFIX, CACHE_PREFIX, "copy/"];
+    bucket == RESERVED_BUCKET && prefixes.iter().any(|prefix| name.starts_with(prefix.as_bytes()))
 }
 
 /// How a request was routed.
@@ -167,6 +169,8 @@ pub struct Route {
     pub epoch: u32,
     /// The sequence of a mover's seal; 0 for all other requests.
     pub seal: u64,
+    /// Set if the request is for the drive's cache.
+    pub cache: Option<CacheRoute>,
 }
 
 /// A drive's answer to `Handoff`.

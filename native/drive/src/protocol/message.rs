@@ -1,6 +1,7 @@
 //! Requests to a drive and its answers: protocol.md, "Messages", as values. `peer` puts them on the wire.
 
 use crate::protocol::ballot::{Ballot, WriteId};
+use crate::protocol::cache::CacheUsage;
 use crate::protocol::chunk::{Block, Chunk};
 use crate::protocol::handoff::{Cursors, HandoffState, HandoffStatus};
 use crate::protocol::key::{Key, Space};
@@ -158,6 +159,15 @@ pub enum Request {
     Handoff {
         state: Option<Box<HandoffState>>,
     },
+    /// Which of up to [`crate::MOST_LOOKUPS`] objects the drive's cache holds. It needs a cache route.
+    CacheLookup {
+        bucket: u64,
+        names: Vec<Bytes>,
+    },
+    /// The usage of up to [`crate::MOST_LOOKUPS`] cache buckets; without any, a probe. It has no cache route.
+    CacheUsage {
+        buckets: Vec<u64>,
+    },
 }
 
 /// Blocks of the shard of one write id.
@@ -238,6 +248,14 @@ pub enum Answer {
         /// The drive has all keys of its set. Otherwise it reports no usage.
         is_complete: bool,
     },
+    /// Bit `i % 8` of byte `i / 8` is set if the cache holds name `i` of the request.
+    Found(Bytes),
+    CacheUsage {
+        /// The generation that the drive's cache has adopted; 0: none since it was opened.
+        generation: u64,
+        /// In the order of the request.
+        buckets: Vec<CacheUsage>,
+    },
     /// The request has no result (`Stable`, `Unstage`).
     Nothing,
     NotStaged,
@@ -295,6 +313,8 @@ impl Answer {
             | Answer::Digest { .. }
             | Answer::SetView(_)
             | Answer::Usage { .. }
+            | Answer::Found(_)
+            | Answer::CacheUsage { .. }
             | Answer::Nothing => false,
         }
     }

@@ -18,6 +18,7 @@ pub const BUCKET: BucketView = BucketView {
     versioning: Versioning::Off,
     access: Access::Marked(0),
     signer: None,
+    cache: None,
 };
 
 /// A folder of the machine, removed when it is dropped. What is served is `served` in it, so that there is an outside.

@@ -171,6 +171,19 @@ pub(crate) async fn authorize_for_control<O: Objects>(
     authorize(state, request, client).await
 }
 
+/// Whether the caller of an authorized read may learn that its key is missing, whatever is stored. Otherwise [`hide_missing_key`] decides.
+pub(crate) fn may_see_missing_key(request: &Request<'_>) -> bool {
+    if request.caller.is_owner() {
+        return true;
+    }
+    let (Some(bucket), Some(key), Some(authorization)) = (&request.address.bucket, &request.address.key, request.authorization.get())
+    else {
+        return false;
+    };
+    let need = Need::read("s3:GetObject", bucket, String::from_utf8_lossy(key), None).to_list();
+    Evaluator::new(request, authorization).evaluate(&need, None) == (Decision::Allow, Dependencies::NONE)
+}
+
 /// Turns NoSuchKey into AccessDenied unless the caller may list the key that the failure names, which may be the source of a copy. Returns any
 /// other failure unchanged.
 pub(crate) async fn hide_missing_key<O: Objects>(state: &ServerState<O>, request: &Request<'_>, failure: Failure) -> Failure {

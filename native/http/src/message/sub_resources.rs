@@ -91,6 +91,7 @@ pub(crate) static SUB_RESOURCES: &[SubResource] = &[
     named("analytics").sigv2().logged("ANALYTICS").bucket("s3:GetAnalyticsConfiguration", "s3:PutAnalyticsConfiguration"),
     named("annotation"),
     named("attributes").logged("OBJECT_ATTRIBUTES").object(Get, "s3:GetObjectAttributes", "s3:GetObjectVersionAttributes"),
+    named("cache").extension().bucket("s3:GetBucketCacheConfiguration", "s3:PutBucketCacheConfiguration"),
     named("cors").sigv2().logged("CORS").bucket("s3:GetBucketCORS", "s3:PutBucketCORS"),
     named("default-storage-class"),
     named("delete").sigv2().logged("MULTI_OBJECT_DELETE"),

@@ -8,6 +8,7 @@
 //! head_objects.rs   the bitmap of the keys that exist
 //! ```
 
+mod cache_lookup;
 mod entry;
 pub(crate) mod get_objects;
 pub(crate) mod head_objects;

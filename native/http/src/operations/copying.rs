@@ -39,12 +39,7 @@ pub(crate) async fn open_source<O: Objects>(
     range: Option<Range>,
     limit: u64,
 ) -> Result<(Source, O::Reader), Failure> {
-    // Otherwise the reply would name the target.
-    let about_source = |error: StoreError| {
-        Failure::from(error)
-            .with_element("BucketName", source.bucket.clone())
-            .with_element("Key", String::from_utf8_lossy(&source.key).into_owned())
-    };
+    let about_source = |error: StoreError| naming(source, error.into());
     let bucket = request.as_seen(state.objects.bucket(&source.bucket).await.map_err(about_source)?);
     let beyond = |size: u64| {
         Failure::argument(
@@ -92,14 +87,21 @@ pub(crate) async fn may_restart<O: Objects>(
     let Some(failure) = body.source_failure else {
         return Err(error.into());
     };
-    let now = match state.objects.bucket(&source.bucket).await {
-        Ok(bucket) => state.objects.head(bucket, &source.key, source.version).await,
-        Err(error) => Err(error),
+    let Ok(bucket) = state.objects.bucket(&source.bucket).await else {
+        return Err(failure.into());
     };
-    match now {
+    match state.objects.head(bucket, &source.key, source.version).await {
         Ok(now) if now.version != read.info.version => Ok(()),
+        _ if bucket.cache.is_some() => Err(naming(source, Failure::from(failure).or_cache_miss(bucket))),
         _ => Err(failure.into()),
     }
+}
+
+/// A failure of the source. Without these elements, the reply would name the target.
+fn naming(source: &CopySource, failure: Failure) -> Failure {
+    failure
+        .with_element("BucketName", source.bucket.clone())
+        .with_element("Key", String::from_utf8_lossy(&source.key).into_owned())
 }
 
 /// The end of a copy that began again too often.

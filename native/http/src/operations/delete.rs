@@ -66,6 +66,10 @@ async fn delete_described<O: Objects>(
     for _ in 0..TRIES {
         let info = match state.objects.head(bucket, &key, None).await {
             Err(StoreError::NoSuchKey | StoreError::Deleted(_)) if was_deleted(state, request, bucket, &key, &condition).await => {
+                // A miss proves nothing: a silent drive may serve the object again. Only a write rules that out.
+                if bucket.cache.is_some() && condition == Condition::None {
+                    state.objects.delete(PutTarget { bucket, key, condition }).await?;
+                }
                 return Ok(deleted(None, false));
             }
             found => found?,

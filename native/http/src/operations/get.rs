@@ -53,7 +53,7 @@ pub(crate) async fn get_object_by<O: Objects>(
     let range = range.filter(|_| !range::is_end_of_nothing(range, info.size));
     let reply = object_head(request, bucket, &info, range.map(|_| (first, length)))?;
     let reply = with_expiration(state, request, &info, reply).await;
-    with_body(path, reply, reader, length).await
+    with_body(bucket, path, reply, reader, length).await
 }
 
 /// HeadObject: what GetObject would answer, without the body.

@@ -50,7 +50,7 @@ pub(crate) async fn get_part<O: Objects>(
         match opened {
             Ok((found, _, length, mut reader)) if found.version == info.version => {
                 encryption::open(customer.as_ref(), bucket, key, &found, &mut reader)?;
-                return with_body(path, reply, reader, length).await;
+                return with_body(bucket, path, reply, reader, length).await;
             }
             Ok(_) | Err(StoreError::InvalidRange { .. }) => {}
             Err(error) => return Err(error.into()),

@@ -29,6 +29,7 @@ pub(crate) enum BodyPath {
 
 /// The reply with the bytes of `reader` as its content.
 pub(crate) async fn with_body<R: ObjectReader>(
+    bucket: BucketView,
     path: BodyPath,
     mut reply: Reply<R>,
     mut reader: R,
@@ -44,7 +45,7 @@ pub(crate) async fn with_body<R: ObjectReader>(
     }
     // The first bytes are read before the status is sent, so that an error can still become the reply.
     let first = match reader.next().await {
-        Some(bytes) => bytes?,
+        Some(bytes) => bytes.map_err(|error| Failure::from(error).or_cache_miss(bucket))?,
         None => {
             return Err(Failure::new(
                 code::InternalError,

@@ -79,7 +79,7 @@ async fn get_into<O: Objects>(
             Ok(()) => return Ok(Ok(reply)),
             Err(Unfilled::Transfer(reason)) => return Ok(Err(reason)),
             Err(Unfilled::Read(_)) if attempts < ATTEMPTS && state.runtime.now().since(began) < RESTART_WITHIN => {}
-            Err(Unfilled::Read(failure)) => return Err(failure),
+            Err(Unfilled::Read(failure)) => return Err(failure.or_cache_miss(request.object(&state.objects).await?.0)),
         }
     }
 }

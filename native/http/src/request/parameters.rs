@@ -13,6 +13,8 @@ pub(crate) fn remove_ignored(method: &str, address: &Address, query: &mut Query)
     if query.pairs.is_empty() || !matches!(method, "GET" | "HEAD") {
         return;
     }
+    // With a value it is a cache buster, not the sub-resource.
+    query.pairs.retain(|(name, value)| name != "cache" || value.is_empty());
     let is_bucket = address.bucket.is_some() && address.key.is_none();
     let is_sub_resource = |name: &str| {
         SUB_RESOURCES

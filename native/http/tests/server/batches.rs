@@ -28,11 +28,11 @@ fn found(status: u16, part: &[u8], object: &[u8]) -> Entry {
     (line, part.to_vec())
 }
 
-fn failed(status: u16, code: &str) -> Entry {
+pub fn failed(status: u16, code: &str) -> Entry {
     (format!("{status} 0 0 {code}"), Vec::new())
 }
 
-fn post(operation: &str, list: &str) -> Ask {
+pub fn post(operation: &str, list: &str) -> Ask {
     Ask::new("POST", &format!("/bucket?{operation}")).body(list.as_bytes())
 }
 
@@ -70,7 +70,7 @@ async fn receive(client: &mut Client) -> Vec<Entry> {
     parse(&client.read_chunks().await.expect("a complete response").concat())
 }
 
-async fn get(client: &mut Client, list: &str) -> Vec<Entry> {
+pub async fn get(client: &mut Client, list: &str) -> Vec<Entry> {
     client.send(post("batch", list).bytes(&client.signer())).await;
     receive(client).await
 }

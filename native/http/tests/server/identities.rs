@@ -8,7 +8,7 @@ use openlake_checksum::sha256::hmac;
 const GET_ALL: &str = "allow\naction s3:get*\nresource *\n";
 
 /// Sets the text of all signer records, and the policy of all buckets.
-fn set(world: &World, signer: &str, policy: &str) {
+pub fn set(world: &World, signer: &str, policy: &str) {
     let mut state = world.memory.0.borrow_mut();
     let leaked = |text: &str| -> &'static str { Box::leak(text.to_owned().into_boxed_str()) };
     let settings = [("signer", leaked(signer)), ("policy", leaked(policy))];
@@ -19,7 +19,7 @@ fn set(world: &World, signer: &str, policy: &str) {
 }
 
 /// The response to a request with a session token of this content.
-async fn ask_in_session(world: &World, about: &str, ask: Ask) -> Answer {
+pub async fn ask_in_session(world: &World, about: &str, ask: Ask) -> Answer {
     let text = format!("{about}key ASIAX\nuntil 9999999999\n");
     let session_key = hmac(SECRET_KEY.as_bytes(), b"openlake session");
     let token = format!("{}.{}", base64(text.as_bytes()), hex(&hmac(&session_key, text.as_bytes())));

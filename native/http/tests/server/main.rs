@@ -8,6 +8,7 @@ mod access_log;
 mod batches;
 mod bucket_logs;
 mod bulk_turns;
+mod caches;
 mod certificate;
 mod client;
 mod conditions;

@@ -7,7 +7,8 @@ use openlake_drive::Ballot;
 use openlake_http::{ObjectReader, Objects};
 use openlake_io::Runtime;
 use openlake_object::{
-    Access, Body, BucketView, EtagAlgorithm, Metadata, ObjectInfo, PutTarget, Range, Removed, StoreError, VersionId, Versioning,
+    Access, Body, BucketView, CacheLimits, EtagAlgorithm, Metadata, ObjectInfo, PutTarget, Range, Removed, StoreError, VersionId,
+    Versioning,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -27,6 +28,9 @@ pub struct State {
     pub access: (u64, BTreeMap<&'static str, &'static str>),
     /// Of all buckets.
     pub etag_algorithm: EtagAlgorithm,
+    pub cache: Option<CacheLimits>,
+    /// The number of keys in each call of `exists_cached`.
+    pub cache_lookups: Vec<usize>,
     pub objects: BTreeMap<(u64, Bytes), (ObjectInfo, Bytes)>,
     /// Reads of the setting with this name hang.
     pub unreadable: Option<&'static str>,
@@ -151,6 +155,7 @@ impl Objects for Memory {
             versioning: Versioning::Off,
             access: Access::Marked(self.0.borrow().access.0),
             signer: None,
+            cache: self.0.borrow().cache,
         })
     }
     async fn bucket_setting(&self, bucket: &str, name: &'static str, _current: bool) -> Result<Option<Rc<str>>, StoreError> {
@@ -206,6 +211,15 @@ impl Objects for Memory {
     async fn head(&self, bucket: BucketView, key: &Bytes, version: Option<VersionId>) -> Result<ObjectInfo, StoreError> {
         must_be_null(version)?;
         Ok(self.find(bucket, key)?.0)
+    }
+    async fn exists_cached(&self, bucket: BucketView, keys: &[Bytes]) -> Result<Vec<bool>, StoreError> {
+        self.check()?;
+        let mut state = self.0.borrow_mut();
+        state.cache_lookups.push(keys.len());
+        Ok(keys
+            .iter()
+            .map(|key| state.objects.contains_key(&(bucket.id, key.clone())))
+            .collect())
     }
     async fn part_span(
         &self,

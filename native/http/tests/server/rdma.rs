@@ -10,6 +10,7 @@ use openlake_checksum::{Algorithm, Hasher, base64};
 use openlake_fabric::{FabricError, Opening, Region, Regions, RemoteRegion};
 use openlake_http::{Limits, Tables};
 use openlake_io::Runtime;
+use openlake_object::CacheLimits;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -372,5 +373,19 @@ fn only_a_signed_request_within_policy_and_allowed_networks_reaches_a_region() {
         assert_eq!(client.0.transfers.get(), 0);
         allow("127.0.0.0/8");
         assert_eq!(world.ask(get()).await.header("x-amz-rdma-reply"), Some("200"));
+    });
+}
+
+#[test]
+fn a_read_that_fails_is_a_miss_in_a_cache_bucket() {
+    with_server(async |world: World| {
+        store(&world, &pattern(ROOM)).await;
+        let client = Client::of(&world);
+        world.memory.0.borrow_mut().break_after = Some(20_000);
+        world.memory.0.borrow_mut().cache = Some(CacheLimits {
+            max_bytes: 1 << 30,
+            max_age_seconds: 0,
+        });
+        assert_eq!(asked(&world, &client, get()).await.error(), (404, "NoSuchKey".to_owned()));
     });
 }

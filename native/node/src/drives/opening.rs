@@ -61,6 +61,7 @@ pub(crate) async fn open_drives(core: usize, runtime: &Runtime, node: &Node) -> 
 /// What every newly opened drive needs. It answers nothing until the healer knows that no other drive took over its slot.
 pub(crate) fn take_in(runtime: &Runtime, node: &Node, plan: &DrivePlan, drive: &Drive) -> OwnedDrive {
     drive.hold();
+    drive.set_cache_bytes_per_day(node.plan.settings.cache_bytes_per_day);
     node.places.note_open(runtime, &plan.options.path);
     log_progress(runtime, node, plan, drive);
     OwnedDrive {

@@ -8,7 +8,7 @@ use crate::bucket::record::{BucketRecord, BucketState, describe, parse};
 use crate::bucket::reserved::at_home;
 use crate::bucket::table::{BucketTable, CoreTable};
 use crate::error::StoreError;
-use crate::set::bucket_view::BucketView;
+use crate::set::bucket_view::{BucketView, CacheLimits};
 use crate::set::coordinator::Coordinator;
 use crate::write::condition::Condition;
 use crate::write::put::{Label, put_payload};
@@ -119,14 +119,22 @@ async fn write_record(
     Ok(record)
 }
 
-/// Creates a bucket; `PreconditionFailed` if it exists.
+/// Creates a durable bucket; `PreconditionFailed` if the name is taken.
 pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str) -> Result<BucketView, StoreError> {
+    create_as(buckets, name, None).await
+}
+
+/// The same for either kind of bucket. One write decides the kind, so a cache is never seen as a durable bucket.
+pub(crate) async fn create_as(buckets: &Rc<Buckets>, name: &str, cache: Option<CacheLimits>) -> Result<BucketView, StoreError> {
     let coordinator = &buckets.coordinator;
     if let Err(error) = check_records(coordinator, &[&record_name(name)]).await {
         return Err(read_record(buckets, name).await.map_or(error, |_| StoreError::PreconditionFailed));
     }
     let id = coordinator.runtime.random_u64().max(1);
-    let view = BucketView::without_settings(id, Ballot::ZERO);
+    let view = BucketView {
+        cache,
+        ..BucketView::without_settings(id, Ballot::ZERO)
+    };
     match write_record(buckets, name, view, BucketState::Live, coordinator.wall_ms(), &Condition::Absent).await {
         Err(StoreError::PreconditionFailed) => {
             // An earlier try may have ended before it wrote the copies.

@@ -6,6 +6,7 @@
 //! ```
 
 use crate::bucket::buckets::Buckets;
+use crate::bucket::cache_limits::require_durable;
 use crate::bucket::lookup::live_record;
 use crate::bucket::settings;
 use crate::bucket::versioning::{self, OBJECT_LOCK};
@@ -21,7 +22,9 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// Writes the setting. The bucket must keep versions.
 pub(crate) async fn write(buckets: &Rc<Buckets>, bucket: &str, text: Bytes) -> Result<(), StoreError> {
-    if live_record(buckets, bucket).await?.view.versioning != Versioning::Enabled {
+    let view = live_record(buckets, bucket).await?.view;
+    require_durable(bucket, view, "Object Lock")?;
+    if view.versioning != Versioning::Enabled {
         let message = "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration";
         return Err(StoreError::Body(BodyError::new("InvalidBucketState", message)));
     }

@@ -4,10 +4,13 @@
 //! since 1970), `versioning` (`enabled` or `suspended`) once it was set, and `access` (16 hex digits, new with each change) once anyone but
 //! the root user may have been granted access. Its ETag is random and new with every version, so that a condition on it means "this very
 //! version". The bucket's revision is the record's origin ballot.
+//!
+//! A cache bucket has the states `live-cache` and `deleting-cache`, so that an older release refuses it instead of serving it as a durable
+//! one, and the pairs `cache` (bytes) and, if it limits the age, `cache-max-age` (seconds).
 
 use crate::error::StoreError;
 use crate::metadata::Metadata;
-use crate::set::bucket_view::{Access, BucketView, Versioning};
+use crate::set::bucket_view::{Access, BucketView, CacheLimits, Versioning};
 use openlake_drive::Head;
 
 /// Buckets whose names begin so are the control plane's own, for users and their keys: no client sees them.
@@ -31,10 +34,20 @@ pub(crate) struct BucketRecord {
 
 const VERSIONING: &str = "versioning";
 const ACCESS: &str = "access";
+const CACHE: &str = "cache";
+const CACHE_MAX_AGE: &str = "cache-max-age";
+
+fn state_name(state: BucketState, cache: Option<CacheLimits>) -> &'static str {
+    match (state, cache) {
+        (BucketState::Live, None) => "live",
+        (BucketState::Deleting, None) => "deleting",
+        (BucketState::Live, Some(_)) => "live-cache",
+        (BucketState::Deleting, Some(_)) => "deleting-cache",
+    }
+}
 
 /// The metadata of a bucket's record.
 pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -> Metadata {
-    let state = if state == BucketState::Live { "live" } else { "deleting" };
     let versioning = match view.versioning {
         Versioning::Off => None,
         Versioning::Enabled => Some("enabled"),
@@ -42,7 +55,7 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     };
     let pairs = [
         ("id", format!("{:016x}", view.id)),
-        ("state", state.to_owned()),
+        ("state", state_name(state, view.cache).to_owned()),
         ("created", created_ms.to_string()),
     ];
     let access = match view.access {
@@ -51,19 +64,31 @@ pub(crate) fn describe(view: &BucketView, state: BucketState, created_ms: u64) -
     };
     let pairs = pairs.into_iter().chain(versioning.map(|text| (VERSIONING, text.to_owned())));
     let pairs = pairs.chain(access.map(|text| (ACCESS, text)));
+    let pairs = pairs.chain(view.cache.map(|limits| (CACHE, limits.max_bytes.to_string())));
+    let max_age_seconds = view.cache.map(|limits| limits.max_age_seconds).filter(|seconds| *seconds > 0);
+    let pairs = pairs.chain(max_age_seconds.map(|seconds| (CACHE_MAX_AGE, seconds.to_string())));
     Metadata {
         pairs: pairs.map(|(name, value)| (name.to_owned(), value)).collect(),
     }
 }
 
+/// The state, and the limits of a cache. `None`: they cannot be read, or contradict each other.
+fn parse_state(metadata: &Metadata) -> Option<(BucketState, Option<CacheLimits>)> {
+    let cache = match (metadata.get(CACHE), metadata.get(CACHE_MAX_AGE)) {
+        (None, None) => None,
+        (bytes, seconds) => Some(CacheLimits {
+            max_bytes: bytes?.parse().ok()?,
+            max_age_seconds: seconds.unwrap_or("0").parse().ok()?,
+        }),
+    };
+    let is_named = |state: &BucketState| metadata.get("state") == Some(state_name(*state, cache));
+    Some(([BucketState::Live, BucketState::Deleting].into_iter().find(is_named)?, cache))
+}
+
 pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError> {
     let metadata = Metadata::decode(&head.metadata);
     let id = metadata.get("id").and_then(|id| u64::from_str_radix(id, 16).ok());
-    let state = match metadata.get("state") {
-        Some("live") => Some(BucketState::Live),
-        Some("deleting") => Some(BucketState::Deleting),
-        _ => None,
-    };
+    let state = parse_state(&metadata);
     let versioning = match metadata.get(VERSIONING) {
         None => Some(Versioning::Off),
         Some("enabled") => Some(Versioning::Enabled),
@@ -76,13 +101,14 @@ pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError>
     };
     let created_ms = metadata.get("created").and_then(|created| created.parse().ok());
     match (id, state, created_ms, versioning, access) {
-        (Some(id), Some(state), Some(created_ms), Some(versioning), Some(mark)) => Ok(BucketRecord {
+        (Some(id), Some((state, cache)), Some(created_ms), Some(versioning), Some(mark)) => Ok(BucketRecord {
             view: BucketView {
                 id,
                 revision: head.origin,
                 versioning,
                 access: Access::Marked(mark),
                 signer: None,
+                cache,
             },
             state,
             created_ms,
@@ -92,5 +118,43 @@ pub(crate) fn parse(name: &str, head: &Head) -> Result<BucketRecord, StoreError>
             "the record of bucket {name} cannot be read: {:?}",
             metadata.pairs
         ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use openlake_drive::Ballot;
+
+    #[test]
+    fn state_and_limits_are_read_as_written() {
+        let limits = |max_age_seconds| CacheLimits {
+            max_bytes: 1 << 40,
+            max_age_seconds,
+        };
+        for cache in [None, Some(limits(0)), Some(limits(60))] {
+            for state in [BucketState::Live, BucketState::Deleting] {
+                let view = BucketView::without_settings(1, Ballot::ZERO);
+                let metadata = describe(&BucketView { cache, ..view }, state, 0);
+                assert_eq!(parse_state(&metadata), Some((state, cache)));
+                let is_known_to_older_releases = matches!(metadata.get("state"), Some("live" | "deleting"));
+                assert_eq!(is_known_to_older_releases, cache.is_none());
+            }
+        }
+    }
+
+    #[test]
+    fn a_state_that_contradicts_the_limits_is_unreadable() {
+        for pairs in [
+            &[("state", "live"), (CACHE, "1")][..],
+            &[("state", "live"), (CACHE_MAX_AGE, "1")],
+            &[("state", "live-cache")],
+            &[("state", "live-cache"), (CACHE, "1GiB")],
+            &[("state", "live-cache"), (CACHE, "1"), (CACHE_MAX_AGE, "1h")],
+        ] {
+            let pairs = pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+            let metadata = Metadata { pairs: pairs.collect() };
+            assert_eq!(parse_state(&metadata), None, "{metadata:?}");
+        }
     }
 }

@@ -6,6 +6,7 @@
 
 use crate::bucket::access;
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name};
+use crate::bucket::cache_limits::check_setting;
 use crate::bucket::copies::read::read_after_failure;
 use crate::bucket::copies::write::update_copies;
 use crate::bucket::listing::list_ids;
@@ -111,6 +112,9 @@ pub(crate) async fn write(
     check(name, text.as_ref())?;
     access::check(buckets, name)?;
     let setting = Setting::of(buckets, bucket, name).await?;
+    if text.is_some() {
+        check_setting(bucket, setting.view, name)?;
+    }
     let state = if text.is_some() { State::Written } else { State::Removed };
     let record = Record {
         state,

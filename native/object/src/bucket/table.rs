@@ -74,7 +74,11 @@ impl BucketTable {
         self.rows.update(|rows| {
             match rows.by_name.get_mut(name) {
                 Some(row) if row.view.id == view.id && row.view.revision >= view.revision => return false,
-                Some(row) => row.fresh = false,
+                Some(row) => {
+                    row.fresh = false;
+                    // The name may belong to a new bucket, whose counters this node's drives report by id.
+                    rows.names.insert(view.id, name.to_owned());
+                }
                 None => rows.insert(name, Row { view, fresh: false }),
             }
             rows.note_change(name);

@@ -1,6 +1,7 @@
 //! A bucket's versioning state. It is part of the bucket's record, so every request honors it (protocol.md, "Object versioning").
 
 use crate::bucket::buckets::{Buckets, MOST_RACES, record_name, replace_as};
+use crate::bucket::cache_limits::require_durable;
 use crate::bucket::lookup::live_record;
 use crate::bucket::preflight::check_change;
 use crate::bucket::record::BucketState;
@@ -29,6 +30,10 @@ pub(crate) async fn set(buckets: &Rc<Buckets>, name: &str, versioning: Versionin
             (Versioning::Enabled | Versioning::Suspended, Versioning::Off) => Versioning::Suspended,
             (_, versioning) => versioning,
         };
+        // In the loop: the name may belong to another bucket by now.
+        if wanted != Versioning::Off {
+            require_durable(name, old.view, "versioning")?;
+        }
         // Read after the record, which the setting changes as well: if that comes in between, the record is not replaced.
         if wanted == Versioning::Suspended && settings::read(buckets, name, OBJECT_LOCK).await?.is_some() {
             let message = "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.";

@@ -27,6 +27,14 @@ impl Versioning {
     }
 }
 
+/// The limits of a cache bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CacheLimits {
+    pub max_bytes: u64,
+    /// 0: no limit.
+    pub max_age_seconds: u32,
+}
+
 /// A bucket's id, and what it was when a request was made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BucketView {
@@ -36,6 +44,8 @@ pub struct BucketView {
     pub access: Access,
     /// The caller, unless it is the root user or anonymous.
     pub signer: Option<Signer>,
+    /// Set for a cache bucket. The limits may change, the kind of the bucket never.
+    pub cache: Option<CacheLimits>,
 }
 
 /// What a request's authorization depends on: the bucket's policy and ACLs (protocol.md, "Authorization").
@@ -56,6 +66,7 @@ impl BucketView {
             versioning: Versioning::Off,
             access: Access::Marked(0),
             signer: None,
+            cache: None,
         }
     }
     /// The terms of a request that was allowed under this view.
@@ -68,6 +79,7 @@ impl BucketView {
         Terms {
             fence,
             access: self.access,
+            cache: self.cache,
         }
     }
     /// The view for a request of the owner.
@@ -85,6 +97,7 @@ pub(crate) struct Terms {
     /// Sent with it, so that nodes that know a newer revision can refuse it.
     pub fence: Fence,
     pub access: Access,
+    pub cache: Option<CacheLimits>,
 }
 
 impl Terms {
@@ -101,6 +114,7 @@ pub(crate) const RESERVED_VIEW: BucketView = BucketView {
     versioning: Versioning::Off,
     access: Access::Owner,
     signer: None,
+    cache: None,
 };
 
 /// A key of the reserved bucket.

@@ -10,13 +10,13 @@ const CRC64: &str = "CRC64";
 const CRC64_ETAGS_SINCE: u8 = 3;
 
 impl Store {
-    /// The ETag algorithm of an object or part that is about to be stored. That of SSE-C objects does not depend on the bucket.
+    /// The ETag algorithm of an object or part that is about to be stored. SSE-C objects and cache buckets always have CRC64.
     pub fn etag_of_new<'a>(&'a self, bucket: &'a str, has_customer_key: bool) -> Pending<'a, EtagAlgorithm> {
         Box::pin(async move {
             if self.cluster_version() < CRC64_ETAGS_SINCE {
                 return Ok(EtagAlgorithm::Md5);
             }
-            if has_customer_key {
+            if has_customer_key || self.buckets.find(bucket).await?.cache.is_some() {
                 return Ok(EtagAlgorithm::Crc64);
             }
             let text = self.settings_cache.get(&self.buckets, bucket, SETTING).await?;

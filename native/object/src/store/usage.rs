@@ -2,15 +2,16 @@
 
 use crate::bucket::listing::BucketQuery;
 use crate::bucket::quota_ledger::{Admission, Amount};
-use crate::bucket::usage;
+use crate::bucket::{cache_usage, usage};
 use crate::error::StoreError;
 use crate::multipart::open_parts::open_part_bytes;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::coordinator::Coordinator;
 use crate::set::degraded_reads::DegradedReads;
+use crate::store::cache_bucket::CacheReport;
 use crate::store::{Pending, PutTarget, Store};
 use crate::write::condition::Condition;
-use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::future::{LocalBoxFuture, join, join_all};
 use openlake_drive::BucketUsage;
 use std::rc::Rc;
 
@@ -24,6 +25,8 @@ pub struct BucketReport {
     pub usage: BucketUsage,
     /// [`u64::MAX`]: no limit.
     pub quota: Amount,
+    /// Set for a cache bucket.
+    pub cache: Option<CacheReport>,
 }
 
 pub(super) fn count_open_parts(coordinator: &Rc<Coordinator>, bucket: BucketView) -> LocalBoxFuture<'_, Option<u64>> {
@@ -35,6 +38,7 @@ impl Store {
     pub(super) async fn admit(&self, target: &PutTarget, length: u64) -> Result<Option<Admission>, StoreError> {
         match (&target.condition, target.bucket.versioning) {
             (Condition::Version(_), Versioning::Off) => Ok(None),
+            _ if target.bucket.cache.is_some() => Ok(None),
             _ => self.quotas.admit(target.bucket, Amount::of_object(length)).await,
         }
     }
@@ -58,15 +62,25 @@ impl Store {
         })
     }
     async fn report(&self, buckets: Vec<(String, BucketView)>) -> (Vec<BucketReport>, usize) {
-        let used = usage::recent(&self.coordinator, &self.state.usage).await;
+        let caches: Vec<u64> = buckets.iter().filter_map(|(_, view)| view.cache.map(|_| view.id)).collect();
+        let durable = usage::recent(&self.coordinator, &self.state.usage);
+        let (used, cached) = join(durable, cache_usage::sum(&self.coordinator, &caches)).await;
         let mut reports = Vec::with_capacity(buckets.len());
         for some in buckets.chunks(AT_ONCE) {
             let quotas = join_all(some.iter().map(|(name, view)| self.quotas.quota_of(*view, Some(name)))).await;
-            reports.extend(some.iter().zip(quotas).map(|((name, view), quota)| BucketReport {
-                name: name.clone(),
-                usage: used.of(view.id),
-                quota,
-            }));
+            for ((name, view), quota) in some.iter().zip(quotas) {
+                let cache = view.cache.map(|limits| CacheReport {
+                    limits,
+                    usage: cached.buckets.get(&view.id).copied().unwrap_or_default(),
+                    unavailable_drives: cached.unavailable_drives,
+                });
+                let mut usage = used.of(view.id);
+                if let Some(cache) = cache {
+                    (usage.objects, usage.bytes) = (cache.usage.objects, cache.usage.bytes);
+                }
+                let name = name.clone();
+                reports.push(BucketReport { name, usage, quota, cache });
+            }
         }
         (reports, used.missing_sets)
     }

@@ -27,6 +27,8 @@
 //! 24 redirect      bytes (cursors)                                                            (version 3; before: wrong)
 //! 25 sealed                                                                                   (version 3; before: wrong)
 //! 26 routed page   bytes (cursors), the fields of a page                                      (version 3; before: wrong)
+//! 27 found         bytes (a bit for each name)                                                (version 3)
+//! 28 cache usage   generation u64, list cache usage                                           (version 3)
 //! ```
 
 use super::record::{decode_spot, encode_spot};
@@ -212,6 +214,15 @@ impl Wire for Answer {
                 // Cursors qualify only rows.
                 other => other.encode(writer),
             },
+            Answer::Found(bits) => {
+                writer.u8(27);
+                writer.bytes(bits);
+            }
+            Answer::CacheUsage { generation, buckets } => {
+                writer.u8(28);
+                writer.u64(*generation);
+                buckets.encode(writer);
+            }
             Answer::Blank => Answer::Failed(BLANK.to_owned()).encode(writer),
         }
     }
@@ -268,6 +279,11 @@ impl Wire for Answer {
             26 => Answer::RoutedPage {
                 cursors: Wire::decode(cursor)?,
                 page: Box::new(decode_page(cursor)?),
+            },
+            27 => Answer::Found(cursor.bytes()?),
+            28 => Answer::CacheUsage {
+                generation: cursor.u64()?,
+                buckets: Wire::decode(cursor)?,
             },
             value => {
                 return Err(DecodeError::Unknown {

@@ -4,6 +4,7 @@
 //! request       set u32, slot u8, epoch u32, generation u32 (0: any), fence (0; or 1, bucket u64, revision 16;
 //!               or 2, bucket, revision, signer u64, revision 16),
 //!               if 0x80 is added to the fence's first byte: placement epoch u32, seal u64 (version 3),
+//!               if 0x40 is added to it: cache route (version 3),
 //!               deadline u32 (milliseconds from the arrival on), clock u64 (of the sender)
 //! answer        generation u32 (of the drive; 0: no drive answered), clock u64
 //! node request  clock u64
@@ -16,6 +17,8 @@ use openlake_drive::Route;
 
 /// Marks a fence that is followed by a route. A cluster that was never rebalanced sends none.
 const ROUTED: u8 = 0x80;
+/// Marks a request for the drive's cache.
+const CACHED: u8 = 0x40;
 
 /// Before a request to a slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,11 +88,16 @@ impl Wire for RequestEnvelope {
         writer.u32(self.epoch);
         writer.u32(self.generation);
         // Whatever the link's version: an older node must fail to decode a route, not serve the request without it.
-        let is_routed = self.route != Route::default();
-        write_fence(self.fence, if is_routed { ROUTED } else { 0 }, writer);
+        let Route { epoch, seal, cache } = self.route;
+        let is_routed = (epoch, seal) != (0, 0);
+        let flags = if is_routed { ROUTED } else { 0 } | cache.map_or(0, |_| CACHED);
+        write_fence(self.fence, flags, writer);
         if is_routed {
-            writer.u32(self.route.epoch);
-            writer.u64(self.route.seal);
+            writer.u32(epoch);
+            writer.u64(seal);
+        }
+        if let Some(cache) = cache {
+            cache.encode(writer);
         }
         writer.u32(self.deadline_ms);
         writer.u64(self.clock);
@@ -100,14 +108,14 @@ impl Wire for RequestEnvelope {
             slot: cursor.u8()?,
         };
         let (epoch, generation, form) = (cursor.u32()?, cursor.u32()?, cursor.u8()?);
-        let fence = read_fence(form & !ROUTED, cursor)?;
-        let route = match form & ROUTED {
-            0 => Route::default(),
-            _ => Route {
-                epoch: cursor.u32()?,
-                seal: cursor.u64()?,
-            },
-        };
+        let fence = read_fence(form & !(ROUTED | CACHED), cursor)?;
+        let mut route = Route::default();
+        if form & ROUTED != 0 {
+            (route.epoch, route.seal) = (cursor.u32()?, cursor.u64()?);
+        }
+        if form & CACHED != 0 {
+            route.cache = Some(Wire::decode(cursor)?);
+        }
         Ok(RequestEnvelope {
             slot,
             epoch,

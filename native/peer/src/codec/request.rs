@@ -23,11 +23,13 @@
 //! 21 stage blocks  key, write id 16, block shift u8, shard length u64, offset u64, list block      (version 3; before: stage)
 //! 22 inline shards list (key, write id 16)                                                        (version 3; before: next space)
 //! 23 handoff       option bytes (handoff state)                                                   (version 3; before: next space)
+//! 24 cache lookup  bucket u64, names list bytes                                                   (version 3)
+//! 25 cache usage   buckets list u64                                                               (version 3)
 //! ```
 
 use super::record::{decode_space, decode_spot, encode_spot};
 use super::stage::{decode_stage, encode_stage};
-use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer};
+use super::{Cursor, DecodeError, HANDOFFS_SINCE, Wire, Writer, cache};
 use openlake_drive::{Key, Request, ShardName, Space, Want, WriteId};
 
 /// The protocol versions that added `list`, `stage copy`, `usage`, `stage share` and `inline shards`.
@@ -273,6 +275,8 @@ impl Wire for Request {
                 writer.u8(15);
                 step.encode(writer);
             }
+            Request::CacheLookup { bucket, names } => cache::encode_lookup(writer, *bucket, names),
+            Request::CacheUsage { buckets } => cache::encode_usage(writer, buckets),
         }
     }
     fn decode(cursor: &mut Cursor<'_>) -> Result<Request, DecodeError> {
@@ -368,6 +372,8 @@ impl Wire for Request {
             23 => Request::Handoff {
                 state: Wire::decode(cursor)?,
             },
+            24 => cache::decode_lookup(cursor)?,
+            25 => cache::decode_usage(cursor)?,
             18 => Request::Usage {
                 from: cursor.u64()?,
                 limit: cursor.u32()?,

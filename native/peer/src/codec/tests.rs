@@ -1,5 +1,6 @@
 //! Round trips of every message, and arbitrary bytes.
 
+mod cache;
 mod first_version;
 mod golden;
 mod handoff;
@@ -204,6 +205,7 @@ fn request() -> impl Strategy<Value = Request> {
         usage::request(),
         healing::request(),
         handoff::request(),
+        cache::request(),
     ]
 }
 
@@ -251,6 +253,7 @@ fn answer() -> impl Strategy<Value = Answer> {
         usage::answer(),
         healing::answer(),
         handoff::answer(),
+        cache::answer(),
         (vec(row, 0..3), covers, any::<bool>()).prop_map(|(rows, covers, backfilling)| Answer::Page {
             rows: rows.into_iter().collect(),
             covers,
@@ -276,14 +279,15 @@ fn envelope() -> impl Strategy<Value = RequestEnvelope> {
     let fence = (any::<u64>(), ballot());
     let signer = (any::<u64>(), ballot()).prop_map(|(id, revision)| Signer { id, revision });
     let fence = (fence, option::of(signer)).prop_map(|((bucket, revision), signer)| Fence { bucket, revision, signer });
-    let route = option::of(any::<(u32, u64)>().prop_map(|(epoch, seal)| Route { epoch, seal }));
+    let placement = option::of(any::<(u32, u64)>()).prop_map(Option::unwrap_or_default);
+    let route = (placement, option::of(cache::route())).prop_map(|((epoch, seal), cache)| Route { epoch, seal, cache });
     let fields = (any::<(u32, u8, u32, u32)>(), option::of(fence), route, any::<(u32, u64)>());
     fields.prop_map(|((set, slot, epoch, generation), fence, route, last)| RequestEnvelope {
         slot: SlotId { set, slot },
         epoch,
         generation,
         fence,
-        route: route.unwrap_or_default(),
+        route,
         deadline_ms: last.0,
         clock: last.1,
     })

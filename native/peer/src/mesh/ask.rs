@@ -1,8 +1,8 @@
 //! Calls slots and nodes. A local slot is called directly and a remote one over its link, with the same admission rules.
 
 use super::{Mesh, Newest};
-use crate::codec::RequestEnvelope;
 use crate::codec::frame::FrameKind;
+use crate::codec::{CACHES_SINCE, RequestEnvelope};
 use crate::link::pending::AnyAnswer;
 use crate::link::{Asking, Link};
 use crate::local::{self, Reply};
@@ -48,6 +48,12 @@ impl Mesh {
         if fence.is_some_and(|fence| fence.signer.is_some()) && link.version() == 1 {
             return Err(CallError::Unreachable(format!(
                 "node {node} runs a release that does not support IAM users"
+            )));
+        }
+        let is_for_cache = route.cache.is_some() || matches!(request, Request::CacheLookup { .. } | Request::CacheUsage { .. });
+        if is_for_cache && (1..CACHES_SINCE).contains(&link.version()) {
+            return Err(CallError::Unreachable(format!(
+                "node {node} runs a release that does not support cache buckets"
             )));
         }
         match link.ask_slot(slot, &(envelope, request), timed, deadline).await? {
@@ -201,7 +207,7 @@ impl Mesh {
 
     pub(super) fn current_route(&self) -> Route {
         let epoch = self.home.layout.borrow().placements.epoch;
-        Route { epoch, seal: 0 }
+        Route { epoch, ..Route::default() }
     }
 
     pub(super) fn envelope(&self, slot: SlotId, fence: Option<Fence>, route: Route, deadline: Duration) -> RequestEnvelope {

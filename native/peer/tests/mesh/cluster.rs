@@ -66,13 +66,14 @@ impl SlotServer for Slot {
                     held.set((held.get().0 - bytes, held.get().1));
                     Answer::Ack
                 }
-                Request::Handoff { .. } => Answer::Failed(format!("{route:?}")),
+                Request::Handoff { .. } | Request::CacheLookup { .. } => Answer::Failed(format!("{route:?}")),
                 Request::Drop { .. } | Request::Missed { .. } => Answer::Ack,
                 Request::Barrier { .. }
                 | Request::NextSpace { .. }
                 | Request::InlineShards { .. }
                 | Request::Digest { .. }
                 | Request::Usage { .. }
+                | Request::CacheUsage { .. }
                 | Request::SlotOwnership { .. }
                 | Request::StageShare { .. }
                 | Request::StageCopy { .. } => Answer::Failed("not played here".to_owned()),

@@ -67,7 +67,11 @@ fn drives_of_another_core_answer_peers_and_their_own_node() {
         until(&runtime, || nodes[1].is_linked(1)).await;
         for node in &nodes {
             assert!(matches!(node.ask(0, read()).await, Ok(Answer::State { .. })));
-            let route = Route { epoch: 3, seal: 9 };
+            let route = Route {
+                epoch: 3,
+                seal: 9,
+                cache: None,
+            };
             let routed = node
                 .mesh
                 .call_routed(slot(0), None, route, Request::Handoff { state: None }, 5 * SECOND);

@@ -114,12 +114,16 @@ fn local_and_remote_drives_get_the_route() {
     on_every_engine(|runtime| async move {
         let nodes = cluster(&runtime, 2).await;
         let ask = || Request::Handoff { state: None };
-        let shown = |epoch, seal| Ok(Answer::Failed(format!("{:?}", Route { epoch, seal })));
+        let shown = |epoch, seal| Ok(Answer::Failed(format!("{:?}", Route { epoch, seal, cache: None })));
         assert_eq!(nodes[0].ask(1, ask()).await, shown(0, 0));
         nodes[0].join(&with_placement_epoch(&nodes[0].mesh.layout()));
         for index in [0, 1] {
             assert_eq!(nodes[0].ask(index, ask()).await, shown(2, 0));
-            let route = Route { epoch: 1, seal: 7 };
+            let route = Route {
+                epoch: 1,
+                seal: 7,
+                cache: None,
+            };
             let routed = nodes[0].mesh.call_routed(slot(index), None, route, ask(), 5 * SECOND);
             assert_eq!(routed.await, shown(1, 7));
         }

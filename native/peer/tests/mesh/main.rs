@@ -2,6 +2,7 @@
 
 mod authentication;
 mod ca;
+mod cache;
 mod cluster;
 mod cores;
 mod failure;

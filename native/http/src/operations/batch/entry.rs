@@ -14,7 +14,7 @@ use crate::state::ServerState;
 use crate::transport::input::Input;
 use crate::transport::stream::Client;
 use bytes::Bytes;
-use openlake_object::{CustomerKey, HeldMemory, ObjectInfo, Range, Versioning};
+use openlake_object::{BucketView, CustomerKey, HeldMemory, ObjectInfo, Range};
 
 /// An entry of up to this size is read completely before it is sent. A reader's admission to the memory budget covers that much.
 const BUFFERED_BYTES: u64 = 256 * 1024;
@@ -30,8 +30,9 @@ const SINGLE_OBJECT_HEADERS: [&str; 6] = [
 
 /// What all entries of a request share.
 pub(super) struct Shared {
-    client: Client,
-    customer: Option<CustomerKey>,
+    pub client: Client,
+    pub customer: Option<CustomerKey>,
+    pub is_cache: bool,
     /// Accounts for a long list of keys.
     pub list_memory: Option<HeldMemory>,
 }
@@ -40,7 +41,7 @@ pub(super) struct Shared {
 pub(super) struct Opened<R> {
     pub status: u16,
     pub info: ObjectInfo,
-    pub is_versioned: bool,
+    pub bucket: BucketView,
     pub length: u64,
     /// All bytes of a small entry. `None`: they are streamed from `reader`.
     pub buffered: Option<Vec<Bytes>>,
@@ -61,11 +62,12 @@ impl Shared {
             return Err(Failure::argument(name, value, message));
         }
         let customer = encryption::key_to_read(&request.fields)?;
-        state.objects.bucket(request.address.bucket.as_deref().unwrap_or_default()).await?;
+        let bucket = state.objects.bucket(request.address.bucket.as_deref().unwrap_or_default()).await?;
         let (body, list_memory) = read_whole(state, request, input, format.max_bytes).await?;
         let shared = Shared {
             client: input.client(),
             customer,
+            is_cache: bucket.cache.is_some(),
             list_memory,
         };
         Ok((shared, body))
@@ -97,14 +99,17 @@ impl Shared {
         authorize_read(request, &info.metadata, true)?;
         encryption::open(self.customer.as_ref(), bucket, &key, &info, &mut reader)?;
         let buffered = match length {
-            ..=BUFFERED_BYTES => Some(read_to_end(&mut reader, length).await?),
+            ..=BUFFERED_BYTES => {
+                let read = read_to_end(&mut reader, length).await;
+                Some(read.map_err(|failure| failure.or_cache_miss(bucket))?)
+            }
             _ => None,
         };
         let is_partial = asked.is_some() && !range::is_end_of_nothing(asked, info.size);
         Ok(Opened {
             status: if is_partial { 206 } else { 200 },
             info,
-            is_versioned: bucket.versioning != Versioning::Off,
+            bucket,
             length,
             buffered,
             reader,

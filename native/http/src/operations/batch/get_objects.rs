@@ -15,6 +15,7 @@ use crate::state::settings::Settings;
 use crate::transport::input::Input;
 use crate::transport::output::{Output, SendError};
 use bytes::Bytes;
+use openlake_object::Versioning;
 use std::cell::Cell;
 use std::time::Duration;
 
@@ -137,7 +138,7 @@ impl<O: Objects> Transfer<'_, O> {
                 let read = self.window.during(self.is_paused, next_piece(&mut opened.reader)).await;
                 match read {
                     Ok(piece) => first = piece,
-                    Err(failure) => outcome = Err(failure),
+                    Err(failure) => outcome = Err(failure.or_cache_miss(opened.bucket)),
                 }
             }
             let status = self.record(entry, &outcome);
@@ -180,7 +181,7 @@ impl<O: Objects> Transfer<'_, O> {
         if self.is_logged {
             let opened = outcome.as_ref().ok();
             let version = opened
-                .filter(|opened| opened.is_versioned)
+                .filter(|opened| opened.bucket.versioning != Versioning::Off)
                 .map(|opened| opened.info.version_id.to_string());
             self.report.entries.push(EntryRecord {
                 key: entry.key.clone(),

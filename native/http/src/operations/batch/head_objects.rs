@@ -3,6 +3,7 @@
 use crate::errors::Failure;
 use crate::message::reply::{Content, Reply};
 use crate::objects::Objects;
+use crate::operations::batch::cache_lookup::look_up;
 use crate::operations::batch::entry::Shared;
 use crate::request::Request;
 use crate::request::key_list::ListFormat;
@@ -26,6 +27,12 @@ pub(crate) async fn head_objects<O: Objects>(
     input: &mut Input,
 ) -> Result<Reply<O::Reader>, Failure> {
     let (shared, body) = Shared::receive(state, request, input, &FORMAT).await?;
+    if shared.is_cache
+        && let Some(found) = look_up(state, request, &shared, FORMAT.entries(&body)?).await?
+    {
+        let byte = |bits: &[bool]| bits.iter().rev().fold(0, |byte, bit| byte << 1 | u8::from(*bit));
+        return Ok(reply_with(found.chunks(8).map(byte).collect()));
+    }
     // Parsed twice: a list of short keys takes many times its size once parsed.
     let mut count = 0_usize;
     for entry in FORMAT.entries(&body)? {
@@ -46,7 +53,11 @@ pub(crate) async fn head_objects<O: Objects>(
             state.runtime.yield_bulk().await;
         }
     }
+    Ok(reply_with(bitmap))
+}
+
+fn reply_with<R>(bitmap: Vec<u8>) -> Reply<R> {
     let mut reply = Reply::new(200);
     reply.header("content-type", "application/octet-stream");
-    Ok(reply.with(Content::Bytes(bitmap.into())))
+    reply.with(Content::Bytes(bitmap.into()))
 }

@@ -103,7 +103,15 @@ async fn send<O: Objects>(
     if pieces.length != size {
         return Err(Failure::new(code::InvalidRange, "The object was replaced by a shorter one."));
     }
-    let checksum = transfer.write(&mut pieces, memory).await?;
+    let checksum = match transfer.write(&mut pieces, memory).await {
+        Ok(checksum) => checksum,
+        // The read failed; a failed transfer has other codes.
+        Err(failure) if failure.code == code::ServiceUnavailable => {
+            let failure = failure.or_cache_miss(object.object(&state.objects).await?.0);
+            return Err(object.describe(hide_missing_key(state, &object, failure).await));
+        }
+        Err(failure) => return Err(failure),
+    };
     let mut reply = Reply::new(200).with(Content::Bytes(Bytes::new()));
     reply.moved_bytes = size;
     reply.object_bytes = content.object_bytes;

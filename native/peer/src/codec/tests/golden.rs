@@ -50,7 +50,11 @@ fn golden_bytes() {
     assert_eq!(written(&envelope).0, expected);
 
     // Version 3 adds a route.
-    let route = Route { epoch: 8, seal: 9 };
+    let route = Route {
+        epoch: 8,
+        seal: 9,
+        cache: None,
+    };
     expected[13] |= 0x80;
     expected.splice(38..38, [8, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]);
     assert_eq!(written(&RequestEnvelope { route, ..envelope }).0, expected);

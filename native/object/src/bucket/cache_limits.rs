@@ -1,0 +1,75 @@
+//! Creates and resizes cache buckets, and refuses the features that they cannot have. The limits are part of the bucket's record.
+
+use crate::bucket::buckets::{Buckets, MOST_RACES, create_as, record_name, replace_as};
+use crate::bucket::lookup::live_record;
+use crate::bucket::preflight::check_change;
+use crate::bucket::record::BucketState;
+use crate::bucket::revision::bring_into_force;
+use crate::error::{BodyError, StoreError};
+use crate::set::bucket_view::{BucketView, CacheLimits};
+use std::rc::Rc;
+
+/// Older nodes cannot read the record of a cache bucket, and would fail to list or load any bucket.
+const CACHES_SINCE: u8 = 3;
+
+/// The settings that a cache bucket cannot have, and the names of their features.
+const DURABLE_SETTINGS: [(&str, &str); 3] = [
+    ("quota", "a quota"),
+    ("lifecycle", "lifecycle rules"),
+    ("etag", "an ETag configuration"),
+];
+
+/// Creates a cache bucket; `PreconditionFailed` if the name is taken.
+pub(crate) async fn create(buckets: &Rc<Buckets>, name: &str, limits: CacheLimits) -> Result<BucketView, StoreError> {
+    if buckets.coordinator.cluster_version() < CACHES_SINCE {
+        let reason = "a node runs a release that does not support cache buckets, or has not been reached yet";
+        return Err(StoreError::Unavailable(reason.to_owned()));
+    }
+    let view = create_as(buckets, name, Some(limits)).await?;
+    // Only so that every node can name the bucket in the metrics of its drives.
+    let _ = bring_into_force(buckets, name, view).await;
+    Ok(view)
+}
+
+/// Replaces the limits. When this returns, no request uses the previous ones.
+pub(crate) async fn resize(buckets: &Rc<Buckets>, name: &str, limits: CacheLimits) -> Result<(), StoreError> {
+    for _ in 0..MOST_RACES {
+        let old = live_record(buckets, name).await?;
+        if old.view.cache.is_none() {
+            return Err(invalid_state(format!(
+                "The bucket {name} is durable, and cannot become a cache bucket."
+            )));
+        }
+        check_change(&buckets.coordinator, &[&record_name(name)]).await?;
+        let view = BucketView {
+            cache: Some(limits),
+            ..old.view
+        };
+        match replace_as(buckets, name, &old, view, BucketState::Live).await {
+            Err(StoreError::ConditionalConflict) => {}
+            Err(error) => return Err(error),
+            Ok(new) => return bring_into_force(buckets, name, new.view).await.map_err(StoreError::after_a_write),
+        }
+    }
+    Err(StoreError::ConditionalConflict)
+}
+
+/// Fails for a cache bucket, and names the feature that it cannot have.
+pub(crate) fn require_durable(name: &str, view: BucketView, feature: &str) -> Result<(), StoreError> {
+    match view.cache {
+        Some(_) => Err(invalid_state(format!(
+            "The bucket {name} is a cache bucket, and cannot have {feature}."
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Fails if the bucket is a cache, and the setting is only for durable buckets.
+pub(crate) fn check_setting(name: &str, view: BucketView, setting: &str) -> Result<(), StoreError> {
+    let durable = DURABLE_SETTINGS.iter().find(|(known, _)| *known == setting);
+    durable.map_or(Ok(()), |(_, feature)| require_durable(name, view, feature))
+}
+
+fn invalid_state(message: String) -> StoreError {
+    StoreError::Body(BodyError::new("InvalidBucketState", message))
+}

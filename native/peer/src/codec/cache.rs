@@ -1,0 +1,84 @@
+//! The wire format of what cache buckets add to requests and responses (version 3).
+//!
+//! ```text
+//! cache route   generation u64, share bytes u64, max bytes u64, max age u32 (seconds)
+//! cache usage   12 numbers u64, in the order of `CacheUsage::to_array`
+//! ```
+
+use super::{Cursor, DecodeError, Wire, Writer};
+use bytes::Bytes;
+use openlake_drive::{CacheRoute, CacheUsage, MOST_LOOKUPS, Request};
+
+/// The protocol version that added cache buckets.
+pub const CACHES_SINCE: u8 = 3;
+
+impl Wire for CacheRoute {
+    const MIN_BYTES: usize = 28;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        writer.u64(self.generation);
+        writer.u64(self.share_bytes);
+        writer.u64(self.max_bytes);
+        writer.u32(self.max_age_seconds);
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<CacheRoute, DecodeError> {
+        Ok(CacheRoute {
+            generation: cursor.u64()?,
+            share_bytes: cursor.u64()?,
+            max_bytes: cursor.u64()?,
+            max_age_seconds: cursor.u32()?,
+        })
+    }
+}
+
+impl Wire for CacheUsage {
+    const MIN_BYTES: usize = CacheUsage::FIELDS * 8;
+    fn encode(&self, writer: &mut Writer<'_>) {
+        self.to_array().iter().for_each(|field| writer.u64(*field));
+    }
+    fn decode(cursor: &mut Cursor<'_>) -> Result<CacheUsage, DecodeError> {
+        let mut fields = [0; CacheUsage::FIELDS];
+        for field in &mut fields {
+            *field = cursor.u64()?;
+        }
+        Ok(CacheUsage::from_array(fields))
+    }
+}
+
+pub fn encode_lookup(writer: &mut Writer<'_>, bucket: u64, names: &[Bytes]) {
+    writer.u8(24);
+    writer.u64(bucket);
+    writer.u32(names.len() as u32);
+    names.iter().for_each(|name| writer.bytes(name));
+}
+
+pub fn decode_lookup(cursor: &mut Cursor<'_>) -> Result<Request, DecodeError> {
+    let bucket = cursor.u64()?;
+    let names = decode_list(cursor, "number of names", Cursor::bytes)?;
+    Ok(Request::CacheLookup { bucket, names })
+}
+
+pub fn encode_usage(writer: &mut Writer<'_>, buckets: &[u64]) {
+    writer.u8(25);
+    writer.u32(buckets.len() as u32);
+    buckets.iter().for_each(|bucket| writer.u64(*bucket));
+}
+
+pub fn decode_usage(cursor: &mut Cursor<'_>) -> Result<Request, DecodeError> {
+    let buckets = decode_list(cursor, "number of buckets", Cursor::u64)?;
+    Ok(Request::CacheUsage { buckets })
+}
+
+/// A drive answers for a whole list without yielding, so its length is limited.
+fn decode_list<'a, T>(
+    cursor: &mut Cursor<'a>,
+    field: &'static str,
+    item: fn(&mut Cursor<'a>) -> Result<T, DecodeError>,
+) -> Result<Vec<T>, DecodeError> {
+    match cursor.u32()? {
+        count if count as usize > MOST_LOOKUPS => Err(DecodeError::Unknown {
+            field,
+            value: count.into(),
+        }),
+        count => (0..count).map(|_| item(cursor)).collect(),
+    }
+}
