@@ -6,6 +6,7 @@
 
 pub mod accepted;
 pub mod bugs;
+pub mod cache;
 pub mod config;
 pub mod coordinator;
 pub mod decodable;
