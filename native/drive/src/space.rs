@@ -3,7 +3,9 @@
 pub mod allocator;
 pub mod claim;
 pub mod extent_set;
+pub mod free;
 pub mod held;
+pub mod holes;
 pub mod image;
 pub mod leases;
 pub mod ledger;
@@ -17,6 +19,7 @@ pub mod sparse;
 pub(crate) use allocator::Space;
 pub(crate) use claim::{Claim, Supply};
 pub(crate) use extent_set::{ExtentRegistry, ExtentSet};
+pub(crate) use free::{BorrowedExtent, FreeSegments};
 pub(crate) use image::{BitmapImage, SpaceImage};
 pub(crate) use leases::{Lease, Leases};
 pub(crate) use ledger::Ledger;

@@ -1,12 +1,13 @@
 //! The space of an open drive: allocations, growth, and the bulk bytes in it.
 
 pub mod blob;
+pub mod extent_io;
 pub mod features;
 pub mod flushes;
 pub mod shared;
 pub mod staged;
 
-use crate::device::io::DriveIo;
+use crate::device::io::{DriveIo, GROW_AGAIN};
 use crate::format::{Extent, Features};
 use crate::health::Health;
 use crate::health::state::Concern;
@@ -17,7 +18,7 @@ use crate::versions::{Entry, RetiredVersions};
 use crate::volume::flushes::Flushes;
 use crate::volume::shared::{SharedShard, SharedShards};
 use crate::volume::staged::{StagePart, Staged, StagedShards};
-use openlake_io::Runtime;
+use openlake_io::{Instant, Runtime};
 use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::io;
 use std::rc::Rc;
@@ -44,6 +45,8 @@ pub(crate) struct Volume {
     retired: RefCell<RetiredVersions>,
     flushes: Rc<Flushes>,
     is_growing: Cell<bool>,
+    /// No container is made for loans before this time.
+    grow_for_loans_after: Cell<Instant>,
     /// Those that this run has found in all copies of the superblock, or written to them.
     features: Cell<Features>,
     is_writing_feature: Cell<bool>,
@@ -68,6 +71,7 @@ impl Volume {
             retired: RefCell::default(),
             flushes: Rc::new(Flushes::new(runtime, io, health)),
             is_growing: Cell::new(false),
+            grow_for_loans_after: Cell::new(Instant(0)),
             features: Cell::default(),
             is_writing_feature: Cell::new(false),
             changed: Signal::default(),
@@ -86,7 +90,7 @@ impl Volume {
     pub fn extents(&self) -> &Rc<ExtentRegistry> {
         &self.extents
     }
-    /// Back to knowing nothing of what is used.
+    /// Back to knowing nothing of what is used. All loans are revoked.
     pub fn forget(&self) {
         self.extents.take_returned();
         self.extents.take_changed();
@@ -156,13 +160,18 @@ impl Volume {
                     return Ok(extents);
                 }
             }
-            self.grow().await?;
+            let free_set = self.space().free_set().clone();
+            match self.grow().await {
+                // A checkpoint may take the very last free segments, and all of them may have cache writes in flight.
+                Err(Answer::Full) if free_set.written_segments() > 0 => free_set.drain_writes().await,
+                grown => grown?,
+            }
         }
     }
     /// Makes the next container, or waits for the one that is being made. `Full` when none can be made.
     pub async fn grow(self: &Rc<Volume>) -> Result<(), Answer> {
         if self.is_growing.get() {
-            self.changed.until(|| (!self.is_growing.get()).then_some(())).await;
+            self.growth_ended().await;
             return Ok(());
         }
         if let Some(text) = self.health.failure() {
@@ -171,6 +180,37 @@ impl Volume {
         if !self.io.may_grow() {
             return Err(Answer::Full);
         }
+        self.begin_growth(|volume, error| {
+            let text = format!("the drive cannot grow to its capacity: {error}");
+            volume.health.suspect(Concern::NoRoomToGrow(text));
+            volume.io.stop_growing();
+            volume.space_mut().set_grows(false);
+        });
+        self.growth_ended().await;
+        Ok(())
+    }
+    /// Whether [`Volume::begin_growth_for_loans`] would try to make a container.
+    pub fn may_grow_for_loans(&self) -> bool {
+        !self.is_growing.get() && self.health.is_at_work() && self.io.may_grow() && self.runtime.now() >= self.grow_for_loans_after.get()
+    }
+    /// Begins the next container for the sake of loans, and returns whether one is being made. A failure neither makes the drive suspect
+    /// nor keeps durable data from trying.
+    pub fn begin_growth_for_loans(self: &Rc<Volume>) -> bool {
+        let back_off = |volume: &Volume| volume.grow_for_loans_after.set(volume.runtime.now().after(GROW_AGAIN));
+        if self.may_grow_for_loans() {
+            if self.io.has_room_for_cache_container() {
+                self.begin_growth(move |volume, _| back_off(volume));
+            } else {
+                back_off(self);
+            }
+        }
+        self.is_growing.get()
+    }
+    /// Waits until no container is being made.
+    pub async fn growth_ended(&self) {
+        self.changed.until(|| (!self.is_growing.get()).then_some(())).await;
+    }
+    fn begin_growth(self: &Rc<Volume>, on_failure: impl FnOnce(&Volume, io::Error) + 'static) {
         self.is_growing.set(true);
         let volume = self.clone();
         // A separate task, because the caller may be canceled.
@@ -179,17 +219,12 @@ impl Volume {
                 Ok(()) => volume.space_mut().set_made(volume.io.made_segments()),
                 Err(error) => {
                     volume.health.counters.errors.add(1);
-                    let text = format!("the drive cannot grow to its capacity: {error}");
-                    volume.health.suspect(Concern::NoRoomToGrow(text));
-                    volume.io.stop_growing();
-                    volume.space_mut().set_grows(false);
+                    on_failure(&volume, error);
                 }
             }
             volume.is_growing.set(false);
             volume.changed.notify();
         });
-        self.changed.until(|| (!self.is_growing.get()).then_some(())).await;
-        Ok(())
     }
 
     /// Returns when the caller's bulk writes are durable: see [`Flushes::flush`].

@@ -11,15 +11,21 @@ impl Capacity {
     /// Works as long as the drive is open.
     pub async fn supply_log(self: Rc<Capacity>) {
         loop {
+            let has_work = || self.wants_segments() || self.wants_growth() || self.wants_growth_for_loans();
             self.volume
                 .wanted
-                .until(|| (self.health.is_closed() || self.wants_segments() || self.wants_growth()).then_some(()))
+                .until(|| (self.health.is_closed() || has_work()).then_some(()))
                 .await;
             if self.health.failure().is_some() {
                 return;
             }
             if self.wants_growth() {
                 self.volume.grow().await.ok();
+                continue;
+            }
+            if self.wants_growth_for_loans() {
+                // Not awaited: the log may need a segment meanwhile.
+                self.volume.begin_growth_for_loans();
                 continue;
             }
             if !self.add_ready(WITHHELD_FROM_LOG).await {
@@ -38,6 +44,15 @@ impl Capacity {
         let supply = self.supply();
         let space = self.volume.space();
         space.free_segments() <= space.withheld_from_bulk(supply) && !space.is_full(supply) && self.io.may_grow()
+    }
+    /// Whether durable data is about to take borrowed segments. They count as free, so it would not grow the drive before it has revoked
+    /// nearly all loans.
+    fn wants_growth_for_loans(&self) -> bool {
+        let space = self.volume.space();
+        let free_set = space.free_set();
+        free_set.borrowed_segments() > 0
+            && self.volume.may_grow_for_loans()
+            && free_set.untouched_segments() < space.withheld_from_bulk(self.supply())
     }
     fn wants_segments(&self) -> bool {
         self.log.borrow().ready_segments() < READY_SEGMENTS

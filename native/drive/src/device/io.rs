@@ -22,7 +22,7 @@ const ZEROS_BUFFER_BYTES: usize = 64 << 10;
 const FLUSHES: usize = 4;
 
 /// On a filesystem without space for a container another try is made after this time.
-const GROW_AGAIN: Duration = Duration::from_secs(60);
+pub(crate) const GROW_AGAIN: Duration = Duration::from_secs(60);
 
 /// If no I/O completes for this long, the device hangs. New requests are refused, or they would pile up in memory. No request lives longer.
 const SILENT_AFTER: Duration = Duration::from_secs(3);
@@ -94,11 +94,22 @@ impl DriveIo {
     pub fn stop_growing(&self) {
         self.grow_after.set(self.runtime.now().after(GROW_AGAIN));
     }
-    /// Makes the next container.
-    pub async fn make_container(&self) -> io::Result<()> {
+    /// Whether the filesystem has so much free space that cache buckets may have the next container.
+    pub fn has_room_for_cache_container(&self) -> bool {
+        self.location.has_room_for_cache(self.next_container().1)
+    }
+    /// Number and bytes of the next container.
+    fn next_container(&self) -> (u32, u64) {
         let number = self.containers.borrow().len() as u32;
         let segments = self.geometry.segments_of_container(number);
-        let length = u64::from(segments.end - segments.start) * u64::from(self.geometry.segment_bytes);
+        (
+            number,
+            u64::from(segments.end - segments.start) * u64::from(self.geometry.segment_bytes),
+        )
+    }
+    /// Makes the next container.
+    pub async fn make_container(&self) -> io::Result<()> {
+        let (number, length) = self.next_container();
         let made = self.location.make_container(number, length).await;
         let is_full = |error: &io::Error| matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded);
         let region = made.inspect_err(|error| {
@@ -183,9 +194,7 @@ impl DriveIo {
     /// Writes whole aligned pages at a page.
     pub async fn write(&self, place: Place, buffers: Vec<Bytes>, durability: Durability) -> io::Result<()> {
         let (region, container, offset) = self.locate(place)?;
-        let length: usize = buffers.iter().map(Bytes::len).sum();
-        self.counters.writes.add(1);
-        self.counters.written_bytes.add(length as u64);
+        self.count_write(&buffers);
         let start = self.runtime.now();
         let _asking = self.ask(start);
         let result = region.write(offset, buffers, durability).await;
@@ -201,6 +210,19 @@ impl DriveIo {
             *dirty = true;
         }
         result
+    }
+    /// Writes whole aligned pages that need not survive a power cut. No later flush is made for their sake.
+    pub async fn write_unflushed(&self, place: Place, buffers: Vec<Bytes>) -> io::Result<()> {
+        let (region, _, offset) = self.locate(place)?;
+        self.count_write(&buffers);
+        let _asking = self.ask(self.runtime.now());
+        region.write(offset, buffers, Durability::None).await
+    }
+    fn count_write(&self, buffers: &[Bytes]) {
+        self.counters.writes.add(1);
+        self.counters
+            .written_bytes
+            .add(buffers.iter().map(|buffer| buffer.len() as u64).sum());
     }
     /// Makes durable all plain writes that completed before.
     pub async fn flush(&self) -> io::Result<()> {

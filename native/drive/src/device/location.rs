@@ -137,6 +137,13 @@ impl Location {
             Location::BlockDevice(device) => Ok(device.room_bytes()),
         }
     }
+    /// Whether cache buckets may take `bytes` more of the filesystem.
+    pub fn has_room_for_cache(&self, bytes: u64) -> bool {
+        match self {
+            Location::Directory(directory) => directory.has_room_for_cache(bytes),
+            Location::BlockDevice(_) => false,
+        }
+    }
     /// As much of a configured capacity as leaves room for all other parts.
     pub fn fit_capacity_bytes(&self, capacity: u64) -> u64 {
         match self {

@@ -2,33 +2,23 @@
 
 use crate::collections::cache::{Cache, RecordKey};
 use crate::device::io::DriveIo;
-use crate::format::{PAGE_BYTES, Place, StoredRecord, pieces};
+use crate::format::{PAGE_BYTES, Place, StoredRecord};
 use crate::health::Health;
 use crate::health::background_impact::Foreground;
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Block, ShardBytes};
 use crate::repair::queue::RepairQueue;
 use crate::versions::Entry;
+use crate::volume::extent_io::{BULK_WORK_BYTES, Run, gather, read_runs};
 use crate::volume::{DeviceParts, Volume};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use openlake_checksum::crc64;
 use openlake_io::Runtime;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-/// Most bytes of one read of the device; larger ones gain nothing and hold memory longer.
-const READ_LIMIT_BYTES: u64 = 4 << 20;
-/// Verifying more bytes than this is bulk work.
-const BULK_WORK_BYTES: u64 = 256 << 10;
 /// Longer tails enter the cache when they are read. Copying each one on write would cost more than the few that are read soon save.
 const KEPT_ON_WRITE_BYTES: usize = 16 << 10;
-
-/// Consecutive bytes of a shard as the device gave them, or nothing where it failed.
-struct Run {
-    offset: u64,
-    length: u64,
-    bytes: Option<Bytes>,
-}
 
 /// Reads versions that were found in the index, from memory or the device.
 pub(crate) struct ShardReader {
@@ -206,57 +196,12 @@ impl ShardReader {
     /// Reads a range of a bulk shard, large pieces at once. The entry's extents cannot be reused meanwhile: the caller holds them.
     async fn runs(&self, entry: &Rc<Entry>, offset: u64, length: u64) -> Vec<Run> {
         let Some(extents) = &entry.extents else { return Vec::new() };
-        let page = PAGE_BYTES as u64;
-        let (from, to) = (offset / page * page, (offset + length).next_multiple_of(page));
-        let mut reads = Vec::new();
-        let mut position = from;
-        for (segment, start, length) in pieces(&extents.to_vec(), self.io.geometry().granule_bytes, from, to - from) {
-            let mut done = 0;
-            while done < length {
-                let step = READ_LIMIT_BYTES.min(length - done);
-                let (place, offset) = (Place::new(segment, start + done as u32), position + done);
-                reads.push(async move {
-                    let read = self
-                        .io
-                        .read(place, step as usize)
-                        .await
-                        .inspect_err(|_| self.health.counters.errors.add(1));
-                    Run {
-                        offset,
-                        length: step,
-                        bytes: read.ok().map(|buffer| buffer.freeze()),
-                    }
-                });
-                done += step;
-            }
-            position += length;
-        }
-        futures_util::future::join_all(reads).await
+        read_runs(&self.io, &extents.to_vec(), offset, length).await
     }
 }
 
 fn checksum_at(checksums: &[u8], block: usize) -> Option<u64> {
     checksums.get(block * 8..)?.first_chunk().map(|bytes| u64::from_le_bytes(*bytes))
-}
-
-/// `length` bytes at `offset` out of runs: a slice where one run holds them all, else a copy; `None` where a run is missing.
-fn gather(runs: &[Run], offset: u64, length: u64) -> Option<Bytes> {
-    let end = offset + length;
-    let mut overlapping = runs.iter().filter(|run| run.offset < end && offset < run.offset + run.length);
-    let cut = |run: &Run| {
-        let (from, to) = (offset.max(run.offset) - run.offset, end.min(run.offset + run.length) - run.offset);
-        run.bytes.as_ref().map(|bytes| bytes.slice(from as usize..to as usize))
-    };
-    let first = cut(overlapping.next()?)?;
-    if first.len() as u64 == length {
-        return Some(first);
-    }
-    let mut whole = BytesMut::with_capacity(length as usize);
-    whole.extend_from_slice(&first);
-    for run in overlapping {
-        whole.extend_from_slice(&cut(run)?);
-    }
-    (whole.len() as u64 == length).then(|| whole.freeze())
 }
 
 fn inline_parts<'tail>(entry: &Entry, tail: &'tail Bytes) -> impl Iterator<Item = (Bytes, Option<u64>)> + 'tail {

@@ -5,9 +5,11 @@
 
 use crate::format::{Extent, Geometry};
 use crate::space::claim::Supply;
+use crate::space::free::FreeSegments;
 use crate::space::held::Held;
 use crate::space::segment::{LongestRuns, Segment, SegmentClass};
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 /// The space of one drive.
 pub(crate) struct Space {
@@ -19,6 +21,8 @@ pub(crate) struct Space {
     pub(super) grows: bool,
     /// Free segments that exist.
     pub(super) free: u32,
+    /// Which ones they are, and what is borrowed of them.
+    free_set: Rc<FreeSegments>,
     pub(super) cursor: u32,
     used_granules: u64,
     pub(super) log_segments: u64,
@@ -36,6 +40,7 @@ pub(crate) struct Space {
 impl Space {
     /// All free; only segments below `made` may be given out.
     pub fn new(geometry: Geometry, made: u32) -> Space {
+        let free_set = Rc::new(FreeSegments::new(geometry.granules(), 0..made.min(geometry.segments)));
         let segments = vec![Segment::free(); geometry.segments as usize];
         Space {
             geometry,
@@ -43,6 +48,7 @@ impl Space {
             made,
             grows: true,
             free: made,
+            free_set,
             cursor: 0,
             used_granules: 0,
             log_segments: 0,
@@ -68,6 +74,10 @@ impl Space {
     /// Free segments in containers that exist.
     pub fn free_segments(&self) -> u32 {
         self.free
+    }
+    /// Which ones they are, and what is borrowed of them. Borrow only from the current one: a rebuild replaces the whole space.
+    pub fn free_set(&self) -> &Rc<FreeSegments> {
+        &self.free_set
     }
     /// Open number of a log segment; it changes when the segment is used again. 0: none.
     pub fn generation(&self, number: u32) -> u64 {
@@ -190,10 +200,17 @@ impl Space {
         segment.longest = LongestRuns::UNKNOWN;
         self.count_free(number, false);
     }
-    /// A segment became free, or is free no more.
+    /// A segment became free, or is free no more, which revokes its loans.
     pub(super) fn count_free(&mut self, number: u32, is_free: bool) {
-        if number < self.made {
-            self.free = if is_free { self.free + 1 } else { self.free - 1 };
+        if number >= self.made {
+            return;
+        }
+        if is_free {
+            self.free += 1;
+            self.free_set.insert(number);
+        } else {
+            self.free -= 1;
+            self.free_set.remove(number);
         }
     }
 
@@ -220,5 +237,12 @@ impl Space {
                 self.used_granules = if used { self.used_granules + 1 } else { self.used_granules - 1 };
             }
         }
+    }
+}
+
+impl Drop for Space {
+    /// The space that replaces this one knows nothing of its loans.
+    fn drop(&mut self) {
+        self.free_set.revoke_all();
     }
 }

@@ -64,11 +64,7 @@ impl Space {
         if self.free <= withheld {
             return None;
         }
-        let number = self
-            .segments
-            .iter()
-            .take(self.made as usize)
-            .position(|segment| segment.class == SegmentClass::Free)? as u32;
+        let number = self.free_set().next_for_durable(|_| true)?;
         self.claim_log(number, 0);
         Some(number)
     }

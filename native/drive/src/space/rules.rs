@@ -37,6 +37,7 @@
 use crate::format::Geometry;
 use crate::space::allocator::Space;
 use crate::space::claim::{Claim, Supply};
+use crate::space::free::MOST_WRITTEN_SEGMENTS;
 use crate::space::segment::{Segment, SegmentClass};
 
 /// Above this share of live bytes a segment of the log is not worth cleaning.
@@ -79,6 +80,11 @@ pub(crate) const WITHHELD_FROM_LOG: u32 = START + INDEX;
 pub(crate) const WITHHELD_FROM_MERGES: u32 = START + INDEX;
 /// Free segments that a checkpoint leaves to starts.
 pub(crate) const WITHHELD_FROM_INDEX: u32 = START;
+/// Untouched segments that loans leave in addition to those that data leaves, so that a little durable data revokes nothing.
+const LOAN_MARGIN: u32 = 2;
+
+// Otherwise data, log or merges could find a cache write in flight in every free segment.
+const _: () = assert!(MOST_WRITTEN_SEGMENTS <= WITHHELD_FROM_LOG && MOST_WRITTEN_SEGMENTS <= WITHHELD_FROM_MERGES);
 
 /// Segments that data never takes.
 pub(crate) fn reserve_segments(geometry: &Geometry) -> u32 {
@@ -117,9 +123,13 @@ fn lost_percent(geometry: &Geometry) -> u64 {
 impl Space {
     /// Records that more containers exist.
     pub fn set_made(&mut self, made: u32) {
-        let added = self.segments.iter().take(made as usize).skip(self.made as usize);
-        self.free += added.filter(|segment| segment.class == SegmentClass::Free).count() as u32;
+        let added = self.made..made;
         self.made = self.made.max(made);
+        for number in added {
+            if self.segment(number).is_some_and(|segment| segment.class == SegmentClass::Free) {
+                self.count_free(number, true);
+            }
+        }
     }
     /// Whether further containers can be made, for all that is known.
     pub fn set_grows(&mut self, grows: bool) {
@@ -191,7 +201,11 @@ impl Space {
     pub fn withheld_from_bulk(&self, supply: Supply) -> u32 {
         (self.withheld_by(Claim::Data, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }
-    /// The same for large manifests.
+    /// Untouched free segments that loans leave to others.
+    pub fn withheld_from_loans(&self, supply: Supply) -> u32 {
+        self.withheld_from_bulk(supply) + LOAN_MARGIN
+    }
+    /// Free segments that large manifests leave to others.
     pub(super) fn withheld_from_manifests(&self, supply: Supply) -> u32 {
         (self.withheld_by(Claim::Settling, supply) + WITHHELD_FROM_LOG).saturating_sub(supply.ready)
     }

@@ -71,10 +71,8 @@ impl Space {
         self.find_from_cursor(wanted, (1, 1), held)
     }
     fn fresh_segment(&self, held: Option<&Held>) -> Option<u32> {
-        let made = self.segments().take(self.made as usize);
-        let mut free = made.filter(|(_, segment)| segment.class == SegmentClass::Free);
-        let is_untouched = |number: u32| held.is_none_or(|held| held.bitmap(number).is_empty());
-        free.find(|(number, _)| is_untouched(*number)).map(|(number, _)| number)
+        self.free_set()
+            .next_for_durable(|number| held.is_none_or(|held| held.bitmap(number).is_empty()))
     }
     fn find_from_cursor(&mut self, wanted: u32, fit: (u32, u32), held: Option<&Held>) -> Option<Extent> {
         let count = (self.made as usize).min(self.segments.len()) as u32;

@@ -2,13 +2,14 @@
 //! marks their space as used.
 
 use crate::device::io::DriveIo;
-use crate::format::{PAGE_BYTES, Place, block_count, pieces, round_to_page};
+use crate::format::{block_count, pieces, round_to_page};
 use crate::mutation::{Mutation, is_on};
 use crate::protocol::{Chunk, WriteId};
 use crate::space::ExtentSet;
+use crate::volume::extent_io::{aligned, cut_writes};
 use bytes::Bytes;
 use futures_channel::oneshot;
-use openlake_io::{AlignedBuffer, Durability, Instant, Runtime};
+use openlake_io::{Durability, Instant, Runtime};
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, VecDeque};
 use std::io;
@@ -235,39 +236,9 @@ pub(crate) struct StagePart {
     pub chunk: Chunk,
 }
 
-async fn write_pieces(io: &DriveIo, targets: Vec<(u32, u32, u64)>, mut buffers: Vec<Bytes>) -> io::Result<()> {
-    let mut writes = Vec::with_capacity(targets.len());
-    buffers.reverse();
-    for (segment, offset, length) in targets {
-        let mut taken = Vec::new();
-        let mut missing = length as usize;
-        while missing > 0 {
-            let Some(mut buffer) = buffers.pop() else { break };
-            if buffer.len() > missing {
-                buffers.push(buffer.split_off(missing));
-            }
-            missing -= buffer.len();
-            taken.push(buffer);
-        }
-        writes.push(io.write(Place::new(segment, offset), taken, Durability::None));
-    }
+async fn write_pieces(io: &DriveIo, targets: Vec<(u32, u32, u64)>, buffers: Vec<Bytes>) -> io::Result<()> {
+    let writes = cut_writes(targets, buffers).map(|(place, buffers)| io.write(place, buffers, Durability::None));
     // All writes must end before the space is freed: one still in flight would corrupt its next user's data.
     let results = futures_util::future::join_all(writes).await;
     results.into_iter().try_for_each(|result| result.map(drop))
-}
-
-/// The bytes as buffers fit for direct I/O: what is aligned stays where it is, the rest (and the last partial page) is copied.
-fn aligned(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
-    let starts_on_page = bytes.as_ptr().addr().is_multiple_of(PAGE_BYTES);
-    let in_place = if starts_on_page { bytes.len() / PAGE_BYTES * PAGE_BYTES } else { 0 };
-    let copied = (in_place < bytes.len()).then(|| {
-        let rest = &bytes[in_place..];
-        let mut buffer = AlignedBuffer::with_stale_capacity(round_to_page(rest.len()));
-        buffer.append(rest);
-        buffer.spare_mut().fill(0);
-        buffer.set_len(round_to_page(rest.len()));
-        buffer.freeze()
-    });
-    bytes.truncate(in_place);
-    (in_place > 0).then_some(bytes).into_iter().chain(copied)
 }
