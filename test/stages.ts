@@ -1,6 +1,7 @@
 /** Every job of a test run, by stage: its command, its needs, and the smallest suite that includes it. */
 import { join } from 'node:path';
 import { readSource, root, sourceFiles } from './architecture/sources.ts';
+import { enginesFolder } from './provision/inference-engines.mjs';
 import { isInstalled } from './provision/machine.mjs';
 import { pythonEnvironment, RUFF } from './provision/python-clients.mjs';
 import { packageFolder, packagePython } from './provision/python-package.mjs';
@@ -18,6 +19,9 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
   'native/simulation/tests/mutations.rs': 'all',
   ...onlyInAll('cluster', [
     'broken-files',
+    'cache-growth',
+    'cache-hit-ratio',
+    'cache-space',
     'encryption-keys',
     'encryption-policy',
     'load',
@@ -42,7 +46,7 @@ export const SUITE_OVERRIDES: Readonly<Record<string, Suite>> = {
     'tenants',
     'write-off',
   ]),
-  ...onlyInAll('faults', ['availability', 'crowds', 'stopped-node', 'wrong-drives']),
+  ...onlyInAll('faults', ['availability', 'cache-partition', 'crowds', 'stopped-node', 'wrong-drives']),
   ...onlyInAll('drive', ['lacking-drives']),
 };
 
@@ -239,14 +243,22 @@ function systemTests(): readonly Job[] {
 function pythonPackage(): readonly Job[] {
   const python = ['env', 'PYTHONDONTWRITEBYTECODE=1', `OPENLAKE_TEST_NODE=${process.execPath}`];
   const mypy = [packagePython, '-m', 'mypy', '--cache-dir=/dev/null', '--config-file=native/python/pyproject.toml'];
-  const pytest = [`PYTHONPATH=${packageFolder}`, packagePython, '-m', 'pytest', '-p', 'no:cacheprovider', '--tb=short'];
-  const paths = sourceFiles(/^native\/python\/tests\/(\w+\/)?test_\w+\.py$/);
+  const pytest = [packagePython, '-m', 'pytest', '-p', 'no:cacheprovider', '--tb=short'];
+  const tests = (stage: Stage, pattern: RegExp, folders: readonly string[]): readonly Job[] => {
+    const command = [...python, `PYTHONPATH=${folders.join(':')}`, ...pytest];
+    return commands(stage, Object.fromEntries(sourceFiles(pattern).map((path) => [path, [...command, path]])));
+  };
   return [
     ...commands({ stage: 'python', suite: 'standard', needs: ['python package'] }, { mypy: [...mypy, 'native/python/python/openlake'] }),
-    ...commands(
+    ...tests(
       withNodes('python', 'standard', 'python package', 'language model', 'libfabric'),
-      Object.fromEntries(paths.map((path) => [path, [...python, ...pytest, path]])),
+      /^native\/python\/tests\/(?!engines\/)(\w+\/)?test_\w+\.py$/,
+      [packageFolder],
     ),
+    ...tests(withNodes('engines', 'all', 'python package', 'inference engines'), /^native\/python\/tests\/engines\/test_\w+\.py$/, [
+      packageFolder,
+      enginesFolder,
+    ]),
   ];
 }
 

@@ -40,14 +40,17 @@ async function measureRow({ options, folder }: Run, workload: Workload, all: rea
       rounds.set(side, []);
     });
   }
+  const isCacheTable = workload.table === 'cache';
+  const seconds = isCacheTable ? options.seconds / 2 : options.seconds;
   for (let round = 0; round < options.rounds[workload.table === 'main' ? 'main' : 'others']; round += 1) {
     for (const [side, seen] of rounds) {
-      const figures = await attempt(failures, side.store.name, () => side.round(own(side), options.seconds, folder));
+      const figures = await attempt(failures, side.store.name, () => side.round(own(side), seconds, folder));
       if (figures === undefined) rounds.delete(side);
       else seen.push(figures);
     }
   }
-  const floor = costs && (await attempt(failures, 'floor', () => floorOf(workload, costs)));
+  // The model of the floors assumes erasure coding.
+  const floor = costs && !isCacheTable ? await attempt(failures, 'floor', () => floorOf(workload, costs)) : undefined;
   const of = (role: Role): Figures | undefined => {
     const seen = [...rounds].find(([side]) => side.role === role)?.[1];
     return seen && medians(seen);

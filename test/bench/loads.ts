@@ -16,7 +16,7 @@ export type Load = {
   readonly fills?: readonly (readonly string[])[];
   /** Ends a round after this number of requests instead of its duration. */
   readonly count?: number;
-  readonly unit: 'request' | 'MiB';
+  readonly unit: 'request' | 'MiB' | 'key';
   /** Units per operation: 16 for 16 MiB. */
   readonly unitsEach: number;
 };

@@ -46,7 +46,8 @@ test('the load generator accepts every row, and each has its own name', () => {
   const context = { environment: { AWS_ENDPOINT_URL: 'http://127.0.0.1:9000' }, randomSeed: 1 };
   for (const workload of all) {
     const operation = /save|restore/.test(workload.operation) ? 'checkpoint' : workload.operation;
-    for (const words of [[operation, ...workload.words], ...fillsOf(workload)]) parseBenchArguments(words, context);
+    for (const words of [[operation, ...workload.words], ...fillsOf(workload), ...(workload.beside ? [workload.beside] : [])])
+      parseBenchArguments(words, context);
   }
 });
 
@@ -102,6 +103,31 @@ test('Markdown has a table for each part of the run, with comparisons and failur
     text.includes('\n| LIST of 1,000 keys | 4 | request | 2.00 ms | - | - | 20.0 us | 12,345/s | 310 us | 36.0 ms | - | - | - |\n'),
   );
   assert.ok(text.includes('\n| GET 4 KiB | request | 10.0 us | 2.00 us | 3.00 us | 5.00 us | 20.0 us | 5.0 x | 150.0 x |\n'));
+});
+
+test('the cache table runs by default and alone, and measures each base before the rows that refer to it', () => {
+  const rows = select('--only', 'cache');
+  assert.deepEqual(
+    rows,
+    select().filter(({ table }) => table === 'cache'),
+  );
+  for (const [index, { relativeTo, operation, words }] of rows.entries()) {
+    assert.ok(relativeTo === undefined || rows.slice(0, index).some(({ work }) => work === relativeTo), String(relativeTo));
+    if (operation === 'put') assert.ok(words.includes('unsigned'));
+  }
+});
+
+const note = (work: string, changed: Partial<Figures>): string => {
+  const base = row(named(work).relativeTo ?? '', 300);
+  return formatRow({ ...row(work, 300), ours: { ...figures(300), ...changed } }, [base]).split('\n')[1] ?? '';
+};
+
+test('a relative goal is a maximum for CPU time and latency, and a minimum for throughput', () => {
+  assert.match(note('PUT 2 MiB, unsigned, cache', { processorUs: 100 }), /0.33 x the CPU time of .*durable \(goal: at most 0.333, met\)/);
+  assert.match(note('PUT 2 MiB, unsigned, cache', { processorUs: 101 }), /missed/);
+  assert.match(note('exists of 8,192 keys, user', { perSecond: 20 * 12_345 }), /20.00 x the throughput of HEAD.*at least 20, met/);
+  assert.match(note('exists of 8,192 keys, user', { perSecond: 19 * 12_345 }), /missed/);
+  assert.match(note('PUT 4 KiB, beside cache writes', { p99Us: 108_000 }), /3.00 x the p99 of PUT 4 KiB, durable .*missed/);
 });
 
 test('the chart is well-formed, and its bars are in proportion to the ratios of the main table', () => {

@@ -37,7 +37,8 @@ function report(options: Options, rows: readonly Row[], cutOff: readonly string[
   const shape = options.oneNode ? 'One server with four drives' : 'Four servers with one drive each';
   const subtitle = `${shape}, 2 + 2, on one CPU of ${cpus()[0]?.model.trim() ?? 'an unknown model'}`;
   const versions = `Linux ${release()}${options.peer ? `, MinIO ${MINIO_VERSION}` : ''}`;
-  const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the main table, otherwise ${rounds.others}.`;
+  const shortRounds = rows.some(({ workload }) => workload.table === 'cache') ? ' Those of cache buckets are half as long.' : '';
+  const conditions = `${subtitle}. ${versions}.\nMedians of rounds of ${seconds} s: ${rounds.main} in the main table, otherwise ${rounds.others}.${shortRounds}`;
   if (options.json) console.log(JSON.stringify({ conditions, seconds, rounds, keys, peerKeys, rows, cutOff }, null, 2));
   if (options.markdown !== undefined) writeFileSync(options.markdown, formatMarkdown(rows, conditions));
   if (options.chart === undefined) return;
@@ -92,7 +93,7 @@ async function main(): Promise<number> {
   const notInstalled = isPeerInstalled() ? undefined : "it is not installed: run 'node test/provision/provision.mjs minio'";
   const noPeer = notInstalled ?? (noNamespace && `it needs a network namespace: ${noNamespace}`);
   if (options.peer && noPeer !== undefined) say(`skipping MinIO, because ${noPeer}`);
-  const runnable = selected.filter(({ client }) => client === undefined || notInstalled === undefined);
+  const runnable = selected.filter(({ client }) => client !== 's5cmd' || notInstalled === undefined);
   if (runnable.length < selected.length) say(`skipping s5cmd, because ${notInstalled}`);
   return await run({ ...options, peer: options.peer && noPeer === undefined, addon: options.addon && resolve(options.addon) }, runnable);
 }

@@ -1,11 +1,13 @@
 /** One store in a comparison: sets up the buckets and data sets that its rows need, each once, and runs their rounds. */
 import { join } from 'node:path';
 import { s3Access, sendS3 } from '../../node/cli/s3-request.ts';
+import { createUser, measureBeside, measureExists, measureStored } from './cache-rounds.ts';
 import { fillsOf } from './loads.ts';
-import { type Figures, fill, generate, measure, runClient } from './measure.ts';
+import { type Figures, fill, generate, measure, runClient, type Store } from './measure.ts';
+import { waitForStart } from './processes.ts';
 import { measureS5cmd } from './s5cmd.ts';
 import type { RunningStore } from './stores.ts';
-import { bucketOf, type Workload } from './workloads.ts';
+import { bucketOf, CACHE_BYTES, isCache, type Workload } from './workloads.ts';
 
 const OPENLAKE = join(import.meta.dirname, '../../operator/cli/main.ts');
 const VERSIONING =
@@ -20,6 +22,7 @@ export class Side {
   readonly store: RunningStore;
   /** Keeps failures too, so that a fill that timed out is not repeated for the next row. */
   readonly #steps = new Map<string, Promise<unknown>>();
+  #userEnv: Promise<Store['env']> | undefined;
 
   constructor(role: Role, store: RunningStore) {
     this.role = role;
@@ -31,8 +34,11 @@ export class Side {
     // Opens the connections between the servers. MinIO answers 503 for a moment after it reports that it is healthy.
     const warmUp = ['put', '--prefix', 'warm-up/', '--count', '32', '--retries', '10', '--keep'];
     await this.#once('warm-up', () => generate(store, warmUp, fillSeconds));
-    const { feature } = workload;
+    // A concurrent load needs its bucket, although the row itself uses a durable one.
+    const feature = workload.beside === undefined ? workload.feature : 'small-cache';
     if (feature !== undefined) await this.#once(feature, () => this.#createBucket(feature));
+    // A full cache has no equivalent in MinIO.
+    if (this.role === 'peer' && isCache(feature) && workload.operation === 'put') return;
     for (const words of fillsOf(workload)) await this.#once(words.join(' '), () => fill(store, this.#withRetries(words), fillSeconds));
   }
 
@@ -41,6 +47,14 @@ export class Side {
     await store.emptyTrash?.();
     const workload = { ...row, words: this.#withRetries(row.words) };
     if (workload.client === 's5cmd') return await measureS5cmd(store, workload, folder);
+    if (workload.client === 'exists') {
+      const env = workload.asUser ? await (this.#userEnv ??= createUser(store, bucketOf('cache'))) : store.env;
+      return await measureExists({ ...store, env }, workload, seconds);
+    }
+    if (workload.beside !== undefined) return await measureBeside(store, workload, workload.beside, seconds);
+    if (this.role !== 'peer' && isCache(workload.feature) && workload.operation === 'put') {
+      return await measureStored(store, workload, workload.feature, seconds);
+    }
     if (workload.uncached !== true || store.evictPageCache === undefined) return await measure(store, workload, seconds);
     // The page cache is unbounded, so a store that uses it starts cold and stops early. OpenLake's own cache is bounded by io.memory.
     await store.evictPageCache();
@@ -61,10 +75,16 @@ export class Side {
   async #createBucket(feature: NonNullable<Workload['feature']>): Promise<void> {
     const [endpoint = ''] = this.store.endpoints;
     const [access, bucket] = [s3Access(this.store.env, { endpoint }), bucketOf(feature)];
+    const configure = (...words: readonly string[]): Promise<string> =>
+      runClient(this.store, [process.execPath, OPENLAKE, 'bucket', bucket, ...words, '--endpoint', endpoint], 60);
+    if (isCache(feature) && this.role !== 'peer') {
+      const discovery = { method: 'GET', path: '/', query: 'openlake' };
+      await waitForStart('the feature "cache"', async () => (await sendS3(access, discovery)).body.includes('"cache"'));
+      await configure('--cache', String(CACHE_BYTES[feature]));
+      return;
+    }
     await sendS3(access, { method: 'PUT', path: `/${bucket}` });
     if (feature === 'versioning') await sendS3(access, { method: 'PUT', path: `/${bucket}`, query: 'versioning', body: VERSIONING });
-    else if (this.role !== 'peer') {
-      await runClient(this.store, [process.execPath, OPENLAKE, 'bucket', bucket, '--etag', 'crc64', '--endpoint', endpoint], 60);
-    }
+    else if (this.role !== 'peer') await configure('--etag', 'crc64');
   }
 }

@@ -22,6 +22,8 @@ const P256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 /** Disposing of it kills its servers and removes its drives. */
 export type RunningStore = Store &
   AsyncDisposable & {
+    /** The URLs of OpenLake's admin APIs. */
+    readonly admins?: readonly string[];
     readonly evictPageCache?: () => Promise<void>;
     readonly emptyTrash?: () => Promise<void>;
   };
@@ -73,6 +75,7 @@ export async function startOpenLake(parent: string, setup: Setup, addon?: string
     endpoints: configs.map(({ listen }) => `${setup.tls ? 'https' : 'http'}://${listen.s3}`),
     env: clientEnvironment(root?.access_key ?? '', root?.secret_key ?? '', ca),
     pids: nodes.map(({ pid }) => pid),
+    admins: configs.map(({ listen }) => `${setup.tls ? 'https' : 'http'}://${listen.admin}`),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
 }

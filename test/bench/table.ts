@@ -1,7 +1,7 @@
 /** Formats the rows of `npm run bench`: as lines of fixed width, which can be printed one at a time, and as Markdown. Pure. */
 import { type Floor, totalUs } from './floor-model.ts';
 import type { Figures } from './measure.ts';
-import { TABLES, type Workload } from './workloads.ts';
+import { type RelativeGoal, TABLES, type Workload } from './workloads.ts';
 
 /** Figures are undefined if they were not requested or have failed. */
 export type Row = {
@@ -78,8 +78,19 @@ const FLOOR_COLUMNS: readonly Column[] = [
   ['Ratio at the floor', 0, ({ peer, floor }) => formatRatio(peer && floor && peer.processorUs / totalUs(floor))],
 ];
 
-function times(figures: Figures, base: Figures): string {
-  return `${(figures.processorUs / base.processorUs).toFixed(2)} x the CPU time of`;
+const FIGURE_NAMES = { processorUs: 'CPU time', p99Us: 'p99', perSecond: 'throughput' } as const;
+
+function times(figures: Figures, base: Figures, figure: RelativeGoal['figure'] = 'processorUs'): string {
+  return `${(figures[figure] / base[figure]).toFixed(2)} x the ${FIGURE_NAMES[figure]} of`;
+}
+
+function relative({ relativeTo, relativeGoal }: Workload, figures: Figures, base: Figures): string {
+  const comparison = `${times(figures, base, relativeGoal?.figure)} ${relativeTo}`;
+  if (relativeGoal === undefined) return comparison;
+  const { figure, ratio: limit } = relativeGoal;
+  const ratio = figures[figure] / base[figure];
+  const [bound, isMet] = figure === 'perSecond' ? ['at least', ratio >= limit] : ['at most', ratio <= limit];
+  return `${comparison} (goal: ${bound} ${Number(limit.toFixed(3))}, ${isMet ? 'met' : 'missed'})`;
 }
 
 /** The comparisons that have no column, and failures. */
@@ -87,8 +98,10 @@ function notes(row: Row, all: readonly Row[]): readonly string[] {
   const { workload, ours, other } = row;
   const plain = all.find((candidate) => candidate.workload.work === workload.relativeTo)?.ours;
   return [
-    ...(ours && plain ? [`${times(ours, plain)} ${workload.relativeTo}`] : []),
-    ...(ours && other ? [`${times(ours, other)} the other build (${time(other.processorUs)}, p99 ${time(other.p99Us)})`] : []),
+    ...(ours && plain ? [relative(workload, ours, plain)] : []),
+    ...(ours && other && workload.beside === undefined
+      ? [`${times(ours, other)} the other build (${time(other.processorUs)}, p99 ${time(other.p99Us)})`]
+      : []),
     ...row.failures.map((failure) => `failed: ${failure.replaceAll(/\s+/g, ' ')}`),
   ];
 }
@@ -113,7 +126,7 @@ function markdownTable(columns: readonly Column[], rows: readonly Row[]): string
   return cells.map((own) => `| ${own.join(' | ')} |`).join('\n');
 }
 
-const TITLES = { main: 'Reads and writes', further: 'Further workloads', extra: 'Additional workloads' } as const;
+const TITLES = { main: 'Reads and writes', further: 'Further workloads', cache: 'Cache buckets', extra: 'Additional workloads' } as const;
 
 /** `conditions`: a paragraph about the machine and the run. */
 export function formatMarkdown(rows: readonly Row[], conditions: string): string {

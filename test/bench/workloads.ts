@@ -15,7 +15,14 @@ export type Setup = {
   readonly sha: boolean;
 };
 
-export const TABLES = ['main', 'further', 'extra'] as const;
+export const TABLES = ['main', 'further', 'cache', 'extra'] as const;
+
+/** The sizes of the cache buckets. */
+export const CACHE_BYTES = { cache: 1024 * MIB, 'small-cache': 128 * MIB } as const;
+export type CacheFeature = keyof typeof CACHE_BYTES;
+
+/** A limit on the ratio of a row's figure to that of another row: a minimum for the throughput, otherwise a maximum. */
+export type RelativeGoal = { readonly figure: 'processorUs' | 'p99Us' | 'perSecond'; readonly ratio: number };
 
 export type Workload = Load &
   Objects & {
@@ -27,13 +34,19 @@ export type Workload = Load &
     readonly digests?: readonly ('md5' | 'sha256')[];
     /** MinIO lacks the feature, or would take minutes to fill. */
     readonly withoutPeer?: true;
-    /** The load's bucket has this feature, and is named `openlake-bench-FEATURE`. MinIO has no CRC-64 ETags, and keeps its MD5. */
-    readonly feature?: 'versioning' | 'crc64';
+    /** The load's bucket has this feature, and is named `openlake-bench-FEATURE`. MinIO has only versioning, and otherwise a plain bucket. */
+    readonly feature?: 'versioning' | 'crc64' | CacheFeature;
     /** Reads come from the drives: the data set is at least ten times the caches. */
     readonly uncached?: true;
-    readonly client?: 's5cmd';
-    /** The row whose CPU time this one is compared with. */
+    /** `exists` looks up all objects with each request. */
+    readonly client?: 's5cmd' | 'exists';
+    /** The client of `exists` is an IAM user, whose policy is evaluated for each key. */
+    readonly asUser?: true;
+    /** A run of `openlake bench` that writes to the small cache during each round. */
+    readonly beside?: readonly string[];
+    /** The row that this one is compared with: by CPU time, unless `relativeGoal` names another figure. */
     readonly relativeTo?: string;
+    readonly relativeGoal?: RelativeGoal | undefined;
   };
 
 export type Scale = {
@@ -64,6 +77,10 @@ function place(table: Workload['table'], setup: Partial<Setup>, rows: readonly U
 
 export function bucketOf(feature: NonNullable<Workload['feature']>): string {
   return `openlake-bench-${feature}`;
+}
+
+export function isCache(feature: Workload['feature']): feature is CacheFeature {
+  return feature !== undefined && feature in CACHE_BYTES;
 }
 
 function inBucket(feature: NonNullable<Workload['feature']>, row: Unplaced): Unplaced {
@@ -154,6 +171,53 @@ function extraRows(): readonly Unplaced[] {
   ];
 }
 
+/** `row` with a goal relative to `base`. */
+function against(base: Unplaced, figure: RelativeGoal['figure'], ratio: number, row: Unplaced): Unplaced {
+  return { ...row, relativeTo: base.work, relativeGoal: { figure, ratio } };
+}
+
+/** Every upload is unsigned, for all stores and buckets: SHA-256 of the body would dominate the CPU time of a cache. */
+function cacheRows(): readonly Unplaced[] {
+  // Five times what the nodes keep of a cache in memory, and half of the bucket.
+  const blocks = { prefix: '2m/', sizeBytes: 2 * MIB, concurrency: 8, objects: 256 };
+  const newBlocks = { ...blocks, ...NEW_KEYS, prefix: '2m-put/' };
+  const alone = (row: Unplaced): Unplaced => ({ ...row, withoutPeer: true });
+  const put = (work: string, objects: Objects = newBlocks): Unplaced => load(work, 'put', objects, UNSIGNED);
+  const get = (work: string): Unplaced => load(work, 'get', blocks, UNSIGNED);
+  const [durablePut, durableGet] = [alone(put('PUT 2 MiB, unsigned, durable')), alone(get('GET 2 MiB, durable'))];
+  /** Starts with a full bucket, so that every measured write evicts. */
+  const evicting = (feature: CacheFeature, work: string): Unplaced => {
+    const row = inBucket(feature, put(work));
+    const count = Math.ceil((1.2 * CACHE_BYTES[feature]) / blocks.sizeBytes);
+    return { ...row, prepared: true, fills: [['put', '--count', String(count), '--keep', ...row.words]] };
+  };
+  const tenTimes = (10 * CACHE_BYTES['small-cache']) / blocks.sizeBytes;
+
+  // Keys as long as a SHA-256 in hexadecimal.
+  const keys = keysOf(`${'blocks'.padEnd(53, '-')}/`, 8192, 64);
+  const heads = alone(inBucket('cache', load('HEAD of 8,192 keys, cache', 'head', keys)));
+  const exists = (work: string): Unplaced =>
+    against(heads, 'perSecond', 20, { ...heads, work, client: 'exists', unit: 'key', concurrency: 1 });
+
+  const writes = inBucket('small-cache', put('', { ...newBlocks, concurrency: 4 })).words;
+  const quietAndBeside = (name: string, operation: 'get' | 'put', objects: Objects): readonly Unplaced[] => {
+    const quiet = alone(load(`${name}, durable`, operation, { ...objects, concurrency: 8 }, UNSIGNED));
+    return [quiet, against(quiet, 'p99Us', 2, { ...quiet, work: `${name}, beside cache writes`, beside: ['put', '--keep', ...writes] })];
+  };
+  return [
+    durablePut,
+    against(durablePut, 'processorUs', 1 / 3, { ...evicting('cache', 'PUT 2 MiB, unsigned, cache'), goal: 10 }),
+    durableGet,
+    against(durableGet, 'processorUs', 1, inBucket('cache', get('GET 2 MiB, cache'))),
+    heads,
+    exists('exists of 8,192 keys, root'),
+    { ...exists('exists of 8,192 keys, user'), asUser: true },
+    alone({ ...evicting('small-cache', 'PUT of 10 times the cache size'), count: tenTimes }),
+    ...quietAndBeside('GET 4 KiB', 'get', SMALL),
+    ...quietAndBeside('PUT 4 KiB', 'put', { ...SMALL, ...NEW_KEYS }),
+  ];
+}
+
 /** All rows, in the order in which they run. Neighbors with the same table and setup share a cluster. */
 export function workloads({ keys, quick }: Scale): readonly Workload[] {
   const files = { ...LARGE, prefix: 's5cmd/', objects: quick ? 8 : 32 };
@@ -174,12 +238,13 @@ export function workloads({ keys, quick }: Scale): readonly Workload[] {
     ]),
     ...place('further', { tls: true }, variants('TLS')),
     ...place('further', { drivesPerNode: 3, data: 8, parity: 4 }, variants('8 + 4')),
+    ...place('cache', {}, cacheRows()),
     ...place('extra', {}, extraRows()),
   ];
 }
 
 export type Selection = {
-  /** Tables, names of rows, or parts of names. Empty: the main and the further rows. */
+  /** Tables, names of rows, or parts of names. Empty: all tables but `extra`. */
   readonly only: readonly string[];
   readonly oneNode: boolean;
   readonly withoutSha: boolean;
@@ -194,11 +259,11 @@ function matching(all: readonly Workload[], text: string): readonly Workload[] {
 
 export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Selection): readonly Workload[] {
   const all = workloads(scale);
-  const wanted = new Set((only.length > 0 ? only : ['main', 'further']).flatMap((text) => matching(all, text)));
+  const wanted = new Set((only.length > 0 ? only : ['main', 'further', 'cache']).flatMap((text) => matching(all, text)));
   const rows = all.filter((row) => wanted.has(row));
   // Goals apply only to four nodes with all instructions.
   const repeated = rows
-    .filter(({ unit }) => withoutSha && unit === 'MiB')
+    .filter(({ unit, table }) => withoutSha && unit === 'MiB' && table !== 'cache')
     .map(
       (row): Workload => ({ ...row, work: `${row.work}, no SHA`, goal: undefined, table: 'extra', setup: { ...row.setup, sha: false } }),
     );
@@ -206,6 +271,7 @@ export function selectWorkloads(scale: Scale, { only, oneNode, withoutSha }: Sel
   return [...rows, ...repeated].map((row) => ({
     ...row,
     goal: undefined,
+    relativeGoal: undefined,
     setup: { ...row.setup, nodes: 1, drivesPerNode: row.setup.nodes * row.setup.drivesPerNode },
   }));
 }

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { CertificateAuthority } from '../certificates.ts';
+import { CheckedBucket, describeCache, MIB, keysOf as numberedKeys, sendersTo } from '../cluster/cache-bucket.ts';
 import { FOUR_NODE_POOLS, startFourNodes } from './four-nodes.ts';
 import { type Credentials, condition, type KubeCluster } from './kube-cluster.ts';
 
@@ -110,6 +111,39 @@ describe('buckets and users as resources', () => {
     assert.match((await aws(owner, 's3api', 'get-bucket-versioning', '--bucket', 'models')).text, /Enabled/);
     assert.match((await aws(owner, 's3api', 'get-bucket-tagging', '--bucket', 'models')).text, /"ml"/);
     await assert.rejects(apply(place, { bucketName: 'others' }), /bucketName is immutable/);
+    await assert.rejects(apply(place, { cache: { maxBytes: '1Gi' } }), /cache cannot be added or removed/);
+  });
+
+  test('a cache bucket is created and resized, and takes no settings of durable buckets', async () => {
+    const place: Place = { kind: 'OpenLakeBucket', namespace: cluster.namespace, name: 'blocks' };
+    await assert.rejects(apply(place, { cache: { maxBytes: '1Gi' }, quota: {} }), /expected no quota/);
+    for (const cache of [{ maxBytes: '1Gi', maxAge: '1h30m' }, { maxBytes: 2_000_000 }]) {
+      await apply(place, { cache });
+      await waitFor(place, 'InForce');
+    }
+  });
+
+  test('a cache bucket is created and resized, and a bucket never changes its kind', async () => {
+    const place: Place = { kind: 'OpenLakeBucket', namespace: cluster.namespace, name: 'kv-blocks' };
+    await apply(place, { cache: { maxBytes: '64Mi', maxAge: '1h' } });
+    await waitFor(place, 'InForce');
+    await using stack = new AsyncDisposableStack();
+    const { accessKey, secretKey } = await ownerKeys();
+    const senders = sendersTo([endpoint()], { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey }, stack);
+    const [send = assert.fail('no client')] = senders;
+    const limits = async (): Promise<readonly number[]> => ['MaxBytes', 'MaxAgeSeconds'].map(await describeCache(send, 'kv-blocks'));
+    assert.deepEqual(await limits(), [64 * MIB, 3600]);
+    const [bucket, keys] = [new CheckedBucket('kv-blocks'), numberedKeys('block-', 8)];
+    await bucket.writeUntilStored(senders, keys, MIB);
+
+    await apply(place, { cache: { maxBytes: '128Mi' } });
+    await cluster.waitUntil('the new size', async () => (await limits())[0] === 128 * MIB);
+    assert.deepEqual(await limits(), [128 * MIB, Number.NaN]);
+    assert.deepEqual(await bucket.read(senders, keys), keys);
+
+    await assert.rejects(apply(place, {}), /cache/);
+    await assert.rejects(apply(place, { cache: { maxBytes: '128Mi' }, versioning: 'Enabled' }), /versioning/);
+    await assert.rejects(apply({ ...place, name: 'models' }, { cache: { maxBytes: '64Mi' } }), /cache/);
   });
 
   test('a user reads and writes with the variables of their Secret, and nothing else', async () => {
