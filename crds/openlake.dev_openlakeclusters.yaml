@@ -463,6 +463,11 @@ spec:
                       minimum: 0
                       maximum: 604800
                       description: How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.
+                    cacheBytesPerDay:
+                      type: string
+                      pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
+                      maxLength: 20
+                      description: Bytes that cache buckets may write to each drive in a day, such as `4TB`. Defaults to no limit.
                   default:
                     engine: Auto
                     cores: Auto
@@ -470,6 +475,8 @@ spec:
                   x-kubernetes-validations:
                     - rule: quantity(self.memory.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('64Mi')) >= 0
                       message: expected at least 64Mi of memory
+                    - rule: "!has(self.cacheBytesPerDay) || quantity(self.cacheBytesPerDay.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('8Pi')) < 0"
+                      message: expected a cacheBytesPerDay below 8Pi
                 network:
                   type: object
                   properties:

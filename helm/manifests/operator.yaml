@@ -140,6 +140,24 @@ spec:
                   pattern: ^[a-z0-9][-a-z0-9.]{1,61}[a-z0-9]$
                   maxLength: 63
                   description: Name of the bucket. Defaults to the name of the resource. Immutable.
+                cache:
+                  type: object
+                  properties:
+                    maxBytes:
+                      description: Total size above which objects are evicted, such as `200Gi`. At least 1Mi.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    maxAge:
+                      type: string
+                      pattern: ^([0-9]+|([0-9]+([.][0-9]+)? ?[a-z]+ ?)+)$
+                      maxLength: 32
+                      description: Age at which objects are evicted, such as `1h`. From 1s to 365d. Defaults to no limit.
+                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.
+                  required:
+                    - maxBytes
                 versioning:
                   type: string
                   enum:
@@ -358,6 +376,18 @@ spec:
                   message: "expected no change: bucketName is immutable"
                 - rule: self.clusterRef == oldSelf.clusterRef
                   message: "expected no change: clusterRef is immutable"
+                - rule: has(self.cache) == has(oldSelf.cache)
+                  message: "expected no change: cache cannot be added or removed"
+                - rule: "!has(self.cache) || !has(self.versioning)"
+                  message: expected no versioning, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.objectLock)"
+                  message: expected no objectLock, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.quota)"
+                  message: expected no quota, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.lifecycle)"
+                  message: expected no lifecycle, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.etag)"
+                  message: expected no etag, which a cache bucket does not support
             status:
               type: object
               properties:
@@ -887,6 +917,11 @@ spec:
                       minimum: 0
                       maximum: 604800
                       description: How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.
+                    cacheBytesPerDay:
+                      type: string
+                      pattern: ^[0-9]+(([.][0-9]+)? ?[kKmMgGtTpP][iI]?| ?)[bB]?$
+                      maxLength: 20
+                      description: Bytes that cache buckets may write to each drive in a day, such as `4TB`. Defaults to no limit.
                   default:
                     engine: Auto
                     cores: Auto
@@ -894,6 +929,8 @@ spec:
                   x-kubernetes-validations:
                     - rule: quantity(self.memory.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('64Mi')) >= 0
                       message: expected at least 64Mi of memory
+                    - rule: "!has(self.cacheBytesPerDay) || quantity(self.cacheBytesPerDay.upperAscii().replace('B', '').replace(' ', '').replace('K', 'k').replace('kI', 'KI').replace('I', 'i')).compareTo(quantity('8Pi')) < 0"
+                      message: expected a cacheBytesPerDay below 8Pi
                 network:
                   type: object
                   properties:

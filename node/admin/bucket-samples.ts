@@ -15,15 +15,25 @@ const OTHERS = '(others)';
 /** Usage is normally cached. The other metrics must not wait for the drives. */
 const USAGE_TIMEOUT_MS = 1000;
 
-/** Empty on the other nodes, and while an erasure set is missing from the totals. */
+/** Empty on the other nodes. Usage is omitted while an erasure set is missing from the totals. */
 export async function bucketSamples(state: NodeState, status: EngineStatus): Promise<readonly Sample[]> {
   const own = state.config().node.id;
   if (!state.readiness().ready || status.peers.some((peer) => peer.connected && peer.node < own)) return [];
   const usage = await within(USAGE_TIMEOUT_MS, state.usage()).catch(() => undefined);
-  if (usage === undefined || usage === 'timeout' || usage.missingSets > 0) return [];
+  if (usage === undefined || usage === 'timeout') return [];
+  const caches = usage.buckets.flatMap(cacheSamplesOf);
+  if (usage.missingSets > 0) return caches;
   const sorted = usage.buckets.toSorted((left, right) => right.bytes - left.bytes);
   const rest = sorted.slice(MAXIMUM_BUCKETS);
-  return [...sorted.slice(0, MAXIMUM_BUCKETS), ...(rest.length === 0 ? [] : [together(rest)])].flatMap(samplesOf);
+  return [...sorted.slice(0, MAXIMUM_BUCKETS), ...(rest.length === 0 ? [] : [together(rest)])].flatMap(samplesOf).concat(caches);
+}
+
+function cacheSamplesOf({ name: bucket, cache }: BucketUsage): Sample[] {
+  if (cache === undefined) return [];
+  return [
+    sample('cacheMaxBytes', { bucket }, cache.limits.maxBytes),
+    sample('cacheUnavailableDrives', { bucket }, cache.unavailableDrives),
+  ];
 }
 
 function samplesOf(usage: BucketUsage): Sample[] {

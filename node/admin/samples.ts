@@ -1,6 +1,7 @@
 /** Converts the status of the data plane and the process into metric samples. */
 import type { DriveStatus, EngineStatus, RdmaStatus } from '../engine/addon.ts';
 import type { MetricKey, Sample } from '../metrics/definitions.ts';
+import { cacheSamples } from './caches.ts';
 import { healStates, hintsHeld } from './heal.ts';
 
 /** The samples of a status. */
@@ -43,6 +44,7 @@ export function engineSamples(status: EngineStatus): Sample[] {
     ]),
     ...portSamples(status),
     ...status.drives.flatMap(driveSamples),
+    ...cacheSamples(status),
     sample('spareDrives', { state: 'available' }, status.spares.filter(({ problem }) => problem === '').length),
     sample('spareDrives', { state: 'unusable' }, status.spares.filter(({ problem }) => problem !== '').length),
     ...status.rebalance.flatMap(rebalanceSamples),
@@ -165,6 +167,7 @@ function driveSamples(status: DriveStatus): Sample[] {
         return sample('driveKeys', { drive }, value);
       case 'capacity_bytes':
       case 'used_bytes':
+      case 'borrowed_bytes':
         return sample('driveBytes', { drive, kind: name.replace('_bytes', '') }, value);
       case 'read_bytes':
       case 'written_bytes':

@@ -223,6 +223,23 @@ export const InfoView = Type.Object(
   closed,
 );
 
+export const CacheView = Type.Object(
+  {
+    maxBytes: Type.Number(),
+    /** Null: no limit. */
+    maxAgeSeconds: Type.Union([Type.Number(), Type.Null()]),
+    /** GETs and evictions since each drive was opened. */
+    hits: Type.Number(),
+    misses: Type.Number(),
+    evictions: Type.Number(),
+    /** The mean age at eviction; null before the first. */
+    evictionAgeSeconds: Type.Union([Type.Number(), Type.Null()]),
+    /** Drives that are not included, because they did not report. */
+    unavailableDrives: Type.Integer(),
+  },
+  closed,
+);
+
 export const BucketView = Type.Object(
   {
     name: Type.String(),
@@ -239,6 +256,8 @@ export const BucketView = Type.Object(
     /** Its quota; null: no limit. */
     maxObjects: Type.Union([Type.Number(), Type.Null()]),
     maxBytes: Type.Union([Type.Number(), Type.Null()]),
+    /** Only for a cache bucket. */
+    cache: Type.Optional(CacheView),
   },
   closed,
 );

@@ -1,19 +1,23 @@
-/** `openlake bucket`: shows bucket usage, and sets quotas, ETag algorithms and namespaces, through the S3 API. */
+/** `openlake bucket`: shows bucket usage, creates cache buckets, and sets quotas, ETag algorithms and namespaces, through the S3 API. */
 
 import { parseArgs } from 'node:util';
 import { type AwsRequest, parseResponse } from '../client/aws-client.ts';
 import type { HttpResponse } from '../client/http-request.ts';
 import { readInteger } from '../text/number.ts';
 import { formatSize } from '../text/size.ts';
+import { CACHE_COLUMNS, type CacheChange, type CacheSummary, cacheCells, changeCache, readCache } from './cache-bucket.ts';
 import { ENDPOINT_OPTIONS, mapConcurrently, oneName, runCommand } from './endpoint-command.ts';
-import { numberOption, sizeOption } from './option-values.ts';
+import { cacheAgeOption, cacheSizeOption, numberOption, sizeOption } from './option-values.ts';
 import { errorResponseOf, type S3Access, s3Access, sendS3 } from './s3-request.ts';
 import { textTable } from './text-table.ts';
 
 const HELP = `Usage: openlake bucket [NAME] [OPTIONS]
 
 Shows the usage and quota of one bucket or all buckets, or changes the quota, ETag algorithm or namespace of one.
+Creates and resizes cache buckets, which keep one copy of each object and evict the oldest.
 
+  --cache SIZE       create a cache bucket of this size, or resize one: 200GiB, 10TB. A durable bucket cannot become one
+  --max-age TIME     evict the objects of a cache bucket at this age: 90s, 1h, 7d, or none. Without it, the age limit is unchanged
   --max-bytes SIZE   set the size limit: 4096, 500GB, 2TiB, or none. The object limit is unchanged
   --max-objects N    set the object limit, or none. The size limit is unchanged
   --no-quota         remove both limits
@@ -32,6 +36,8 @@ type BucketSummary = {
   readonly maxBytes: number | null;
   /** Absent: MD5, or not known. */
   readonly etag?: string;
+  /** Absent for a durable bucket. */
+  readonly cache?: CacheSummary;
 };
 
 /** Undefined for status 404. */
@@ -65,6 +71,8 @@ async function readBucket(access: S3Access, name: string): Promise<BucketSummary
   const head = await send(access, { method: 'HEAD', path: `/${name}` });
   if (head === undefined) throw new Error(`bucket ${name} does not exist`);
   const usage = { objects: numberIn(head.headers['x-rgw-object-count']), bytes: numberIn(head.headers['x-rgw-bytes-used']) };
+  const cache = await readCache(access, { name, head });
+  if (cache !== undefined) return { name, ...usage, maxObjects: null, maxBytes: null, cache };
   return { name, ...usage, ...(await readQuota(access, name)), ...(await readEtag(access, name)) };
 }
 
@@ -84,19 +92,20 @@ const size = (bytes: number | null): string => (bytes === null ? '-' : formatSiz
 const count = (objects: number | null): string => (objects === null ? '-' : String(objects));
 
 function describe(buckets: readonly BucketSummary[]): string {
-  const rows = [
-    ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES', 'ETAG'],
-    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, etag = '-' }) => [
+  const showsEtag = buckets.some(({ etag }) => etag !== undefined);
+  const showsCache = buckets.some(({ cache }) => cache !== undefined);
+  return textTable([
+    ['BUCKET', 'OBJECTS', 'BYTES', 'MAX OBJECTS', 'MAX BYTES', ...(showsEtag ? ['ETAG'] : []), ...(showsCache ? CACHE_COLUMNS : [])],
+    ...buckets.map(({ name, objects, bytes, maxObjects, maxBytes, etag = '-', cache }) => [
       name,
       count(objects),
       size(bytes),
       count(maxObjects),
       size(maxBytes),
-      etag,
+      ...(showsEtag ? [etag] : []),
+      ...(showsCache ? cacheCells(cache) : []),
     ]),
-  ];
-  const showsEtag = buckets.some(({ etag }) => etag !== undefined);
-  return textTable(showsEtag ? rows : rows.map((row) => row.slice(0, -1)));
+  ]);
 }
 
 type Invocation = {
@@ -104,6 +113,7 @@ type Invocation = {
   readonly name: string | undefined;
   /** The limits to change. `null` removes one. */
   readonly quota: Partial<Pick<BucketSummary, 'maxBytes' | 'maxObjects'>>;
+  readonly cache: CacheChange | undefined;
   /** As the S3 API names it. */
   readonly etag: string | undefined;
   /** Empty: none any more. */
@@ -113,11 +123,20 @@ type Invocation = {
 
 const isNone = (text: string): boolean => /^(?:none|unlimited)$/i.test(text.trim());
 
+function parseCache(cacheSize: string | undefined, age: string | undefined): CacheChange | undefined {
+  if (cacheSize === undefined && age === undefined) return undefined;
+  const maxBytes = cacheSize === undefined ? undefined : cacheSizeOption('--cache', cacheSize);
+  if (age === undefined) return { maxBytes, maxAgeSeconds: undefined };
+  return { maxBytes, maxAgeSeconds: isNone(age) ? null : cacheAgeOption('--max-age', age) };
+}
+
 function parseArguments(words: readonly string[]): Invocation {
   const { values, positionals } = parseArgs({
     args: [...words],
     allowPositionals: true,
     options: {
+      cache: { type: 'string' },
+      'max-age': { type: 'string' },
       'max-bytes': { type: 'string' },
       'max-objects': { type: 'string' },
       'no-quota': { type: 'boolean', default: false },
@@ -137,6 +156,10 @@ function parseArguments(words: readonly string[]): Invocation {
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
+  const cache = parseCache(values.cache, values['max-age']);
+  if (cache !== undefined && name === undefined) throw new Error('--cache and --max-age require a bucket name');
+  if (cache !== undefined && (sets || etag !== undefined))
+    throw new Error('--cache and --max-age cannot be combined with --max-bytes, --max-objects or --etag');
   const limits = {
     ...(bytes === undefined ? {} : { maxBytes: isNone(bytes) ? null : sizeOption('--max-bytes', bytes) }),
     ...(objects === undefined ? {} : { maxObjects: isNone(objects) ? null : numberOption('--max-objects', objects) }),
@@ -145,6 +168,7 @@ function parseArguments(words: readonly string[]): Invocation {
     access: s3Access(process.env, { endpoint: values.endpoint, region: values.region }),
     name,
     quota: removes ? { maxBytes: null, maxObjects: null } : limits,
+    cache,
     etag: etag?.toUpperCase(),
     namespace,
     json: values.json,
@@ -167,7 +191,9 @@ async function changeQuota(access: S3Access, name: string, change: Invocation['q
   await write(access, name, { query: 'quota', body: limits === '' ? '' : `<QuotaConfiguration>${limits}</QuotaConfiguration>` });
 }
 
-async function run({ access, name, quota, etag, namespace, json }: Invocation): Promise<string> {
+async function run({ access, name, quota, cache, etag, namespace, json }: Invocation): Promise<string> {
+  if (name !== undefined && cache !== undefined)
+    await changeCache(access, { name, head: await send(access, { method: 'HEAD', path: `/${name}` }) }, cache);
   if (name !== undefined && Object.keys(quota).length > 0) await changeQuota(access, name, quota);
   if (name !== undefined && etag !== undefined)
     await write(access, name, { query: ETAG_QUERY, body: `<ETagConfiguration><Algorithm>${etag}</Algorithm></ETagConfiguration>` });

@@ -1,4 +1,5 @@
 /** Reads the values of command-line options. Errors name option, value and expectation. */
+import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../text/cache-limits.ts';
 import { DURATION_FORMS, readDuration } from '../text/duration.ts';
 import { readWholeNumber } from '../text/number.ts';
 import { readSize, SIZE_FORMS } from '../text/size.ts';
@@ -15,6 +16,16 @@ export function sizeOption(option: string, text: string): number {
 /** In milliseconds. */
 export function durationOption(option: string, text: string): number {
   return readDuration(text) ?? refuse(option, text, DURATION_FORMS);
+}
+
+/** In bytes. */
+export function cacheSizeOption(option: string, text: string): number {
+  return readCacheSize(text) ?? refuse(option, text, CACHE_SIZE_FORMS);
+}
+
+/** In seconds. */
+export function cacheAgeOption(option: string, text: string): number {
+  return readCacheAge(text) ?? refuse(option, text, CACHE_AGE_FORMS);
 }
 
 export function numberOption(option: string, text: string, least = 0): number {

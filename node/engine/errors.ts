@@ -15,7 +15,7 @@ export type EngineErrorCode =
   /** The drives are full. */
   | 'InsufficientStorage'
   | 'InvalidArgument'
-  /** Object Lock and suspended versioning exclude each other. */
+  /** Object Lock and suspended versioning exclude each other, or the setting does not apply to this kind of bucket. */
   | 'InvalidBucketState'
   | 'InvalidPart'
   | 'InvalidPartOrder'

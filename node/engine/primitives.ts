@@ -4,7 +4,7 @@
  * Each is one operation of the store, complete or not at all, as the consistency protocol defines it. A failed call
  * rejects with EngineError. Bucket names and keys are passed as they are; nothing here validates names.
  */
-import type { NativeEngine, RawCompletion, RawCondition, RawHead, RawQuery, Usage } from './addon.ts';
+import type { NativeEngine, RawCache, RawCompletion, RawCondition, RawHead, RawQuery, Usage } from './addon.ts';
 import type { Calls } from './calls.ts';
 import { type ChecksumKind, checksumKindHeaders, type ListPage, readChecksumKind, readListPage } from './list-page.ts';
 import { Semaphore } from './semaphore.ts';
@@ -143,8 +143,10 @@ export type Primitives = {
   ): Promise<void>;
   /** The bucket's id, which differs if the bucket is deleted and created again. */
   headBucket(bucket: string): Promise<string>;
-  /** Rejects with PreconditionFailed where the bucket exists. */
-  createBucket(bucket: string): Promise<void>;
+  /** Rejects with PreconditionFailed where the bucket exists. With `cache`, it is a cache bucket. */
+  createBucket(bucket: string, cache?: RawCache): Promise<void>;
+  /** Replaces both limits of a cache bucket. Rejects with InvalidBucketState for a durable one. */
+  resizeCache(bucket: string, cache: RawCache): Promise<void>;
   /** False: not empty. */
   deleteBucket(bucket: string): Promise<boolean>;
   listBuckets(query: BucketQuery): Promise<BucketPage>;
@@ -264,8 +266,11 @@ export function nativePrimitives(native: NativeEngine, calls: Calls): Primitives
       const end = await calls.run((id) => native.clusterVersion(id));
       return present(end.clusterVersion, 'clusterVersion');
     },
-    async createBucket(bucket) {
-      await calls.run((id) => native.createBucket(id, bucket));
+    async createBucket(bucket, cache) {
+      await calls.run((id) => (cache === undefined ? native.createBucket(id, bucket) : native.createCacheBucket(id, bucket, cache)));
+    },
+    async resizeCache(bucket, cache) {
+      await calls.run((id) => native.resizeCache(id, bucket, cache));
     },
     async deleteBucket(bucket) {
       const end = await calls.run((id) => native.deleteBucket(id, bucket));

@@ -21,6 +21,7 @@ import { listParts } from './operations/list-parts.ts';
 import { objectLocks } from './operations/object-locks.ts';
 import { objectTagging } from './operations/object-tagging.ts';
 import { postObject } from './operations/post-object.ts';
+import { cache } from './settings/cache.ts';
 import { cors } from './settings/cors.ts';
 import { encryption } from './settings/encryption.ts';
 import { etag } from './settings/etag.ts';
@@ -59,6 +60,7 @@ export const operations = [
   ...objectLocks,
   ...objectTagging,
   // Bucket settings.
+  ...cache,
   ...cors,
   ...encryption,
   ...etag,

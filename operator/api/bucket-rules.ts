@@ -1,9 +1,10 @@
 /** Validation of an OpenLakeBucket beyond its schema. It mirrors the cluster's checks, so that a file can be validated offline. */
 import type { Problem } from '../../node/config/check.ts';
 import { bucketNameProblem } from '../../node/names/bucket-name.ts';
+import { CACHE_AGE_FORMS, CACHE_SIZE_FORMS, readCacheAge, readCacheSize } from '../../node/text/cache-limits.ts';
 import { readSize, SIZE_FORMS } from '../../node/text/size.ts';
 import { readDateTime } from '../../node/text/time.ts';
-import type { BucketSpec } from './bucket.ts';
+import { type BucketSpec, NOT_FOR_CACHES } from './bucket.ts';
 
 type LifecycleRule = NonNullable<BucketSpec['lifecycle']>[number];
 
@@ -21,6 +22,7 @@ export function checkBucketRules(name: string, spec: BucketSpec): readonly Probl
       expected: `a valid bucket name (${nameProblem})`,
     }),
     ...unless(readSize(quota?.maxBytes ?? 0) !== undefined, { path: 'spec.quota.maxBytes', value: quota?.maxBytes, expected: SIZE_FORMS }),
+    ...checkCache(spec),
     ...checkLock(spec),
     ...lifecycle.flatMap((rule, index) => checkLifecycleRule(rule, `spec.lifecycle[${index}]`)),
     ...cors.flatMap(({ allowedMethods: value }, index) =>
@@ -30,6 +32,26 @@ export function checkBucketRules(name: string, spec: BucketSpec): readonly Probl
       ),
     ),
     ...unless(isPolicy(policy), { path: 'spec.policy', value: policy, expected: 'a JSON object, as text or as YAML' }),
+  ];
+}
+
+export function checkCache(spec: BucketSpec): readonly Problem[] {
+  if (spec.cache === undefined) return [];
+  const { maxBytes, maxAge } = spec.cache;
+  return [
+    ...unless(readCacheSize(maxBytes) !== undefined, { path: 'spec.cache.maxBytes', value: maxBytes, expected: CACHE_SIZE_FORMS }),
+    ...unless(maxAge === undefined || readCacheAge(maxAge) !== undefined, {
+      path: 'spec.cache.maxAge',
+      value: maxAge,
+      expected: CACHE_AGE_FORMS,
+    }),
+    ...NOT_FOR_CACHES.flatMap((field) =>
+      unless(spec[field] === undefined, {
+        path: `spec.${field}`,
+        value: spec[field],
+        expected: 'none, as a cache bucket does not support it',
+      }),
+    ),
   ];
 }
 

@@ -12,6 +12,19 @@ export const BUCKET_PLURAL = 'openlakebuckets';
 const closed = { additionalProperties: false } as const;
 const days = (description: string) => Type.Optional(Type.Integer({ minimum: 1, maximum: 36_500, description }));
 
+const Bytes = (minimum: number, description: string) =>
+  Type.Unsafe<string | number>({
+    anyOf: [
+      { type: 'integer', minimum },
+      { type: 'string', maxLength: 32, pattern: SIZE_PATTERN },
+    ],
+    expected: 'bytes such as 500Gi, 2Ti or 1000000000',
+    description,
+  });
+
+/** The fields that a cache bucket cannot have. */
+export const NOT_FOR_CACHES = ['versioning', 'objectLock', 'quota', 'lifecycle', 'etag'] as const;
+
 /** The fields of S3's lifecycle API, in camelCase. */
 const LifecycleRule = Type.Object(
   {
@@ -96,6 +109,27 @@ export const BucketSpecSchema = Type.Object(
         description: 'Name of the bucket. Defaults to the name of the resource. Immutable.',
       }),
     ),
+    cache: Type.Optional(
+      Type.Object(
+        {
+          maxBytes: Bytes(1024 ** 2, 'Total size above which objects are evicted, such as `200Gi`. At least 1Mi.'),
+          maxAge: Type.Optional(
+            Type.String({
+              pattern: '^([0-9]+|([0-9]+([.][0-9]+)? ?[a-z]+ ?)+)$',
+              maxLength: 32,
+              expected: 'a duration such as 90s, 1h30m or 7d',
+              description: 'Age at which objects are evicted, such as `1h`. From 1s to 365d. Defaults to no limit.',
+            }),
+          ),
+        },
+        {
+          ...closed,
+          description:
+            'Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. ' +
+            'Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.',
+        },
+      ),
+    ),
     versioning: Type.Optional(
       Type.Enum(['Enabled', 'Suspended'], { description: 'Versioning state of the bucket: `Enabled` or `Suspended`.' }),
     ),
@@ -123,16 +157,7 @@ export const BucketSpecSchema = Type.Object(
     quota: Type.Optional(
       Type.Object(
         {
-          maxBytes: Type.Optional(
-            Type.Unsafe<string | number>({
-              anyOf: [
-                { type: 'integer', minimum: 0 },
-                { type: 'string', maxLength: 32, pattern: SIZE_PATTERN },
-              ],
-              expected: 'bytes such as 500Gi, 2Ti or 1000000000',
-              description: 'Maximum total size, such as `500Gi`.',
-            }),
-          ),
+          maxBytes: Type.Optional(Bytes(0, 'Maximum total size, such as `500Gi`.')),
           maxObjects: Type.Optional(Type.Integer({ minimum: 0, description: 'Maximum number of objects.' })),
         },
         { ...closed, description: 'Quota of the bucket. `{}`: no limits.' },

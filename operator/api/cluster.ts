@@ -86,6 +86,15 @@ const Io = Type.Object(
         description: 'How long a drive must be failed or missing before a spare drive replaces it. Defaults to 600.',
       }),
     ),
+    cacheBytesPerDay: Type.Optional(
+      Type.String({
+        pattern: SIZE_PATTERN,
+        maxLength: 20,
+        nodeKey: 'io.cache_bytes_per_day',
+        expected: 'a size such as 4TB, 2Ti or a number in quotes',
+        description: 'Bytes that cache buckets may write to each drive in a day, such as `4TB`. Defaults to no limit.',
+      }),
+    ),
   },
   { ...closed, default: {} },
 );

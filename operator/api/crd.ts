@@ -7,7 +7,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
-import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema } from './bucket.ts';
+import { BUCKET_KIND, BUCKET_PLURAL, BucketSpecSchema, BucketStatusSchema, NOT_FOR_CACHES } from './bucket.ts';
 import { ClusterSchema, GROUP, KIND, PLURAL, SpecSchema, VERSION } from './cluster.ts';
 import { referencePage } from './reference-page.ts';
 import {
@@ -116,6 +116,11 @@ function buildBucketCrd(): Json {
       message: 'expected no change: bucketName is immutable',
     },
     { rule: 'self.clusterRef == oldSelf.clusterRef', message: 'expected no change: clusterRef is immutable' },
+    { rule: 'has(self.cache) == has(oldSelf.cache)', message: 'expected no change: cache cannot be added or removed' },
+    ...NOT_FOR_CACHES.map((field) => ({
+      rule: `!has(self.cache) || !has(self.${field})`,
+      message: `expected no ${field}, which a cache bucket does not support`,
+    })),
   ];
   return definition({
     kind: BUCKET_KIND,

@@ -12,7 +12,7 @@ import { reasons } from '../../operator/api/reasons.ts';
 import { startFakeKube } from '../operator/fake-kube/fake-kube.ts';
 import { createResource, isDone, startOperator } from '../operator/main/running-operator.ts';
 import { eventually, waitForValue } from '../support/wait.ts';
-import { startCluster } from './cluster.ts';
+import { openlake, startCluster } from './cluster.ts';
 import { fourNodes } from './four-nodes.ts';
 import { rawClient } from './signed-request.ts';
 
@@ -75,6 +75,10 @@ async function operatorMetrics(): Promise<string> {
 test('every metric and label that alerts and dashboard name is exported', async () => {
   await using cluster = await startCluster();
   const { nodes } = await cluster.waitHealthy();
+  // Nodes export the metrics of caches only for a cache bucket that is in use.
+  assert.equal((await openlake(['bucket', 'blocks', '--cache', '64MiB'], cluster.env)).code, 0);
+  using client = rawClient(cluster.env);
+  assert.equal((await client.send('PUT', '/blocks/key', { body: randomBytes(4096) })).status, 200);
   const ofOperator = await operatorMetrics();
   const page = readFileSync(join(import.meta.dirname, '../../docs/reference/metrics.md'), 'utf8');
   for (const [, name = ''] of ofOperator.matchAll(/^# TYPE (\w+)/gm)) assert.match(page, new RegExp(`\\b${name}\\b`));

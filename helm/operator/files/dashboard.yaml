@@ -121,6 +121,40 @@ panels:
         legend: "{{reason}}"
       - expr: sum(openlake_rebalance_stuck_objects{namespace="$namespace", openlake_cluster="$cluster"})
         legend: stuck objects
+  - title: Cache buckets, hit ratio
+    unit: percentunit
+    queries:
+      - expr: |
+          sum by (bucket) (rate(openlake_cache_hits_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / (sum by (bucket) (rate(openlake_cache_hits_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+              + sum by (bucket) (rate(openlake_cache_misses_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])))
+        legend: "{{bucket}} GET"
+      - expr: |
+          sum by (bucket) (rate(openlake_cache_lookup_hits_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / (sum by (bucket) (rate(openlake_cache_lookup_hits_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+              + sum by (bucket) (rate(openlake_cache_lookup_misses_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval])))
+        legend: "{{bucket}} HEAD and exists"
+  - title: Cache buckets, size and limit
+    unit: bytes
+    queries:
+      - expr: sum by (bucket) (openlake_cache_bytes{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: "{{bucket}}"
+      - expr: max by (bucket) (openlake_cache_max_bytes{namespace="$namespace", openlake_cluster="$cluster"})
+        legend: "{{bucket}} limit"
+  - title: Cache buckets, evictions and declined writes
+    unit: ops
+    queries:
+      - expr: sum by (bucket) (rate(openlake_cache_evictions_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} evicted"
+      - expr: sum by (bucket) (rate(openlake_cache_declined_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}} declined"
+  - title: Cache buckets, mean age at eviction
+    unit: s
+    queries:
+      - expr: |
+          sum by (bucket) (rate(openlake_cache_eviction_age_seconds_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+            / sum by (bucket) (rate(openlake_cache_evictions_total{namespace="$namespace", openlake_cluster="$cluster"}[$__rate_interval]))
+        legend: "{{bucket}}"
   - title: Data plane memory, fraction of budget
     unit: percentunit
     queries:

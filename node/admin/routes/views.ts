@@ -7,6 +7,7 @@ import type { EngineStatus, RdmaStatus } from '../../engine/addon.ts';
 import { slotOf } from '../../engine/engine-config.ts';
 import { readFrames } from '../../rdma/frames.ts';
 import { BucketNames } from '../bucket-names.ts';
+import { viewCache } from '../caches.ts';
 import { hintsHeld, viewHeal } from '../heal.ts';
 import { viewLifecycle } from '../lifecycle.ts';
 import type { NodeState } from '../node-state.ts';
@@ -91,8 +92,9 @@ export function addViewRoutes(server: TypedServer, state: NodeState): void {
 
   server.get('/buckets', { schema: { summary: 'Usage and quota by bucket', security, response: responses(BucketsView) } }, async () => {
     const { buckets, missingSets } = await state.usage();
-    const views = buckets.map(({ maxObjects = null, maxBytes = null, ...usage }) => {
-      return { ...usage, olderVersions: usage.noncurrentVersions, olderVersionBytes: usage.noncurrentVersionBytes, maxObjects, maxBytes };
+    const views = buckets.map(({ maxObjects = null, maxBytes = null, cache, ...usage }) => {
+      const aliases = { olderVersions: usage.noncurrentVersions, olderVersionBytes: usage.noncurrentVersionBytes };
+      return { ...usage, ...aliases, maxObjects, maxBytes, ...(cache && { cache: viewCache(cache) }) };
     });
     return { buckets: views, missingSets };
   });

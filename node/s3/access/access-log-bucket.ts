@@ -10,6 +10,7 @@ import { EngineError } from '../../engine/errors.ts';
 import type { BucketSettings, Condition, Primitives } from '../../engine/primitives.ts';
 import type { ControlReply, ControlRequest } from '../../engine/requests.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
+import { findCache } from '../settings/cache.ts';
 
 export const LOG_TARGET_METHOD = 'GET log target';
 /** Who created a bucket: `user NAME`, `role NAME` or `namespace NAME`. Absent: the root user, or an earlier release. */
@@ -53,6 +54,7 @@ async function verify(bucket: string, target: string, { primitives, namespace }:
     return refuse('a user or another namespace created it or owns it; create the bucket as the root user');
   }
   if (bound === undefined) {
+    if ((await findCache(bucket, primitives)) !== undefined) return refuse('it is a cache bucket, which would evict the log');
     const text = [...lines, `${id} ${target}`].slice(-BINDINGS.limit).join('\n');
     const unchanged: Condition = bindings === undefined ? { kind: 'absent' } : { kind: 'matches', etag: bindings.etag };
     await primitives.writeBucketSettings(BINDINGS.bucket, BINDINGS.setting, text, unchanged);

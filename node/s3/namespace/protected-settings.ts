@@ -88,6 +88,7 @@ export function protectSettings(request: ControlRequest, primitives: Primitives)
       change(setting, text, () => primitives.writeBucketSettings(name, setting, text, ...rest)),
     writeVersioning: (name, status) => change(VERSIONING, status, () => primitives.writeVersioning(name, status)),
     writeObjectLock: (name, text) => change(LOCK_SETTING, text, () => primitives.writeObjectLock(name, text)),
+    resizeCache: (name, limits) => change('cache', undefined, () => primitives.resizeCache(name, limits)),
     deleteBucket: async (name) => {
       if (!isAdministrator && (await hasNamespace())) await admitDeletion(caller);
       return await primitives.deleteBucket(name);

@@ -1,5 +1,6 @@
-/** CreateBucket: naming rules, region, initial tags, ACL, Object Lock, and the response for an existing bucket. */
+/** CreateBucket: naming rules, region, initial tags, ACL, Object Lock, cache limits, and the response for an existing bucket. */
 
+import type { RawCache } from '../../engine/addon.ts';
 import { EngineError } from '../../engine/errors.ts';
 import type { Primitives } from '../../engine/primitives.ts';
 import { bucketNameProblem } from '../../names/bucket-name.ts';
@@ -12,6 +13,7 @@ import { buildTagSet, readTagSet, TAG_SCHEMA } from '../objects/tag-set.ts';
 import type { Operation } from '../operation.ts';
 import { TEXT, texts, xmlDocument } from '../request/xml-schema.ts';
 import { emptyReply } from '../service.ts';
+import { isCacheTag, readCacheTags, requireSameCache } from '../settings/cache.ts';
 import { LOCK_ENABLED, LOCK_SETTING } from '../settings/object-lock.ts';
 import { changeBucketAccess, OWNERSHIPS, refuseBlockedList } from '../settings/ownership.ts';
 
@@ -33,19 +35,21 @@ export const createBucket = {
   handler: async (request, { primitives, owner, region }) => {
     const name = request.bucket;
     checkName(name);
-    const { constraint, tags } = readConfiguration(request.body);
+    const { constraint, tags, cache } = readConfiguration(request.body);
     if (constraint !== undefined && constraint !== region && constraint !== signedRegion(request.headers)) {
       const message = `LocationConstraint is "${constraint}", expected "${region}".`;
       throw new S3Error('InvalidLocationConstraint', message, { LocationConstraint: constraint });
     }
     const isLocked = asksForLock(request.headers);
+    if (isLocked && cache !== undefined) throw new S3Error('InvalidBucketState', 'A cache bucket does not support Object Lock.');
     const access = readAccess(request.headers, owner.id);
     authorizeGrants(request, access.list);
-    const isNew = await create(name, primitives, request.principal);
+    const isNew = await create(name, primitives, { creator: request.principal, cache });
     // An existing bucket may come from an interrupted first attempt. But for an IAM user, it may also be another team's.
     const mayChange = isNew || request.principal === 'root';
     const asksForMore = tags !== undefined || isLocked || access.ownership !== undefined;
     if (!isNew && (region !== LENIENT_REGION || (asksForMore && !mayChange))) throw new S3Error('BucketAlreadyOwnedByYou');
+    if (!isNew && cache !== undefined) await requireSameCache(name, primitives, cache);
     if (mayChange) {
       await afterCreation(async () => {
         if (tags !== undefined) await addTags(name, tags, primitives);
@@ -62,15 +66,18 @@ function checkName(name: string): void {
   if (problem !== undefined) throw new S3Error('InvalidBucketName', `The bucket name "${name}" is not valid: ${problem}.`);
 }
 
+/** `cache`: undefined for a durable bucket. */
+type Creation = { readonly creator: string; readonly cache: RawCache | undefined };
+
 /** Creates a bucket and records its creator. Returns false if it already exists. */
-export async function makeBucket(name: string, primitives: Primitives, creator: string): Promise<boolean> {
+export async function makeBucket(name: string, primitives: Primitives, creation: Creation): Promise<boolean> {
   checkName(name);
-  return await create(name, primitives, creator);
+  return await create(name, primitives, creation);
 }
 
-async function create(name: string, primitives: Primitives, creator: string): Promise<boolean> {
+async function create(name: string, primitives: Primitives, { creator, cache }: Creation): Promise<boolean> {
   try {
-    await primitives.createBucket(name);
+    await primitives.createBucket(name, cache);
   } catch (error) {
     if (error instanceof EngineError && error.code === 'PreconditionFailed') return false;
     throw error;
@@ -145,10 +152,10 @@ function signedRegion(headers: ReadonlyMap<string, string>): string | undefined 
 }
 
 /** `tags`: the document to store. */
-type Configuration = { readonly constraint: string | undefined; readonly tags: string | undefined };
+type Configuration = { readonly constraint: string | undefined; readonly tags: string | undefined; readonly cache: RawCache | undefined };
 
 function readConfiguration(body: Buffer): Configuration {
-  if (body.length === 0) return { constraint: undefined, tags: undefined };
+  if (body.length === 0) return { constraint: undefined, tags: undefined, cache: undefined };
   const configuration = DOCUMENT.parse(body);
   for (const name of ['Location', 'Bucket']) {
     if (configuration.all(name).length > 0)
@@ -159,5 +166,10 @@ function readConfiguration(body: Buffer): Configuration {
   const tagging = new XmlElement('Tagging');
   tagging.append(set);
   const tags = readTagSet(tagging, 'bucket');
-  return { constraint: configuration.text('LocationConstraint') || undefined, tags: tags.length === 0 ? undefined : buildTagSet(tags) };
+  const stored = tags.filter((tag) => !isCacheTag(tag));
+  return {
+    constraint: configuration.text('LocationConstraint') || undefined,
+    tags: stored.length === 0 ? undefined : buildTagSet(stored),
+    cache: readCacheTags(tags),
+  };
 }

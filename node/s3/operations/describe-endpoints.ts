@@ -5,8 +5,8 @@ import { originOf } from '../objects/url.ts';
 import type { Operation } from '../operation.ts';
 import type { ClusterNetwork } from '../service.ts';
 
-/** Below it, a batch may reach a node of the previous release, which rejects it. */
-const BATCH_CLUSTER_VERSION = 3;
+/** Below it, a request may reach a node of the previous release, which has neither batches nor cache buckets. */
+const EXTENSIONS_CLUSTER_VERSION = 3;
 const WILDCARD_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
 
 type NodeEndpoint = { readonly name: string; readonly endpoint: string };
@@ -21,9 +21,11 @@ export const describeEndpoints = {
     const config = service.network?.();
     // libfabric is loaded for the first token, so only the configuration can rule out RDMA.
     const mayAcceptTokens = config !== undefined && config.network?.rdma !== 'off';
+    // A served folder has no drives to cache on.
+    const features = ['batch', 'exists', ...(config === undefined ? [] : ['cache'])];
     const description = {
       product: 'openlake',
-      features: (await service.primitives.clusterVersion()) >= BATCH_CLUSTER_VERSION ? ['batch', 'exists'] : [],
+      features: (await service.primitives.clusterVersion()) >= EXTENSIONS_CLUSTER_VERSION ? features : [],
       nodes: nodeEndpoints(config, originOf(request)),
       ...(mayAcceptTokens ? { rdma: { quarantineMs: RDMA_QUARANTINE_MS } } : {}),
     };

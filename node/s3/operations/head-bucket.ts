@@ -14,10 +14,12 @@ export const headBucket = {
   parameters: ['read-stats'],
   handler: async (request, service) => {
     const { buckets, missingSets } = await service.primitives.usage(request.bucket);
+    const cache = buckets[0]?.cache;
     return emptyReply(200, {
       'x-amz-bucket-region': service.region,
       'content-type': 'application/xml',
       ...(missingSets > 0 ? {} : usageHeaders(buckets[0])),
+      ...(cache === undefined ? {} : { 'x-openlake-cache-max-bytes': String(cache.limits.maxBytes) }),
     });
   },
 } as const satisfies Operation;

@@ -12,6 +12,7 @@ import { invalidArgument, S3Error, toS3Error } from '../errors.ts';
 import type { BucketRequest } from '../operation.ts';
 import { texts, xmlDocument } from '../request/xml-schema.ts';
 import { documentReply, type S3Service } from '../service.ts';
+import { findCache } from './cache.ts';
 import { PUBLIC_ACCESS_SETTING } from './public-access-block.ts';
 import { bucketSetting, putSetting } from './setting.ts';
 
@@ -103,6 +104,8 @@ async function findTarget(target: LogTarget, request: BucketRequest, service: S3
     // Read first: if the bucket is recreated before the check, the stored id is stale and nothing is delivered.
     const id = await service.primitives.headBucket(target.bucket);
     await checkTarget(target, request, service);
+    if ((await findCache(target.bucket, service.primitives)) !== undefined)
+      throw new S3Error('InvalidTargetBucketForLogging', `The bucket ${target.bucket} is a cache bucket, which would evict the log.`);
     return id;
   } catch (error) {
     throw toS3Error(error)?.code === 'NoSuchBucket' ? new S3Error('InvalidTargetBucketForLogging') : error;

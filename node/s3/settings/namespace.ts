@@ -2,15 +2,17 @@
  * The Kubernetes namespace that owns a bucket; the operator lets only that namespace's resources manage it. These operations are an
  * extension of S3, and only the root user may call them, whatever a policy allows.
  */
+import type { RawCache } from '../../engine/addon.ts';
 import { invalidArgument, S3Error } from '../errors.ts';
 import { moveBucket } from '../namespace/move-bucket.ts';
 import { NAMESPACE_SETTING } from '../namespace/setting-authors.ts';
 import { afterCreation, makeBucket } from '../operations/create-bucket.ts';
 import { texts, xmlDocument } from '../request/xml-schema.ts';
 import { documentReply, emptyReply } from '../service.ts';
+import { readCacheLimits, requireSameCache } from './cache.ts';
 import { bucketSetting, readSetting } from './setting.ts';
 
-const DOCUMENT = xmlDocument('BucketNamespace', texts('Name', 'Create'));
+const DOCUMENT = xmlDocument('BucketNamespace', texts('Name', 'Create', 'CacheMaxBytes', 'CacheMaxAgeSeconds'));
 
 export const namespace = bucketSetting('namespace', {
   GET: {
@@ -27,12 +29,13 @@ export const namespace = bucketSetting('namespace', {
     handler: async ({ bucket, body, principal }, service) => {
       requireRoot(principal);
       const { primitives } = service;
-      const { name, isNew } = readNamespace(body);
+      const { name, isNew, cache } = readNamespace(body);
       // One request does both, which makes it unlikely that a failure leaves a bucket without its namespace.
-      if (isNew && !(await makeBucket(bucket, primitives, `namespace ${name}`))) {
+      if (isNew && !(await makeBucket(bucket, primitives, { creator: `namespace ${name}`, cache }))) {
         const owner = await primitives.readBucketSettings(bucket, NAMESPACE_SETTING);
         if (owner?.text !== name)
           throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists, and belongs to another namespace or to none.');
+        if (cache !== undefined) await requireSameCache(bucket, primitives, cache);
         return emptyReply(200);
       }
       if (isNew) await afterCreation(() => primitives.writeBucketSettings(bucket, NAMESPACE_SETTING, name));
@@ -56,7 +59,7 @@ function requireRoot(principal: string): void {
 }
 
 /** `isNew`: the bucket is to be made, and must not be there yet. Throws MalformedXML or InvalidArgument. */
-function readNamespace(body: Buffer): { readonly name: string; readonly isNew: boolean } {
+function readNamespace(body: Buffer): { readonly name: string; readonly isNew: boolean; readonly cache: RawCache | undefined } {
   const document = DOCUMENT.parse(body);
   const name = document.text('Name')?.trim() ?? '';
   const create = document.text('Create')?.trim() ?? 'false';
@@ -67,5 +70,8 @@ function readNamespace(body: Buffer): { readonly name: string; readonly isNew: b
     if (form.test(value)) continue;
     throw invalidArgument(element, value, `${element} is '${value}', expected ${expected}`);
   }
-  return { name, isNew: create === 'true' };
+  const cache = readCacheLimits({ size: 'CacheMaxBytes', age: 'CacheMaxAgeSeconds' }, (element) => document.text(element));
+  if (cache !== undefined && create !== 'true')
+    throw invalidArgument('Create', create, "Create is 'false', expected true with CacheMaxBytes");
+  return { name, isNew: create === 'true', cache };
 }

@@ -1,6 +1,8 @@
 /** The tags of a bucket. The data plane does not read them, so the stored text is the XML document itself. */
+import { S3Error } from '../errors.ts';
 import { buildTagSet, readTagSet, TAGGING } from '../objects/tag-set.ts';
 import type { BucketRequest } from '../operation.ts';
+import { isCacheTag } from './cache.ts';
 import { bucketSetting, deleteSetting, getSetting, putSetting } from './setting.ts';
 
 const SETTING = 'tagging';
@@ -13,6 +15,13 @@ export const tagging = bucketSetting('tagging', {
 
 function toText({ body }: BucketRequest): string | undefined {
   const tags = readTagSet(TAGGING.parse(body), 'bucket');
+  const key = tags.find(isCacheTag)?.key;
+  if (key !== undefined) {
+    throw new S3Error('InvalidTag', 'The TagKey you have provided is invalid', {
+      TagKey: key,
+      Detail: `Only CreateBucket accepts ${key}. PutBucketCacheConfiguration changes the limits of a cache bucket.`,
+    });
+  }
   // In S3, an empty tag set is the same as none.
   return tags.length === 0 ? undefined : buildTagSet(tags);
 }

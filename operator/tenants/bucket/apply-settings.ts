@@ -57,7 +57,9 @@ function driftHash(document: string, found: string): string {
 /** The setting as the cluster returns it; empty if the bucket has none. */
 export async function readSetting(storage: StorageClient, bucket: string, parameter: string): Promise<string> {
   try {
-    return await storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter });
+    const document = await storage.s3({ method: 'GET', path: `/${bucket}`, query: parameter });
+    // The usage of a cache changes constantly, and is no drift.
+    return parameter === 'cache' ? document.replace(/<Usage>.*<\/Usage>/s, '') : document;
   } catch (error) {
     if (error instanceof AwsError && error.status === 404 && error.code !== 'NoSuchBucket') return '';
     throw error;

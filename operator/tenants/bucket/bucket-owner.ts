@@ -1,7 +1,10 @@
 /** The namespace that owns a bucket. It is stored in a bucket setting that only the root user can write (node/s3, bucket-namespace). */
 import { AwsError, parseResponse } from '../../../node/client/aws-client.ts';
+import type { BucketSpec } from '../../api/bucket.ts';
 import type { StorageClient } from '../storage-client.ts';
-import { xmlElement } from './xml.ts';
+import { requireCacheSupport } from './cache.ts';
+import { cacheLimits } from './wanted-settings.ts';
+import { type XmlContent, xmlElement } from './xml.ts';
 
 export type BucketOwner =
   | { readonly kind: 'absent' }
@@ -24,9 +27,12 @@ export async function findOwner(storage: StorageClient, bucket: string): Promise
 export async function createBucket(
   storage: StorageClient,
   bucket: { readonly name: string; readonly namespace: string },
+  cache: BucketSpec['cache'],
 ): Promise<boolean> {
+  if (cache !== undefined) await requireCacheSupport(storage);
+  const limits = cache && cacheLimits(cache);
   try {
-    await writeOwner(storage, bucket, true);
+    await writeOwner(storage, bucket, { Create: true, CacheMaxBytes: limits?.MaxBytes, CacheMaxAgeSeconds: limits?.MaxAgeSeconds });
     return true;
   } catch (error) {
     if (error instanceof AwsError && error.code === 'BucketAlreadyOwnedByYou') return false;
@@ -36,14 +42,14 @@ export async function createBucket(
 
 /** Assigns an existing bucket to the namespace. */
 export async function adoptBucket(storage: StorageClient, bucket: { readonly name: string; readonly namespace: string }): Promise<void> {
-  await writeOwner(storage, bucket, false);
+  await writeOwner(storage, bucket, { Create: false });
 }
 
 async function writeOwner(
   storage: StorageClient,
   bucket: { readonly name: string; readonly namespace: string },
-  isNew: boolean,
+  elements: Readonly<Record<string, XmlContent | undefined>>,
 ): Promise<void> {
-  const body = xmlElement('BucketNamespace', { Name: bucket.namespace, Create: isNew });
+  const body = xmlElement('BucketNamespace', { Name: bucket.namespace, ...elements });
   await storage.s3({ method: 'PUT', path: `/${bucket.name}`, query: 'namespace', body });
 }

@@ -6,8 +6,10 @@
  */
 
 import { AwsError } from '../../../node/client/aws-client.ts';
+import { describeProblem } from '../../../node/config/check.ts';
 import { APPLIED_SETTINGS, ON_BEHALF_OF, SET_BY_ADMINISTRATOR } from '../../../node/names/namespace-protocol.ts';
 import type { BucketSpec, BucketStatus } from '../../api/bucket.ts';
+import { checkCache } from '../../api/bucket-rules.ts';
 import { GROUP } from '../../api/cluster.ts';
 import { no, yes } from '../../plan/conditions.ts';
 import type { FoundCluster } from '../find-cluster.ts';
@@ -16,6 +18,7 @@ import type { Outcome, Tenant, TenantKind } from '../tenant.ts';
 import { revokeBucket } from '../user/revoke-bucket.ts';
 import { applySettings } from './apply-settings.ts';
 import { adoptBucket, type BucketOwner, createBucket, findOwner } from './bucket-owner.ts';
+import { isCacheBucket } from './cache.ts';
 import { restrictSettings } from './restrict-settings.ts';
 
 type Bucket = Tenant<BucketSpec, BucketStatus>;
@@ -69,7 +72,11 @@ async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outco
   const name = bucketNameOf(bucket);
   const { settings = {} } = bucket.status;
   const owner = await findOwner(storage, name);
-  const conflict = await claimBucket({ name, namespace: bucket.namespace }, owner, cluster);
+  // Other settings can be corrected after the creation, but the limits of a cache are part of it.
+  const problems = owner.kind === 'absent' ? checkCache(bucket.spec) : [];
+  if (problems.length > 0)
+    return { ready: no('SettingRefused', problems.map(describeProblem).join('; ')), isStalled: true, status: { endpoint } };
+  const conflict = await claimBucket(bucket, owner, cluster);
   if (conflict !== undefined) return { ready: no('NameTaken', conflict), isStalled: true, status: { endpoint } };
 
   const { wanted, denied, repair } = await restrictSettings(storage, { name, spec: bucket.spec }, cluster.deniesComplianceLock === true);
@@ -106,21 +113,26 @@ async function applyBucket(bucket: Bucket, cluster: FoundCluster): Promise<Outco
 
 /** Creates or adopts the bucket for the namespace, unless it owns it already. Returns why that is impossible, if it is. */
 async function claimBucket(
-  place: { readonly name: string; readonly namespace: string },
+  bucket: Bucket,
   owner: BucketOwner,
   { storage, isHome, accessLogBucket }: FoundCluster,
 ): Promise<string | undefined> {
+  const place = { name: bucketNameOf(bucket), namespace: bucket.namespace };
   const { name, namespace } = place;
+  const { cache } = bucket.spec;
   const advice = 'set spec.bucketName to another name in a new resource';
   if (owner.kind === 'absent') {
     if (name === accessLogBucket && !isHome) return `the name ${name} is reserved by the cluster: ${advice}`;
     // Users with permissions on an earlier bucket of this name must not gain access to the new one.
     await revokeBucket(storage, place);
-    if (await createBucket(storage, place)) return undefined;
-  } else if (owner.namespace === undefined && isHome) {
-    await adoptBucket(storage, place);
+    if (await createBucket(storage, place, cache)) return undefined;
+  } else if (owner.namespace === namespace || (owner.namespace === undefined && isHome)) {
+    const isCache = await isCacheBucket(storage, name);
+    if (isCache === (cache === undefined))
+      return `bucket ${name} already exists and is ${isCache ? 'a' : 'not a'} cache bucket, which cannot be changed: ${advice}`;
+    if (owner.namespace === undefined) await adoptBucket(storage, place);
     return undefined;
-  } else if (owner.namespace === namespace) return undefined;
+  }
   const command = `openlake bucket ${name} --namespace ${namespace}`;
   return `bucket ${name} already exists and does not belong to the namespace ${namespace}: ${advice}, or ask an administrator to run '${command}'`;
 }

@@ -3,6 +3,7 @@
  *
  * A setting that the spec omits is not managed. An empty value is managed: the setting is deleted.
  */
+import { readCacheAge, readCacheSize } from '../../../node/text/cache-limits.ts';
 import { readSize } from '../../../node/text/size.ts';
 import type { BucketSpec } from '../../api/bucket.ts';
 import { policyText } from '../policy-text.ts';
@@ -19,11 +20,12 @@ export type WantedSetting = {
 
 /** In the order in which they are to be written. */
 export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
-  const { versioning, objectLock, encryption, quota, etag, lifecycle, cors, tags, policy } = spec;
+  const { cache, versioning, objectLock, encryption, quota, etag, lifecycle, cors, tags, policy } = spec;
   const settings: WantedSetting[] = [];
   const want = (field: string, parameter: string, document: string): void => {
     settings.push({ field, parameter, document });
   };
+  if (cache !== undefined) want('cache', 'cache', xmlElement('CacheConfiguration', cacheLimits(cache)));
   const status = versioning ?? (objectLock === undefined ? undefined : 'Enabled');
   if (status !== undefined) want('versioning', 'versioning', xmlElement('VersioningConfiguration', { Status: status }));
   if (objectLock !== undefined) want('objectLock', 'object-lock', lockDocument(objectLock));
@@ -45,6 +47,14 @@ export function wantedSettings(spec: BucketSpec): readonly WantedSetting[] {
   // The last one, as it may forbid to change the others.
   if (policy !== undefined) want('policy', 'policy', policyText(policy));
   return settings;
+}
+
+/** A value that is out of range is passed on, so that the cluster refuses it. */
+export function cacheLimits({ maxBytes, maxAge }: NonNullable<BucketSpec['cache']>): {
+  readonly MaxBytes: string | number;
+  readonly MaxAgeSeconds: string | number | undefined;
+} {
+  return { MaxBytes: readCacheSize(maxBytes) ?? maxBytes, MaxAgeSeconds: maxAge && (readCacheAge(maxAge) ?? maxAge) };
 }
 
 function lockDocument({ mode, days, years }: NonNullable<BucketSpec['objectLock']>): string {

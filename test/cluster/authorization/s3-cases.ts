@@ -49,6 +49,7 @@ const SETTINGS = [
   ['abac', 'BucketAbac', 'BucketAbac', 'Get'],
   ['accelerate', 'BucketAccelerateConfiguration', 'AccelerateConfiguration', 'Get'],
   ['acl', 'BucketAcl', 'BucketAcl', 'Get'],
+  ['cache', 'BucketCacheConfiguration', 'BucketCacheConfiguration', 'Get Put'],
   ['cors', 'BucketCors', 'BucketCORS', 'Get Put Delete'],
   ['encryption', 'BucketEncryption', 'EncryptionConfiguration', 'Get Put Delete'],
   ['etagConfiguration', 'BucketETagConfiguration', 'BucketETagConfiguration', 'Get Put Delete'],
@@ -72,6 +73,7 @@ const SETTINGS = [
 ] as const;
 
 const DOCUMENTS: Readonly<Record<string, string>> = {
+  cache: xml('CacheConfiguration', '<MaxBytes>1073741824</MaxBytes>'),
   cors: xml('CORSConfiguration', '<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>'),
   encryption: xml(
     'ServerSideEncryptionConfiguration',
@@ -113,7 +115,8 @@ function settingCases({ name: bucket, policy }: Bucket): readonly Case[] {
         name: verb + name,
         request: verb === 'Put' ? withBody(request, DOCUMENTS[subresource] ?? policy) : request,
         permissions: action === '' ? [] : [permission(actionVerb + action, bucket)],
-        errors: verb === 'Get' ? [404] : [],
+        // The bucket is durable, so it cannot be resized.
+        errors: verb === 'Get' ? [404] : subresource === 'cache' ? [409] : [],
         ...(['policy', 'ownershipControls'].includes(subresource) ? { excludes: 'anonymous' } : {}),
         ...(action === '' ? { excludes: 'all but root' } : {}),
       };

@@ -29,7 +29,7 @@ async function describe(changes: Partial<ClusterNetwork>, { scheme = 'http', ver
 test('it lists every node, and the quarantine unless RDMA is off', async () => {
   assert.deepEqual(await describe({}), {
     product: 'openlake',
-    features: ['batch', 'exists'],
+    features: ['batch', 'exists', 'cache'],
     nodes: [
       { name: 'node-0', endpoint: 'http://10.0.0.1:9000' },
       { name: 'node-7', endpoint: 'http://[fd00::2]:9100' },

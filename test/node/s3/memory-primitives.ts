@@ -2,6 +2,7 @@
  * The engine's primitives over a map in memory: what the documents of S3 operations are tested against, and the model that
  * the real engine's lists are compared with.
  */
+import type { CacheCounters, RawCache } from '../../../node/engine/addon.ts';
 import { EngineError } from '../../../node/engine/errors.ts';
 import type { ChecksumKind, ListRow } from '../../../node/engine/list-page.ts';
 import type {
@@ -39,6 +40,9 @@ export type MemoryBucket = {
   readonly settings: Map<string, BucketSettings>;
   /** It is only noted: each object has one version, which is `null`. */
   versioning?: Versioning;
+  /** It is only noted: nothing is evicted or counted. */
+  cache?: RawCache | undefined;
+  readonly counters?: Partial<CacheCounters>;
 };
 
 type UploadName = { readonly id: string; readonly key: string };
@@ -75,6 +79,11 @@ function checkCondition(condition: Condition | undefined, found: { readonly etag
     differs: condition !== undefined && 'etag' in condition && found?.etag !== condition.etag,
   }[condition?.kind ?? 'none'];
   if (!holds) throw new EngineError('PreconditionFailed', '');
+}
+
+export function cacheCounters(counters: Partial<CacheCounters> = {}): CacheCounters {
+  const reads = { hits: 0, misses: 0, lookupHits: 0, lookupMisses: 0, memoryHits: 0, readBytes: 0 };
+  return { objects: 0, bytes: 0, ...reads, evictions: 0, evictionAgeSeconds: 0, declined: 0, writtenBytes: 0, ...counters };
 }
 
 export function emptyBucket(): MemoryBucket {
@@ -168,9 +177,13 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     async headBucket(bucket) {
       return String(find(bucket).createdMs);
     },
-    async createBucket(bucket) {
+    async createBucket(bucket, cache) {
       if (buckets.has(bucket)) throw new EngineError('PreconditionFailed', '');
-      buckets.set(bucket, emptyBucket());
+      buckets.set(bucket, { ...emptyBucket(), ...(cache && { cache }) });
+    },
+    async resizeCache(bucket, cache) {
+      if (find(bucket).cache === undefined) throw new EngineError('InvalidBucketState', 'The bucket is not a cache bucket.');
+      find(bucket).cache = cache;
     },
     clusterVersion: async () => 3,
     async deleteBucket(bucket) {
@@ -185,7 +198,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
     },
     async usage(bucket) {
       const wanted = bucket === undefined ? [...buckets] : [[bucket, find(bucket)] as const];
-      const used = wanted.map(([name, { objects, uploads }]) => {
+      const used = wanted.map(([name, { objects, uploads, cache, counters }]) => {
         const parts = [...uploads.values()].flatMap((upload) => [...upload.parts.values()]);
         return {
           name,
@@ -195,6 +208,7 @@ export function memoryPrimitives(buckets: Map<string, MemoryBucket> = new Map())
           noncurrentVersionBytes: 0,
           uploadParts: parts.length,
           uploadBytes: sizeOf(parts),
+          ...(cache && { cache: { limits: cache, counters: cacheCounters(counters), unavailableDrives: 0 } }),
         };
       });
       return { buckets: used, missingSets: 0 };

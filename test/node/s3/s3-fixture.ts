@@ -3,6 +3,7 @@ import { XMLParser } from 'fast-xml-parser';
 import type { ControlReply, ControlRequest } from '../../../node/engine/requests.ts';
 import { IdentityStore } from '../../../node/identity/identity-store.ts';
 import { type Outcome, s3Router } from '../../../node/s3/router.ts';
+import { sampleConfig } from '../config/sample-config.ts';
 import { type MemoryBucket, memoryPrimitives } from './memory-primitives.ts';
 
 /** A request as the data plane hands it up. `target` is decoded: `/bucket/key?name=value`. */
@@ -60,4 +61,12 @@ export function documentOf(reply: ControlReply): Record<string, unknown> {
   const [root] = Object.values(document);
   // An empty document has no elements.
   return typeof root === 'object' ? root : {};
+}
+
+/** The router of a cluster with this version over `buckets`. It announces cache buckets from version 3. */
+export function clusterRouter(buckets: Map<string, MemoryBucket>, version = 3): (request: ControlRequest) => Promise<ControlReply> {
+  const primitives = { ...memoryPrimitives(buckets), clusterVersion: () => Promise.resolve(version) };
+  const identities = new IdentityStore(primitives);
+  const owner = { id: 'owner-id', displayName: 'owner' };
+  return s3Router({ primitives, owner, region: 'us-east-1', identities, network: () => sampleConfig() }, () => undefined);
 }

@@ -73,6 +73,10 @@ const requests: Partial<Record<OperationName, readonly ControlRequest[]>> = {
       headers: CHECKSUM,
     }),
   ],
+  GetBucketCacheConfiguration: [controlRequest('GET', '/cache?cache')],
+  PutBucketCacheConfiguration: [
+    controlRequest('PUT', '/cache?cache', { body: '<CacheConfiguration><MaxBytes>2000000</MaxBytes></CacheConfiguration>' }),
+  ],
   PutBucketETagConfiguration: [
     controlRequest('PUT', '/bucket?etagConfiguration', { body: '<ETagConfiguration><Algorithm>CRC64</Algorithm></ETagConfiguration>' }),
   ],
@@ -147,6 +151,7 @@ const isWrite: Readonly<Record<keyof Primitives, boolean>> = {
   changeRetention: true,
   headBucket: false,
   createBucket: true,
+  resizeCache: true,
   deleteBucket: true,
   listBuckets: false,
   usage: false,
@@ -178,6 +183,7 @@ async function run(request: ControlRequest, failing?: { readonly call: number; r
   const buckets = new Map([
     ['bucket', bucket],
     ['empty', emptyBucket()],
+    ['cache', { ...emptyBucket(), cache: { maxBytes: 2 ** 30, maxAgeSeconds: 0 } }],
   ]);
   const calls: (keyof Primitives)[] = [];
   const primitives = new Proxy(memoryPrimitives(buckets), {

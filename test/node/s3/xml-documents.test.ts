@@ -38,6 +38,7 @@ const DOCUMENTS: Readonly<Record<string, string>> = {
   'PUT /bucket?ownershipControls': nested('OwnershipControls/Rule/ObjectOwnership', 'BucketOwnerEnforced'),
   'PUT /bucket?publicAccessBlock': nested('PublicAccessBlockConfiguration/BlockPublicAcls', 'true'),
   'PUT /bucket?quota': nested('QuotaConfiguration/MaxBytes', '5'),
+  'PUT /bucket?cache': nested('CacheConfiguration/MaxBytes', '2000000'),
   'PUT /bucket?etagConfiguration': nested('ETagConfiguration/Algorithm', 'CRC64'),
   'PUT /bucket?namespace': nested('BucketNamespace/Name', 'team'),
   'PUT /other': element('CreateBucketConfiguration', element('LocationConstraint', 'eu-west-1'), element('Tags', tag)),
@@ -95,6 +96,12 @@ const REFUSED: readonly (readonly [request: string, body: string, code: string])
   ['PUT /bucket?website', redirect('https://a.example/'), 'InvalidArgument'],
   ['PUT /bucket?website', redirect('a'.repeat(100_000)), 'InvalidArgument'],
   ['PUT /bucket?quota', nested('QuotaConfiguration/MaxBytes', '9'.repeat(900_000)), 'InvalidArgument'],
+  ['PUT /bucket?cache', nested('CacheConfiguration/MaxBytes', '9'.repeat(900_000)), 'InvalidArgument'],
+  [
+    'PUT /bucket?cache',
+    nested('CacheConfiguration', element('MaxBytes', '2000000'), element('MaxAgeSeconds', '9'.repeat(900_000))),
+    'InvalidArgument',
+  ],
 ];
 
 test('misplaced and repeated elements, and values that are wrong or too long, get a short error', async () => {

@@ -34,6 +34,11 @@ test('enum values, sizes, lists and numbers convert to keys and back', () => {
   assert.deepEqual([restored.spec.service, restored.spec.network.receiveWindow], [spec.service, '1048576']);
 });
 
+test('the daily limit of cache writes converts to bytes', () => {
+  const { spec } = sampleCluster((document) => Object.assign(document.spec, { io: { cacheBytesPerDay: '6.6TB' } }));
+  assert.deepEqual(nodeKeysOf(spec), { io: { cache_bytes_per_day: 6.6e12 } });
+});
+
 test('a duration in seconds converts to a key in milliseconds and back, also if it is zero', () => {
   for (const spareDelaySeconds of [0, 90]) {
     const tables = nodeKeysOf(sampleCluster((document) => Object.assign(document.spec, { io: { spareDelaySeconds } })).spec);

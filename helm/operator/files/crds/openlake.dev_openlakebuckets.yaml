@@ -80,6 +80,24 @@ spec:
                   pattern: ^[a-z0-9][-a-z0-9.]{1,61}[a-z0-9]$
                   maxLength: 63
                   description: Name of the bucket. Defaults to the name of the resource. Immutable.
+                cache:
+                  type: object
+                  properties:
+                    maxBytes:
+                      description: Total size above which objects are evicted, such as `200Gi`. At least 1Mi.
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      maxLength: 32
+                    maxAge:
+                      type: string
+                      pattern: ^([0-9]+|([0-9]+([.][0-9]+)? ?[a-z]+ ?)+)$
+                      maxLength: 32
+                      description: Age at which objects are evicted, such as `1h`. From 1s to 365d. Defaults to no limit.
+                  description: Makes it a cache bucket, which keeps one copy of each object and evicts the oldest. Cannot be added or removed later. Excludes `versioning`, `objectLock`, `quota`, `lifecycle` and `etag`.
+                  required:
+                    - maxBytes
                 versioning:
                   type: string
                   enum:
@@ -298,6 +316,18 @@ spec:
                   message: "expected no change: bucketName is immutable"
                 - rule: self.clusterRef == oldSelf.clusterRef
                   message: "expected no change: clusterRef is immutable"
+                - rule: has(self.cache) == has(oldSelf.cache)
+                  message: "expected no change: cache cannot be added or removed"
+                - rule: "!has(self.cache) || !has(self.versioning)"
+                  message: expected no versioning, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.objectLock)"
+                  message: expected no objectLock, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.quota)"
+                  message: expected no quota, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.lifecycle)"
+                  message: expected no lifecycle, which a cache bucket does not support
+                - rule: "!has(self.cache) || !has(self.etag)"
+                  message: expected no etag, which a cache bucket does not support
             status:
               type: object
               properties:

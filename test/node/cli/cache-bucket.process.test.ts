@@ -1,0 +1,81 @@
+/** `openlake bucket --cache`, as a process, against the control plane's router over memory. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { openlake } from '../../cluster/cluster.ts';
+import { emptyBucket, type MemoryBucket } from '../s3/memory-primitives.ts';
+import { clusterRouter, controlRequest } from '../s3/s3-fixture.ts';
+
+const GIB = 2 ** 30;
+
+async function serve(buckets: Map<string, MemoryBucket>, version = 3) {
+  const send = clusterRouter(buckets, version);
+  const server = createServer((request, response) => {
+    void text(request)
+      .then((body) => send(controlRequest(request.method ?? '', request.url ?? '', { body })))
+      .then(({ status, headers, body }) => response.writeHead(status, headers).end(body));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'key',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+  };
+  return {
+    run: (line: string) => openlake(['bucket', ...line.split(' ')], env),
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
+}
+
+test('it creates a cache bucket, and an option that is left out keeps its value', async () => {
+  const buckets = new Map<string, MemoryBucket>();
+  await using endpoint = await serve(buckets);
+  for (const [options, maxBytes, maxAgeSeconds] of [
+    ['--cache 200GiB --max-age 1h', 200 * GIB, 3600],
+    ['--cache 1GiB', GIB, 3600],
+    ['--max-age 90', GIB, 90],
+    ['--max-age none', GIB, 0],
+  ] as const) {
+    const { code, stderr } = await endpoint.run(`blocks ${options}`);
+    assert.deepEqual([code, stderr, buckets.get('blocks')?.cache], [0, '', { maxBytes, maxAgeSeconds }], options);
+  }
+});
+
+test('it shows the columns of caches only if there is one', async () => {
+  const counters = { hits: 5, misses: 7, evictions: 2, evictionAgeSeconds: 180 };
+  const cache = { ...emptyBucket(), cache: { maxBytes: GIB, maxAgeSeconds: 0 }, counters };
+  await using endpoint = await serve(new Map<string, MemoryBucket>().set('blocks', cache).set('photos', emptyBucket()));
+  const rows = (await endpoint.run('--region us-east-1')).stdout.trim().split('\n');
+  assert.deepEqual(
+    rows.map((row) => row.split(/ {2,}/).slice(5)),
+    [['CACHE', 'MAX AGE', 'HITS', 'MISSES', 'EVICTIONS', 'EVICTION AGE'], ['1.0 GiB', '-', '5', '7', '2', '1m30s'], Array(6).fill('-')],
+  );
+  const { buckets } = JSON.parse((await endpoint.run('--json')).stdout) as { readonly buckets: readonly { readonly cache?: object }[] };
+  assert.deepEqual(
+    buckets.map((bucket) => bucket.cache),
+    [{ maxBytes: GIB, maxAgeSeconds: null, hits: 5, misses: 7, evictions: 2, evictionAgeSeconds: 90 }, undefined],
+  );
+  assert.doesNotMatch((await endpoint.run('photos')).stdout, /CACHE/);
+});
+
+test('what it refuses changes nothing', async () => {
+  const buckets = new Map([['photos', emptyBucket()]]);
+  await using endpoint = await serve(buckets, 2);
+  for (const [line, expectedCode, message] of [
+    ['blocks --cache 1GiB', 1, /not created: cache buckets require a cluster whose nodes all run/],
+    ['blocks --max-age 1h', 1, /does not exist: --cache SIZE creates it/],
+    ['photos --cache 1GiB', 1, /not a cache bucket and cannot become one/],
+    ['blocks --cache 200', 2, /--cache is '200': expected a size of at least 1MiB/],
+    ['blocks --cache 1GiB --max-age 0', 2, /--max-age is '0': expected whole seconds/],
+    ['blocks --cache 1GiB --max-objects 5', 2, /cannot be combined/],
+    ['--cache 1GiB', 2, /require a bucket name/],
+  ] as const) {
+    const { code, stderr } = await endpoint.run(line);
+    assert.match(stderr, message);
+    assert.equal(code, expectedCode, line);
+  }
+  assert.deepEqual(buckets, new Map([['photos', emptyBucket()]]));
+});
