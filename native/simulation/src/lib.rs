@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 
 pub mod archive;
+mod cache;
 mod certificates;
 pub mod checkers;
 pub mod client;

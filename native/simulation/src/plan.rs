@@ -12,6 +12,7 @@ use crate::workload::{Load, Mix};
 use openlake_drive::mutation::Mutation;
 use openlake_fabric::SimTransferFaults;
 use openlake_io::{DurabilityClass, SimOptions};
+use openlake_object::CacheLimits;
 use std::time::Duration;
 
 /// One run.
@@ -40,6 +41,8 @@ pub struct Plan {
     pub transfers: Option<SimTransferFaults>,
     /// The pools that are added and decommissioned.
     pub script: Option<Script>,
+    /// The limits of a cache bucket beside the durable one.
+    pub cache: Option<CacheLimits>,
     /// A bug to be found.
     pub mutation: Option<Mutation>,
 }
@@ -89,6 +92,7 @@ impl Plan {
             versioned: Random::new(seed ^ 0x7e75_1015).percent(30),
             transfers: transfers(seed),
             script: None,
+            cache: None,
             mutation: None,
         }
     }

@@ -2,6 +2,7 @@
 
 mod pools;
 
+use crate::cache::Cache;
 use crate::checkers;
 use crate::client::Client;
 use crate::cluster::{Cluster, RECOVERY_TIMEOUT};
@@ -64,12 +65,14 @@ pub fn run(plan: &Plan, verbose: bool) -> Report {
         history: history.clone(),
         values: Rc::new(Values::new(plan.keys)),
         shift: Rc::default(),
+        cache: plan.cache.map(Cache::new),
     };
     let ended = run.live(&mut cluster, &mut random);
     if ended.is_none() {
         history.problem(cluster.now(), "the run stopped early".to_owned());
     }
     checkers::check_histories(&history, &run.values, cluster.now());
+    Cache::check_histories(&history, cluster.now());
     for problem in memory.problems() {
         history.problem(cluster.now(), problem);
     }
@@ -90,6 +93,7 @@ struct Run<'plan> {
     history: History,
     values: Rc<Values>,
     shift: Rc<Shift>,
+    cache: Option<Cache>,
 }
 
 impl Run<'_> {
@@ -113,6 +117,7 @@ impl Run<'_> {
         checkers::wait_until_healed(cluster, &self.values);
         checkers::read_everything(cluster, &self.values, "after everything was healed");
         versions::read_all(cluster, &self.values, "after everything was healed");
+        self.check_cache(cluster);
         if !self.plan.is_versioned() {
             leftovers::replace_uploads(cluster, &self.values, random);
         }
@@ -224,7 +229,13 @@ impl Run<'_> {
             }
         }
         cluster.end_bootstrap();
-        Some(())
+        self.cache.as_ref().map_or(Some(()), |cache| cache.create(cluster))
+    }
+
+    fn check_cache(&self, cluster: &mut Cluster) {
+        if let Some(cache) = &self.cache {
+            cache.check_recovery(cluster);
+        }
     }
 
     fn all_serve(&self, cluster: &mut Cluster, when: &str) -> Option<()> {
@@ -254,7 +265,7 @@ impl Run<'_> {
     /// Clients on every node that serves or will serve.
     fn employ_clients(&self, cluster: &mut Cluster, seed: u64) {
         let (history, values, shift) = (self.history.clone(), self.values.clone(), self.shift.clone());
-        let (mix, count) = (self.plan.mix.clone(), self.plan.clients_per_node);
+        let (mix, count, cache) = (self.plan.mix.clone(), self.plan.clients_per_node, self.cache.clone());
         let listener: crate::cluster::ServingListener = Rc::new(move |node, start, serving| {
             for number in 0..count {
                 let name = format!("client {node}.{start}.{number}");
@@ -273,6 +284,9 @@ impl Run<'_> {
                     values: values.clone(),
                 };
                 let random = Random::new(seed ^ ((node as u64) << 32) ^ ((start as u64) << 8) ^ number as u64);
+                if let Some(cache) = &cache {
+                    cache.employ(&client, random.clone().split(), mix.clone(), shift.clone());
+                }
                 serving.runtime.spawn(workload::work(client, random, mix.clone(), shift.clone()));
             }
         });

@@ -33,6 +33,9 @@ pub enum Theme {
     Interrupted,
     /// One of the previous five, by the seed.
     Lifetime,
+    /// A cache bucket is used beside the durable one while nodes are cut off, frozen and restarted. In some seeds machines are replaced,
+    /// or pools change.
+    Cache,
 }
 
 const THEMES: [(u64, Theme); 6] = [
@@ -54,7 +57,7 @@ const LIFETIME: [(u64, Theme); 5] = [
 
 impl Theme {
     /// All of them.
-    pub const ALL: [Theme; 12] = [
+    pub const ALL: [Theme; 13] = [
         Theme::Mixed,
         Theme::Rivals,
         Theme::Restless,
@@ -67,6 +70,7 @@ impl Theme {
         Theme::GrowThenShrink,
         Theme::Interrupted,
         Theme::Lifetime,
+        Theme::Cache,
     ];
     /// What `Lifetime` stands for in a seed. Other themes stand for themselves.
     pub fn resolved(self, seed: u64) -> Theme {

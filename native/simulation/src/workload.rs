@@ -150,12 +150,15 @@ impl Shift {
 }
 
 /// A client at work, until it is done or its node dies.
-struct AtWork(Rc<Shift>);
+pub(crate) struct AtWork(Rc<Shift>);
 
 impl AtWork {
-    fn begin(shift: Rc<Shift>) -> AtWork {
+    pub fn begin(shift: Rc<Shift>) -> AtWork {
         shift.working.set(shift.working.get() + 1);
         AtWork(shift)
+    }
+    pub fn is_over(&self) -> bool {
+        self.0.over.get()
     }
 }
 
@@ -169,7 +172,7 @@ impl Drop for AtWork {
 pub async fn work(client: Client, mut random: Random, mix: Mix, shift: Rc<Shift>) {
     let at_work = AtWork::begin(shift);
     let mut seen = BTreeMap::new();
-    while !at_work.0.over.get() {
+    while !at_work.is_over() {
         let pause = random.between(0, mix.pause_ms * 1000);
         client.runtime.sleep(Duration::from_micros(pause)).await;
         let timeout = Duration::from_micros(random.between(100, 300_000));
@@ -272,7 +275,7 @@ fn record_read(seen: &mut BTreeMap<usize, Value>, key: usize, read: Option<Optio
 }
 
 /// Sizes around the borders of formats are as likely as all others.
-fn small_size(random: &mut Random) -> u64 {
+pub(crate) fn small_size(random: &mut Random) -> u64 {
     let edges = [0, 1, 15, 511, 512, 4095, 4096, 4097, 8192];
     match random.pick(&edges) {
         Some(&edge) if random.percent(50) => edge,
@@ -280,7 +283,7 @@ fn small_size(random: &mut Random) -> u64 {
     }
 }
 
-fn range(random: &mut Random, mix: &Mix) -> Range {
+pub(crate) fn range(random: &mut Random, mix: &Mix) -> Range {
     let limit = if random.percent(50) { 1000 } else { mix.bulk_bytes };
     let first = random.below(limit);
     match random.below(3) {

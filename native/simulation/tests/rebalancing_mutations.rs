@@ -1,5 +1,7 @@
 //! For each rule of rebalancing.md, the history that needs it. Each runs twice: with the rule, and with the planted bug that removes it.
 
+#[path = "rebalancing_mutations/cache.rs"]
+mod cache;
 #[path = "support/move_scene.rs"]
 mod move_scene;
 

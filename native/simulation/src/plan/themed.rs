@@ -7,6 +7,7 @@ use crate::shape::Shape;
 use crate::theme::Theme;
 use crate::workload::Load;
 use openlake_io::DurabilityClass;
+use openlake_object::CacheLimits;
 use std::time::Duration;
 
 impl Plan {
@@ -17,6 +18,9 @@ impl Plan {
     /// The same about something given.
     pub fn of_theme(theme: Theme, seed: u64, shape: Option<Shape>) -> Plan {
         let theme = theme.resolved(seed);
+        if theme == Theme::Cache {
+            return cache(seed, shape);
+        }
         if theme.changes_pools() {
             return Plan::of_pools(theme, seed, shape);
         }
@@ -37,7 +41,7 @@ fn apply(theme: Theme, plan: &mut Plan) {
     plan.mix.changes_setting = false;
     plan.disk_error_probability = 0.0;
     match theme {
-        Theme::Mixed | Theme::Grow | Theme::Shrink | Theme::GrowThenShrink | Theme::Interrupted | Theme::Lifetime => {}
+        Theme::Mixed | Theme::Grow | Theme::Shrink | Theme::GrowThenShrink | Theme::Interrupted | Theme::Lifetime | Theme::Cache => {}
         Theme::Rivals => rivals(plan, &mut random),
         Theme::Restless => restless(plan, &mut random),
         Theme::Replacing => replacing(plan, &mut random),
@@ -45,6 +49,31 @@ fn apply(theme: Theme, plan: &mut Plan) {
         Theme::Uploads => uploads(plan, &mut random),
         Theme::PowerCuts => power_cuts(plan, &mut random),
     }
+}
+
+fn cache(seed: u64, shape: Option<Shape>) -> Plan {
+    let mut random = Random::new(seed ^ 0xca_c4e);
+    let beside = [(50, Theme::Mixed), (20, Theme::Machines), (30, Theme::Lifetime)];
+    let beside = random.weighted(&beside).unwrap_or(Theme::Mixed);
+    let mut plan = Plan::of_theme(beside, seed, shape);
+    plan.theme = Theme::Cache;
+    // The smallest cache evicts all the time.
+    plan.cache = Some(CacheLimits {
+        max_bytes: if random.percent(40) { 1 << 20 } else { 64 << 20 },
+        max_age_seconds: if random.percent(20) { 1 } else { 0 },
+    });
+    if beside == Theme::Mixed {
+        plan.load_ms = 15_000;
+        plan.mix.pause_ms = random.between(20, 150);
+        plan.faults
+            .kinds
+            .extend([Fault::Isolation, Fault::Pause, Fault::Kill, Fault::Partition]);
+        // A slot is closed only if its home stays silent until a write gives up.
+        plan.faults.outage_ms = random.between(1_000, 6_000);
+        plan.faults.estrangement_ms = plan.faults.outage_ms;
+        plan.faults.interval_ms = random.between(500, 3_000);
+    }
+    plan
 }
 
 fn slow_links(plan: &mut Plan, random: &mut Random, most_ms: u64) {

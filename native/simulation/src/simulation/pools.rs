@@ -97,6 +97,7 @@ impl Run<'_> {
         self.history.count_many("archived keys copied", copies);
         let purged = archive.check_purged(cluster);
         self.expect(cluster, purged)?;
+        self.check_cache(cluster);
         if !plan.is_versioned() && random.percent(25) {
             leftovers::replace_uploads(cluster, &self.values, random);
         }
