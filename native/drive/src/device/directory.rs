@@ -21,9 +21,8 @@ const CONTAINER_PREFIX: &str = "data.";
 /// Kept free on the filesystem: this share of it, and no less than that many bytes.
 const RESERVED_FREE_SHARE: u64 = 20;
 const RESERVED_FREE_BYTES: u64 = 1 << 30;
-/// Cache buckets leave more, because a container is never given back and other drives may share the filesystem: a tenth of it, and no
-/// less than these bytes or a quarter of it, whichever is smaller.
-const CACHE_FREE_SHARE: u64 = 10;
+/// Cache buckets leave the same share whatever the drive's capacity, because a container is never given back and other drives may share
+/// the filesystem; and no less than these bytes or a quarter of it, whichever is smaller.
 const CACHE_FREE_BYTES: u64 = 2 << 30;
 const CACHE_FREE_SHARE_IF_SMALL: u64 = 4;
 
@@ -159,7 +158,7 @@ impl Directory {
     /// Whether cache buckets may take `bytes` more of the filesystem.
     pub fn has_room_for_cache(&self, bytes: u64) -> bool {
         self.runtime.space(&self.path).is_ok_and(|(free, total)| {
-            let kept = (total / CACHE_FREE_SHARE).max(CACHE_FREE_BYTES.min(total / CACHE_FREE_SHARE_IF_SMALL));
+            let kept = (total / RESERVED_FREE_SHARE).max(CACHE_FREE_BYTES.min(total / CACHE_FREE_SHARE_IF_SMALL));
             free >= kept + bytes
         })
     }
