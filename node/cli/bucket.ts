@@ -123,8 +123,15 @@ type Invocation = {
 
 const isNone = (text: string): boolean => /^(?:none|unlimited)$/i.test(text.trim());
 
-function parseCache(cacheSize: string | undefined, age: string | undefined): CacheChange | undefined {
+function parseCache(
+  name: string | undefined,
+  values: { readonly [Option in 'cache' | 'max-age' | 'max-bytes' | 'max-objects' | 'etag']?: string | undefined },
+): CacheChange | undefined {
+  const { cache: cacheSize, 'max-age': age } = values;
   if (cacheSize === undefined && age === undefined) return undefined;
+  if (name === undefined) throw new Error('--cache and --max-age require a bucket name');
+  if ((values['max-bytes'] ?? values['max-objects'] ?? values.etag) !== undefined)
+    throw new Error('--cache and --max-age cannot be combined with --max-bytes, --max-objects or --etag');
   const maxBytes = cacheSize === undefined ? undefined : cacheSizeOption('--cache', cacheSize);
   if (age === undefined) return { maxBytes, maxAgeSeconds: undefined };
   return { maxBytes, maxAgeSeconds: isNone(age) ? null : cacheAgeOption('--max-age', age) };
@@ -156,10 +163,7 @@ function parseArguments(words: readonly string[]): Invocation {
   if (namespace !== undefined && !/^([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?$/.test(namespace))
     throw new Error(`--namespace ${namespace}: expected the name of a Kubernetes namespace`);
   if (sets && removes) throw new Error('--no-quota cannot be combined with --max-bytes or --max-objects');
-  const cache = parseCache(values.cache, values['max-age']);
-  if (cache !== undefined && name === undefined) throw new Error('--cache and --max-age require a bucket name');
-  if (cache !== undefined && (sets || etag !== undefined))
-    throw new Error('--cache and --max-age cannot be combined with --max-bytes, --max-objects or --etag');
+  const cache = parseCache(name, values);
   const limits = {
     ...(bytes === undefined ? {} : { maxBytes: isNone(bytes) ? null : sizeOption('--max-bytes', bytes) }),
     ...(objects === undefined ? {} : { maxObjects: isNone(objects) ? null : numberOption('--max-objects', objects) }),

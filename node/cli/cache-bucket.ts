@@ -71,7 +71,7 @@ export async function readCache(access: S3Access, { name, head }: Bucket): Promi
 export async function changeCache(access: S3Access, { name, head }: Bucket<HttpResponse | undefined>, change: CacheChange): Promise<void> {
   if (head === undefined) return await createCache(access, name, change);
   const size = sizeIn(head);
-  if (size === undefined) throw new Error(`bucket ${name} is not a cache bucket and cannot become one: choose another name`);
+  if (size === undefined) throw new Error(`bucket ${name} is durable and cannot become a cache bucket: choose another name`);
   // PutBucketCacheConfiguration replaces both limits.
   const { maxAgeSeconds } = change.maxAgeSeconds === undefined ? parseConfiguration(await readConfiguration(access, name)) : change;
   const body = buildXml('CacheConfiguration', { MaxBytes: change.maxBytes ?? size, MaxAgeSeconds: maxAgeSeconds ?? undefined });
