@@ -1,5 +1,6 @@
 //! Multipart uploads: their records, parts and manifests.
 
+pub(crate) mod cached;
 pub(crate) mod complete;
 pub(crate) mod list_uploads;
 pub(crate) mod manifest;

@@ -2,6 +2,8 @@
 
 pub(crate) mod ballots;
 pub(crate) mod bucket_view;
+pub(crate) mod cache_home;
+pub(crate) mod cache_record;
 pub(crate) mod calls;
 pub(crate) mod client_latency;
 pub(crate) mod clocks;

@@ -1,10 +1,12 @@
 //! The operations that other crates call.
 
 mod bucket_settings;
+pub(crate) mod cache_bucket;
 pub(crate) mod change_metadata;
 mod cluster;
 pub(crate) mod encryption;
 mod etag;
+mod exists;
 pub(crate) mod get;
 mod late_drives;
 mod lifecycle;
@@ -24,6 +26,7 @@ use crate::bucket::delete;
 use crate::bucket::listing::{BucketQuery, list_live};
 use crate::bucket::quota_check::Quotas;
 use crate::bucket::settings_cache::SettingsCache;
+use crate::cache::admit::{Intent, destination_of, operation_on};
 use crate::cluster::node_state::NodeState;
 use crate::cluster::registration::LocalSlot;
 use crate::cluster::reload::reload_loop;
@@ -161,17 +164,18 @@ impl Store {
             buckets,
         }
     }
-    fn operation(&self, bucket: BucketView, key: &Bytes) -> Result<Rc<Operation>, StoreError> {
-        Operation::new(&self.coordinator, object_key(bucket, key), Some(bucket.terms()))
+    async fn operation(&self, bucket: BucketView, key: &Bytes, intent: Intent) -> Result<Rc<Operation>, StoreError> {
+        operation_on(&self.coordinator, object_key(bucket, key), bucket.terms(), intent).await
     }
     /// An upload in the presumed home of its object.
-    fn upload<'request>(
+    async fn upload<'request>(
         &'request self,
         bucket: BucketView,
         object: &'request Bytes,
         upload: [u8; 16],
+        intent: Intent,
     ) -> Result<UploadId<'request>, StoreError> {
-        let destination = Destination::home_of(&self.coordinator, &object_key(bucket, object))?;
+        let destination = destination_of(&self.coordinator, &object_key(bucket, object), bucket.terms(), intent).await?;
         Ok(self.upload_at(destination, bucket, object, upload))
     }
     fn upload_at<'request>(
@@ -198,7 +202,11 @@ impl Store {
     /// An object without its body.
     pub fn head<'a>(&'a self, bucket: BucketView, key: &'a Bytes, version: Option<VersionId>) -> Pending<'a, ObjectInfo> {
         Box::pin(async move {
-            let (_, located) = following(async || find(&self.operation(bucket, key)?, version, Need::Head).await).await?;
+            let (_, located) = following(async || {
+                let operation = self.operation(bucket, key, Intent::Read).await?;
+                find(&operation, version, Need::Head).await
+            })
+            .await?;
             Ok(ObjectInfo::of(&located.head))
         })
     }
@@ -212,7 +220,13 @@ impl Store {
         part: (u16, bool),
     ) -> Pending<'a, (ObjectInfo, Option<(u64, u64)>)> {
         Box::pin(async move {
-            let (head, span) = following(async || get::part_span(&self.operation(bucket, key)?, version, part).await).await?;
+            let (head, span) = following(async || {
+                let operation = self.operation(bucket, key, Intent::Read).await?;
+                get::part_span(&operation, version, part)
+                    .await
+                    .map_err(|error| operation.miss_or(error))
+            })
+            .await?;
             Ok((ObjectInfo::of(&head), span))
         })
     }

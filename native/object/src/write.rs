@@ -1,6 +1,7 @@
 //! Writes one key: commits a version on a write quorum, with or without a condition.
 
 pub(crate) mod abandon;
+mod cached;
 pub(crate) mod call_mark;
 pub(crate) mod condition;
 pub(crate) mod conditional;

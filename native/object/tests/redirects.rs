@@ -186,6 +186,7 @@ fn bucket() -> BucketView {
         versioning: Versioning::Off,
         access: Access::Owner,
         signer: None,
+        cache: None,
     }
 }
 

@@ -2,9 +2,12 @@
 //!
 //! A source's page omits the families that have left. The targets' pages may be older than that handoff, so they are requested again.
 
+use crate::cache::admit::admit_all;
 use crate::error::StoreError;
 use crate::list::set_cursor::{SetCursor, after};
+use crate::set::bucket_view::BucketView;
 use crate::set::coordinator::Coordinator;
+use crate::set::destination::Destination;
 use crate::set::routing::Routing;
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -12,9 +15,10 @@ use openlake_drive::Cursors;
 use openlake_drive::mutation::{Mutation, is_on};
 use openlake_peer::ClusterLayout;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 
-/// One cursor for each set that has keys.
+/// One cursor for each set that has keys, or for each of its open slots in a cache bucket.
 pub(super) struct Merge {
     pub cursors: Vec<SetCursor>,
     layout: Arc<ClusterLayout>,
@@ -28,17 +32,25 @@ pub(super) struct Merge {
 }
 
 impl Merge {
-    /// `open` creates the cursor of the set at a position of the layout, starting at `from`.
-    pub fn new(
-        coordinator: &Coordinator,
+    /// `open` creates the cursor of a destination, starting at `from`.
+    pub async fn new(
+        coordinator: &Rc<Coordinator>,
+        bucket: BucketView,
         from: &Bytes,
-        open: impl Fn(&Arc<ClusterLayout>, usize) -> Result<SetCursor, StoreError>,
+        open: impl Fn(Destination) -> Result<SetCursor, StoreError>,
     ) -> Result<Merge, StoreError> {
         let layout = coordinator.slots.layout();
+        let destinations = match bucket.cache {
+            Some(limits) => Box::pin(admit_all(coordinator, &layout, (bucket.terms(), limits))).await?,
+            None => layout
+                .sets_with_keys()
+                .map(|position| Destination::at(layout.clone(), position))
+                .collect(),
+        };
         let routing = coordinator.routing.borrow().within(&layout);
-        let mut cursors = Vec::with_capacity(layout.sets.len());
-        for position in layout.sets_with_keys() {
-            cursors.push(open(&layout, position)?.of_home(&routing));
+        let mut cursors = Vec::with_capacity(destinations.len());
+        for destination in destinations {
+            cursors.push(open(destination)?.of_home(&routing));
         }
         Ok(Merge {
             cursors,

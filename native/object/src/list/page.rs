@@ -129,12 +129,13 @@ pub(crate) async fn walk(
     } else {
         Bytes::new()
     };
-    let mut merge = Merge::new(coordinator, &start, |layout, position| {
+    let mut merge = Merge::new(coordinator, bucket, &start, |destination| {
         let key = Key::new(bucket.id, of.space, listing.prefix.clone());
-        let operation = Operation::in_set(coordinator, key, Some(bucket.terms()), layout.clone(), position)?;
+        let operation = Operation::at(coordinator, key, Some(bucket.terms()), destination)?;
         let cursor = SetCursor::new(operation, listing.prefix.clone(), start.clone()).by(delimiter.clone());
         Ok(if of.shows_markers { cursor.with_markers() } else { cursor })
-    })?;
+    })
+    .await?;
     let mut last: Option<Bytes> = None;
     let mut passed = 0;
     loop {

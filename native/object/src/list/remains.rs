@@ -26,7 +26,7 @@ pub(crate) async fn list_remains(
         .map_or(0, |known| known.slots.len());
     let route = Route {
         epoch: layout.placements.epoch,
-        seal: 0,
+        ..Route::default()
     };
     let calls = (0..slots as u8).map(|slot| {
         let request = Request::Scan {

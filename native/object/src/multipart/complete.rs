@@ -20,7 +20,7 @@ use crate::set::operation::{Operation, Permit};
 use crate::write::condition::Condition;
 use crate::write::preserve::preserve;
 use crate::write::promises::begin_shared;
-use crate::write::put::{Label, put_payload_shared};
+use crate::write::put::{Label, put_payload_shared, put_tombstone};
 use crate::write::traces::end_write;
 use futures_util::FutureExt;
 use openlake_checksum::{Algorithm, md5};
@@ -53,11 +53,26 @@ impl UploadId<'_> {
             if round > 0 {
                 record.back_off(round.min(4)).await;
             }
-            if let Some(info) = self.try_to_complete(&record, named, condition, expected, lock).await? {
-                return Ok(info);
+            match self.try_to_complete(&record, named, condition, expected, lock).await {
+                Ok(Some(info)) => return Ok(info),
+                Ok(None) => {}
+                Err(StoreError::NoSuchUpload) if self.is_evicted().await? => {
+                    return Box::pin(self.complete_evicted(named, condition)).await;
+                }
+                Err(error) => return Err(error),
             }
         }
         Err(record.unavailable("complete: concurrent requests changed the upload during every attempt"))
+    }
+
+    /// The object of an upload that was evicted from a cache bucket replaces the key's value, and counts as evicted at once.
+    async fn complete_evicted(&self, named: &[CompletePart], condition: &Condition) -> Result<ObjectInfo, StoreError> {
+        check_order(named)?;
+        // If the home was only silent, an earlier Complete that is still in progress must not store its manifest after later writes.
+        self.evict().await?;
+        let origin = put_tombstone(&self.operation(Space::Object, self.object.clone())?, condition).await?;
+        let (etag, parts) = etag_of(named);
+        Ok(self.info(&Metadata::default(), 0, etag, parts, origin))
     }
 
     /// `None`: another request changed the upload's record first, so what was read of the upload does not count. If that was another
@@ -114,8 +129,13 @@ impl UploadId<'_> {
                     Err(StoreError::InvalidPart(_)) if Upload::read(record).await?.unchanged() != upload.unchanged() => return Ok(None),
                     chosen => chosen?,
                 };
-                let object = self.operation(Space::Object, self.object.clone())?;
-                (manifest, self.coordinator.new_write_id(), begin_shared(&object).await?, true)
+                if self.is_cached() {
+                    // The home finds the manifest's upload by its write id, and evicts them together.
+                    (manifest, WriteId(self.upload), record.next_ballot(Ballot::ZERO), true)
+                } else {
+                    let object = self.operation(Space::Object, self.object.clone())?;
+                    (manifest, self.coordinator.new_write_id(), begin_shared(&object).await?, true)
+                }
             }
         };
         let asked = upload.metadata.clone();
@@ -273,8 +293,7 @@ fn has_all(stored: &[(PartInfo, Head)], manifest: &Manifest) -> bool {
     manifest.parts.iter().all(|part| stored.contains(&part.write_id))
 }
 
-/// The manifest for the client's list of parts, if that is valid. `stored` is ordered by number.
-fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)], is_paged: bool) -> Result<Manifest, StoreError> {
+fn check_order(named: &[CompletePart]) -> Result<(), StoreError> {
     if named.is_empty() {
         return Err(StoreError::Invalid("the list of parts is empty".to_owned()));
     }
@@ -284,6 +303,12 @@ fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)],
     {
         return Err(StoreError::InvalidPartOrder);
     }
+    Ok(())
+}
+
+/// The manifest for the client's list of parts, if that is valid. `stored` is ordered by number.
+fn choose(upload: [u8; 16], named: &[CompletePart], stored: &[(PartInfo, Head)], is_paged: bool) -> Result<Manifest, StoreError> {
+    check_order(named)?;
     let mut parts = Vec::with_capacity(named.len());
     for (position, part) in named.iter().enumerate() {
         // If a part was sent several times, the last one counts.

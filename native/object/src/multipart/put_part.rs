@@ -33,11 +33,14 @@ impl UploadId<'_> {
             return Err(StoreError::Invalid(format!("part number {number}: must be 1 to {MOST_PARTS}")));
         }
         // This also confirms the home before the body is consumed.
-        let (id, upload) = following(async || {
+        let opened = following(async || {
             let id = self.rerouted()?;
             id.open().await.map(|upload| (id, upload))
-        })
-        .await?;
+        });
+        let (id, upload) = match opened.await {
+            Err(StoreError::NoSuchUpload) if self.is_evicted().await? => return Box::pin(self.discard_part(number, body)).await,
+            opened => opened?,
+        };
         body.want_checksum(part_checksum::named(&upload.metadata))
             .map_err(StoreError::Body)?;
         let write_id = self.coordinator.new_write_id();
@@ -97,6 +100,10 @@ impl UploadId<'_> {
     async fn propose_part(&self, number: u16, part: &Rc<Operation>, received: &ReceivedBody) -> Result<(Ballot, Vec<WriteId>), StoreError> {
         // If the part was sent before, this copy must be the newer one, regardless of clocks.
         let older = self.copies_of(number).await.inspect_err(|_| received.discard(part))?;
+        if part.is_home_absent() {
+            // The home of a cached upload may hold copies that it did not report.
+            self.evict().await.inspect_err(|_| received.discard(part))?;
+        }
         let min_ballot = older.iter().map(|(info, _)| info.origin).max().unwrap_or(Ballot::ZERO);
         let origin = received.propose(part, &Condition::None, min_ballot).await?;
         Ok((origin, older.into_iter().map(|(_, head)| head.write_id).collect()))
@@ -146,7 +153,8 @@ impl UploadId<'_> {
     async fn is_lost(&self, number: u16, write_id: WriteId) -> Result<bool, StoreError> {
         let record = self.record()?;
         let upload = match Upload::read(&record).await {
-            Err(StoreError::NoSuchUpload) => return Ok(true),
+            // A cached upload without a record was evicted, which its client is not told.
+            Err(StoreError::NoSuchUpload) => return Ok(!self.is_cached()),
             upload => upload?,
         };
         match upload.state {

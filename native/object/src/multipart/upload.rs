@@ -68,9 +68,12 @@ impl UploadId<'_> {
         let key = Key::new(self.bucket, space, name);
         Operation::at(self.coordinator, key, self.terms, self.destination.clone())
     }
-    /// The same upload in the present home of its object.
+    /// The same upload in the present home of its object. An upload in a cache bucket does not move.
     pub(super) fn rerouted(&self) -> Result<Self, StoreError> {
-        let destination = Destination::home_of(self.coordinator, &Key::new(self.bucket, Space::Object, self.object.clone()))?;
+        let destination = match self.destination.cache_home() {
+            Some(_) => self.destination.clone(),
+            None => Destination::home_of(self.coordinator, &Key::new(self.bucket, Space::Object, self.object.clone()))?,
+        };
         Ok(UploadId { destination, ..*self })
     }
     pub(crate) fn record(&self) -> Result<Rc<Operation>, StoreError> {
@@ -85,9 +88,12 @@ impl UploadId<'_> {
         Upload::create(&self.record()?, metadata).await
     }
 
-    /// `NoSuchUpload` if it was aborted.
+    /// `NoSuchUpload` if it was aborted. Nothing is known of an upload that was evicted from a cache bucket.
     pub async fn info_of_upload(&self) -> Result<UploadInfo, StoreError> {
         let head = locate(&self.record()?, Need::Head).await?.map(|located| located.head);
+        if head.is_none() && self.is_genuine_in_cache() {
+            return Ok(UploadInfo::default());
+        }
         let head = head.filter(|head| head.kind == Kind::Data).ok_or(StoreError::NoSuchUpload)?;
         let upload = Upload::of_head(&head)?;
         if upload.state == UploadState::Aborted {

@@ -16,7 +16,7 @@ pub(crate) async fn find(
     version: Option<VersionId>,
     need: Need,
 ) -> Result<(Rc<Operation>, Located), StoreError> {
-    let newest = locate(operation, need).await?;
+    let newest = locate(operation, need).await.map_err(|error| operation.miss_or(error))?;
     let place = newest.as_ref().and_then(|newest| VersionPlace::of(&newest.head));
     let (Some(newest), Some(place)) = (newest, place) else {
         // Without a newest version there is none.

@@ -49,7 +49,7 @@ impl Gather {
         }
         let bytes = match self.want {
             Want::Heads | Want::Blocks { count: 0, .. } => 0,
-            Want::Blocks { .. } => self.operation.coordinator.first_blocks.mean(),
+            Want::Blocks { .. } => self.operation.first_blocks().mean(),
         };
         self.pending.ask(&self.operation, slot, request, bytes);
     }
@@ -98,7 +98,7 @@ impl Gather {
         self.answers.push((slot, state));
         if matches!(self.want, Want::Blocks { count: 1.., .. }) {
             let bytes = |shard: &ShardBytes| shard.blocks.iter().flatten().map(|block| block.bytes.len() as u64).sum();
-            self.operation.coordinator.first_blocks.add(shard.as_ref().map_or(0, bytes));
+            self.operation.first_blocks().add(shard.as_ref().map_or(0, bytes));
         }
         self.shards.extend(shard.map(|shard| (slot, shard)));
         true

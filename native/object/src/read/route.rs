@@ -17,14 +17,14 @@ pub(crate) async fn confirm_home(coordinator: &Rc<Coordinator>, key: &Key, terms
         return;
     }
     let confirming = following(async || match may_have_moved() {
-        true => ask_home(&Operation::new(coordinator, key.clone(), terms)?).await,
+        true => prove_home(&Operation::new(coordinator, key.clone(), terms)?).await,
         false => Ok(()),
     });
     let _ = Box::pin(confirming).await;
 }
 
-/// What the key holds does not matter: a write may replace a version that cannot be read.
-async fn ask_home(operation: &Rc<Operation>) -> Result<(), StoreError> {
+/// Succeeds if a read quorum serves the key. What the key holds does not matter: a write may replace a version that cannot be read.
+pub(crate) async fn prove_home(operation: &Rc<Operation>) -> Result<(), StoreError> {
     let needed = operation.quorum.read();
     let mut gather = Gather::new(operation, Want::Heads);
     gather.ask_more(needed);
@@ -37,5 +37,8 @@ async fn ask_home(operation: &Rc<Operation>) -> Result<(), StoreError> {
             gather.ask_more(usize::MAX);
         }
     }
-    Ok(())
+    match gather.answers.len() {
+        had if had < needed => Err(operation.unavailable(&format!("route: {had} slots confirmed the key's home, {needed} needed"))),
+        _ => Ok(()),
+    }
 }

@@ -99,10 +99,10 @@ impl StripeReader {
         Ok(reader)
     }
 
-    /// The location of the bytes, if the range is the entire version.
+    /// The location of the bytes, if the range is the entire version and they are durable.
     pub fn stored(&self) -> Option<StoredBytes> {
         let Version { operation, head, .. } = &*self.version;
-        self.is_complete.then(|| StoredBytes {
+        (self.is_complete && !operation.is_cached()).then(|| StoredBytes {
             set: operation.set().id,
             key: operation.key.clone(),
             head: head.clone(),

@@ -1,10 +1,13 @@
 //! The erasure set to which an operation and those on its relatives send their requests. They stay in one set, as promises do not move.
 
 use crate::error::StoreError;
+use crate::set::bucket_view::CacheLimits;
+use crate::set::cache_home::CacheHome;
 use crate::set::coordinator::Coordinator;
 use openlake_drive::{Key, Route};
-use openlake_peer::ClusterLayout;
+use openlake_peer::{ClusterLayout, SetLayout};
 use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::Arc;
 
 /// A set, and how it was chosen. A clone allocates nothing.
@@ -16,6 +19,8 @@ pub(crate) struct Destination {
     pub(super) route: Cell<Route>,
     /// A key of the family whose home the set is presumed to be. `None`: the caller named the set.
     pub(super) family: Option<Key>,
+    /// For a cache bucket: the only slot that is asked.
+    pub(super) cache: Option<Rc<CacheHome>>,
 }
 
 impl Destination {
@@ -36,13 +41,34 @@ impl Destination {
         Ok(Destination::at(layout, position))
     }
     /// The same by its position in the layout.
-    pub(super) fn at(layout: Arc<ClusterLayout>, position: usize) -> Destination {
+    pub fn at(layout: Arc<ClusterLayout>, position: usize) -> Destination {
         let epoch = layout.placements.epoch;
         Destination {
             layout,
             position,
-            route: Cell::new(Route { epoch, seal: 0 }),
+            route: Cell::new(Route { epoch, ..Route::default() }),
             family: None,
+            cache: None,
         }
+    }
+    /// One slot of the set, as the home of keys in a cache bucket.
+    pub fn in_cache(self, home: CacheHome, limits: CacheLimits) -> Destination {
+        let cache = Some(home.route(&self.layout, self.set(), limits));
+        Destination {
+            route: Cell::new(Route { cache, ..self.route.get() }),
+            cache: Some(Rc::new(home)),
+            ..self
+        }
+    }
+    /// The layout by which the set was chosen.
+    pub fn layout(&self) -> &Arc<ClusterLayout> {
+        &self.layout
+    }
+    /// Panics if [`Destination::at`] was given a position that the layout does not have.
+    pub fn set(&self) -> &SetLayout {
+        &self.layout.sets[self.position]
+    }
+    pub fn cache_home(&self) -> Option<&CacheHome> {
+        self.cache.as_deref()
     }
 }

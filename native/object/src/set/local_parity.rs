@@ -19,6 +19,9 @@ pub(crate) struct Substitution {
 impl Operation {
     /// The substitution for this read. A degraded set has none, so that its reads find and count the failure.
     pub fn substitution(&self) -> Option<Substitution> {
+        if self.is_cached() {
+            return None;
+        }
         let (set, coordinator) = (self.set(), &self.coordinator);
         let substitution = choose(&set.slots, set.data, coordinator.node)?;
         let is_healthy = !coordinator.slot_health.any_late() && coordinator.slots.is_reachable(self.slot_id(substitution.data));

@@ -1,7 +1,9 @@
 //! The context of one operation on one key: its erasure set, its deadline, its bucket's revision, and why slots did not answer.
 
+mod cached;
 mod failure;
 mod redirect;
+mod terms;
 
 use crate::body::stripe::{BLOCK_SHIFT, REPLICATE_BELOW_BYTES};
 use crate::error::StoreError;
@@ -26,8 +28,6 @@ use std::time::Duration;
 
 /// How often a request is sent again because a node knows a newer bucket revision.
 const FENCE_RETRIES: u32 = 4;
-/// Pause before that, if the other node has not loaded its buckets yet.
-const FENCE_PAUSE: Duration = Duration::from_millis(20);
 
 /// Slots in the order to ask them.
 type SlotOrder = SmallVec<[u8; 16]>;
@@ -44,6 +44,7 @@ pub(crate) struct Operation {
     began: Instant,
     deadline: Cell<Instant>,
     gone: Cell<bool>,
+    terms_expired: Cell<bool>,
     storing: Cell<bool>,
     refused: Cell<bool>,
     reasons: RefCell<Vec<(u8, Silence)>>,
@@ -95,6 +96,14 @@ impl Operation {
             let text = format!("erasure set {id} of {data}+{parity} has {} slots", set.slots.len());
             return Err(StoreError::Unavailable(text));
         }
+        let quorum = match destination.cache {
+            Some(_) => Quorum::new(1, 0),
+            // It would be stored durably, where no reader looks for it.
+            None if terms.is_some_and(|terms| terms.cache.is_some() && terms.fence.bucket == key.bucket) => {
+                return Err(StoreError::Unavailable("this operation does not support cache buckets".to_owned()));
+            }
+            None => quorum,
+        };
         let terms = terms.filter(|terms| terms.fence.bucket != RESERVED_BUCKET);
         let began = coordinator.runtime.now();
         let deadline = Cell::new(began.after(coordinator.deadline));
@@ -109,6 +118,7 @@ impl Operation {
             began,
             deadline,
             gone: Cell::new(false),
+            terms_expired: Cell::new(false),
             storing: Cell::new(false),
             refused: Cell::new(false),
             reasons: RefCell::default(),
@@ -131,27 +141,28 @@ impl Operation {
     pub fn note_healing(&self) {
         self.urgency.set(Urgency::Healing);
     }
-    /// Updates the counters of degraded reads, unless this is a healing operation.
+    /// Updates the counters of degraded reads, unless this is a healing operation or a read of a cache bucket.
     pub fn count_degraded(&self, update: impl FnOnce(&mut DegradedReads)) {
-        if self.urgency() != Urgency::Healing {
+        if self.urgency() != Urgency::Healing && !self.is_cached() {
             update(&mut self.coordinator.degraded_reads.borrow_mut());
         }
     }
     pub fn set(&self) -> &SetLayout {
         // The constructor checked the position.
-        &self.destination.layout.sets[self.destination.position]
+        self.destination.set()
     }
     pub fn slot_id(&self, slot: u8) -> SlotId {
+        let slot = self.cache_home().map_or(slot, |home| home.slot);
         SlotId { set: self.set().id, slot }
     }
     /// How a payload of `length` bytes is cut in this set.
     pub fn coding(&self, length: u64, manifest: bool) -> Coding {
-        let set = self.set();
+        let data = self.quorum.data() as u8;
         Coding {
-            data: set.data,
-            parity: set.parity,
+            data,
+            parity: self.quorum.parity() as u8,
             block_shift: BLOCK_SHIFT,
-            replicated: length > 0 && length / u64::from(set.data) < REPLICATE_BELOW_BYTES,
+            replicated: length > 0 && length / u64::from(data) < REPLICATE_BELOW_BYTES && !self.is_cached(),
             manifest,
         }
     }
@@ -205,6 +216,9 @@ impl Operation {
     }
     /// Notifies slots that the version at `ballot` is committed.
     pub fn send_committed(&self, ballot: Ballot, slots: SlotMask) {
+        if self.is_cached() {
+            return;
+        }
         for slot in self.slots().filter(|slot| slots & bit(*slot) != 0) {
             let (id, key) = (self.slot_id(slot), self.key.clone());
             self.coordinator.slots.send(id, Request::MarkCommitted { key, ballot });
@@ -239,27 +253,37 @@ impl Operation {
             None => Ok(()),
         }
     }
-    /// Whether the bucket turned out to be deleted.
-    pub fn is_bucket_gone(&self) -> bool {
-        self.gone.get()
+    pub fn has_permit(&self) -> bool {
+        self.permit.borrow().is_some()
     }
     /// Asks a slot if that can answer at once, without waiting. `None`: use `call`.
     pub fn call_in_memory(&self, slot: u8, request: &Request) -> Option<Answer> {
+        if self.is_home_absent() {
+            return cached::answer_of_empty(request).ok();
+        }
         let id = self.slot_id(slot);
         let answer = self
             .coordinator
             .slots
             .call_in_memory(id, self.fence(), self.route(request), request)?;
-        if matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) {
+        if matches!(answer, Answer::Redirect(_) | Answer::Sealed | Answer::RoutedPage { .. }) || (self.is_cached() && answer.is_no_answer())
+        {
             return None;
         }
         self.hear(slot, request, &answer);
         Some(answer)
     }
+    /// Asks a slot. The home of a cached key answers like an empty one if it does not answer.
+    pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
+        match self.cache_home() {
+            Some(home) => Box::pin(self.ask_home(home, request)).await,
+            None => self.ask_slot(slot, request).await,
+        }
+    }
     /// Asks a slot, within a share of the operation's time. If its node knows a newer bucket revision (`Behind`), reads the bucket's record
     /// again and sends the request under the new one. It also resends after a seal, and under a later placement epoch. The drive did not
     /// execute the first request, so this is no repetition.
-    pub async fn ask(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
+    async fn ask_slot(&self, slot: u8, request: &Request) -> Result<Answer, CallError> {
         let (mut retries, mut seals) = (0, 0);
         loop {
             let (fence, route) = (self.fence(), self.route(request));
@@ -281,7 +305,7 @@ impl Operation {
             }
         }
     }
-    /// The same as a future that owns its arguments.
+    /// [`Operation::ask`] as a future that owns its arguments.
     pub fn call(self: &Rc<Self>, slot: u8, request: Request) -> LocalBoxFuture<'static, Result<Answer, CallError>> {
         let operation = self.clone();
         async move { operation.ask(slot, &request).await }.boxed_local()
@@ -304,6 +328,8 @@ impl Operation {
             // The drive may have to free space first, and a slot that misses one part of a body is lost for all of it. If enough others are
             // faster, the sender continues without it.
             Request::Stage { .. } | Request::StageCopy { .. } => left,
+            // `call_home` has the timeout.
+            _ if self.is_cached() => left,
             _ if waits => left.saturating_sub(share).max(share).min(left),
             _ => share.min(left),
         };
@@ -326,7 +352,7 @@ impl Operation {
         match &result {
             Ok(answer) => self.hear(slot, request, answer),
             Err(error) => {
-                if !(waits && *error == CallError::Timeout) {
+                if !(self.is_cached() || (waits && *error == CallError::Timeout)) {
                     coordinator.slot_health.mark_down(id);
                 }
                 self.note_failure(slot, request, Silence::Other(describe(error, limit)));
@@ -338,6 +364,13 @@ impl Operation {
     /// Updates the slot's health from an answer.
     fn hear(&self, slot: u8, request: &Request, answer: &Answer) {
         let (coordinator, id) = (&self.coordinator, self.slot_id(slot));
+        if answer.is_no_answer() {
+            self.note_failure(slot, request, Silence::Answer(answer.clone()));
+        }
+        // A cache answers from memory even if its device hangs, so that shows nothing about durable data.
+        if self.is_cached() {
+            return;
+        }
         coordinator.slot_health.mark_up(id);
         if *answer == Answer::Full && matches!(request, Request::Accept { record, .. } if matches!(record.shard, Shard::Inline(_))) {
             coordinator.slot_health.mark_full(id);
@@ -345,47 +378,6 @@ impl Operation {
         if is_backfilling(answer) {
             coordinator.slot_health.mark_backfilling(id);
         }
-        if answer.is_no_answer() {
-            self.note_failure(slot, request, Silence::Answer(answer.clone()));
-        }
-    }
-
-    fn fence(&self) -> Option<Fence> {
-        self.terms.get().map(|terms| terms.fence)
-    }
-    /// Reads the bucket's record again. Returns whether to send the request again.
-    async fn renew_fence(&self, old: Fence) -> bool {
-        if let Some(terms) = self.terms.get().filter(|terms| terms.fence == old) {
-            if let Some(signer) = old.signer {
-                // The client may have lost the permission, or its access key.
-                match self.coordinator.renewed_view(signer.id).await {
-                    Ok(record) if record.id == signer.id && record.revision == signer.revision => {}
-                    _ => return false,
-                }
-            }
-            match self.coordinator.renewed_view(old.bucket).await {
-                // This write would not keep what it has to keep by now. Its client may send it again.
-                Ok(view) if view.id == old.bucket && self.preservation.is_out_of_date(view.versioning) => return false,
-                // The request may no longer be authorized.
-                Ok(view) if view.id == old.bucket && terms.are_out_of_date(view) => return false,
-                Ok(view) if view.id == old.bucket && view.revision != old.revision => {
-                    let signer = old.signer;
-                    let fence = Fence {
-                        signer,
-                        ..view.terms().fence
-                    };
-                    self.terms.set(Some(Terms { fence, ..terms }));
-                }
-                // The other node has not loaded its buckets, or heard of the change first.
-                Ok(view) if view.id == old.bucket => self.coordinator.runtime.sleep(FENCE_PAUSE).await,
-                Ok(_) | Err(StoreError::NoSuchBucket) => {
-                    self.gone.set(true);
-                    return false;
-                }
-                Err(_) => return false,
-            }
-        }
-        !self.remaining().is_zero()
     }
 }
 

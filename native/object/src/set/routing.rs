@@ -55,7 +55,7 @@ impl Routing {
     fn follow(&self, layout: &ClusterLayout, key: &Key, reported: Option<(u32, &Cursors)>) -> Option<(u32, bool)> {
         let placements = &layout.placements;
         let is_pinned = is_pinned(key);
-        if is_pinned && let Some(set) = set_of_handoff(key) {
+        if is_pinned && let Some(set) = set_of_pinned(key) {
             return Some((set, false));
         }
         let Some(first) = placements.moves.first().filter(|_| !is_pinned) else {
@@ -92,9 +92,10 @@ fn passed(cursors: &Cursors) -> impl Iterator<Item = (u32, usize, &Position)> {
     begun.map(|(index, position)| (cursors.series, index, position))
 }
 
-/// The set whose handoff record a pinned key is, if it is one.
-fn set_of_handoff(key: &Key) -> Option<u32> {
-    str::from_utf8(key.name.strip_prefix(b"handoff/")?).ok()?.parse().ok()
+/// The set whose handoff record or cache record a pinned key is, if it is one.
+fn set_of_pinned(key: &Key) -> Option<u32> {
+    let set = key.name.strip_prefix(b"handoff/").or_else(|| key.name.strip_prefix(b"cache/"))?;
+    str::from_utf8(set).ok()?.parse().ok()
 }
 
 #[cfg(test)]

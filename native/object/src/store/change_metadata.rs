@@ -2,6 +2,7 @@
 //!
 //! The new record takes effect only if it replaces the one that was read, so no concurrent write is lost.
 
+use crate::cache::admit::Intent;
 use crate::error::{BodyError, StoreError};
 use crate::metadata::info::{ObjectInfo, last_modified_ms};
 use crate::metadata::version_id::{VERSION, VersionId, as_same_version};
@@ -41,7 +42,7 @@ impl Store {
         self.coordinator.note_client();
         Box::pin(following(async move || {
             for _ in 0..TRIES {
-                let object = self.operation(bucket, key)?;
+                let object = self.operation(bucket, key, Intent::Write).await?;
                 let (operation, located) = find(&object, version, Need::Data { first: 0, count: 1 }).await?;
                 let head = located.head.clone();
                 let info = ObjectInfo::of(&head);
@@ -59,9 +60,11 @@ impl Store {
                     }
                     Err(ReadError::Vanished | ReadError::Failed(StoreError::PreconditionFailed | StoreError::ConditionalConflict)) => {}
                     Err(ReadError::Failed(StoreError::Moved)) => return Err(StoreError::Moved),
+                    // A cached object that is gone by now proves nothing about a write whose outcome is unknown.
+                    Err(ReadError::Failed(error @ StoreError::Unknown(_))) if bucket.cache.is_some() => return Err(error),
                     Err(ReadError::Failed(error)) => {
                         // The bytes of an overwritten version are retained only briefly.
-                        match find(&self.operation(bucket, key)?, version, Need::Head).await {
+                        match find(&self.operation(bucket, key, Intent::Read).await?, version, Need::Head).await {
                             Ok((_, now)) if now.head.origin != head.origin => {}
                             // `Moved` would claim that nothing was changed.
                             Ok(_) | Err(StoreError::Moved) => return Err(error),

@@ -2,6 +2,7 @@
 
 use crate::body::encryption::Opening;
 use crate::body::stripe::{BLOCK_SHIFT, Geometry, INLINE_BYTES};
+use crate::cache::admit::{Intent, operation_on};
 use crate::error::StoreError;
 use crate::metadata::version_id::VersionId;
 use crate::multipart::manifest_pages::{parts_around, parts_of_range};
@@ -27,6 +28,8 @@ use std::rc::Rc;
 const RESTARTS: u32 = 8;
 /// Blocks of each shard that come with the head: the first stripe and the next one.
 const FIRST_BLOCKS: u32 = 2;
+/// The same in a cache bucket: an object of 2 MiB takes one message, and is verified before its first byte is sent.
+const FIRST_CACHE_BLOCKS: u32 = 16;
 
 /// A byte range as a client asks for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,18 +70,20 @@ pub(crate) enum Purpose {
 pub(crate) async fn get(
     coordinator: &Rc<Coordinator>,
     (key, version): (Key, Option<VersionId>),
-    terms: Option<Terms>,
+    terms: Terms,
     range: Option<Range>,
     purpose: Purpose,
 ) -> Result<(Head, u64, u64, ObjectBody), StoreError> {
     let to_region = purpose == Purpose::Region;
     let is_short = matches!(range, Some(Range::FromTo(first, last)) if last.saturating_sub(first) < MIN_DELIVERED_BYTES - 1);
     for _ in 0..RESTARTS {
-        let operation = Operation::new(coordinator, key.clone(), terms)?;
+        let operation = operation_on(coordinator, key.clone(), terms, Intent::Read).await?;
         let need = if to_region && !is_short {
             Need::Data { first: 0, count: 0 }
+        } else if operation.is_cached() {
+            first_blocks(&operation, range, FIRST_CACHE_BLOCKS)
         } else {
-            first_blocks(&operation, range)
+            first_blocks(&operation, range, FIRST_BLOCKS)
         };
         let (need, mut brought) = need.as_memory_allows(&operation);
         let (operation, mut located) = find(&operation, version, need).await?;
@@ -121,9 +126,13 @@ pub(crate) async fn get(
         };
         match body {
             Ok(body) => return Ok((head, first, length, body)),
+            Err(ReadError::Vanished) if operation.is_home_absent() => return Err(StoreError::NoSuchKey),
             Err(ReadError::Vanished) => {}
-            Err(ReadError::Failed(error)) => return Err(error),
+            Err(ReadError::Failed(error)) => return Err(operation.miss_or(error)),
         }
+    }
+    if terms.cache.is_some() {
+        return Err(StoreError::NoSuchKey);
     }
     Err(StoreError::Unavailable(format!(
         "read: the object was overwritten {RESTARTS} times while it was being opened, or lacks a part"
@@ -138,7 +147,7 @@ pub(crate) async fn part_span(
     (number, with_checksum): (u16, bool),
 ) -> Result<(Head, Option<(u64, u64)>), StoreError> {
     for _ in 0..RESTARTS {
-        let (operation, located) = find(newest, version, first_blocks(newest, None)).await?;
+        let (operation, located) = find(newest, version, first_blocks(newest, None, FIRST_BLOCKS)).await?;
         let mut head = located.head.clone();
         if !head.coding.manifest {
             return Ok((head.clone(), (number == 1).then_some((0, head.size))));
@@ -166,7 +175,7 @@ pub(crate) async fn part_span(
 }
 
 /// The first blocks of the range, guessed before the object's size is known.
-fn first_blocks(operation: &Operation, range: Option<Range>) -> Need {
+fn first_blocks(operation: &Operation, range: Option<Range>, most: u32) -> Need {
     let stripe = (operation.quorum.data() as u64) << BLOCK_SHIFT;
     let (first, last) = match range {
         None => (0, u64::MAX),
@@ -175,7 +184,7 @@ fn first_blocks(operation: &Operation, range: Option<Range>) -> Need {
         // The start is unknown. Small objects are returned entirely anyway.
         Some(Range::Last(_)) => return Need::Data { first: 0, count: 0 },
     };
-    let count = last.saturating_sub(first).saturating_add(1).min(u64::from(FIRST_BLOCKS)) as u32;
+    let count = last.saturating_sub(first).saturating_add(1).min(u64::from(most)) as u32;
     Need::Data {
         first: u32::try_from(first).unwrap_or(u32::MAX),
         count,

@@ -3,12 +3,14 @@
 use crate::body::stream::Body;
 use crate::bucket::quota_ledger::Amount;
 use crate::bucket::{deleted, settings};
+use crate::cache::admit::Intent;
 use crate::cluster::handoff_record::refreshed_routing;
 use crate::error::StoreError;
 use crate::list::page::{ListPage, Listing};
 use crate::metadata::Metadata;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
+use crate::multipart::cached::with_check;
 use crate::multipart::list_uploads;
 use crate::multipart::part::{CompletePart, PartList, PartRange};
 use crate::multipart::sweep::Sweep;
@@ -25,10 +27,20 @@ impl Store {
     pub fn create_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, metadata: Metadata) -> Pending<'a, [u8; 16]> {
         Box::pin(async move {
             check_key(key)?;
-            drop(self.quotas.admit(bucket, Amount::of_object(0)).await?);
-            let upload = new_upload_id(&self.coordinator);
+            let upload = if bucket.cache.is_some() {
+                with_check(new_upload_id(&self.coordinator), bucket.id, key)
+            } else {
+                drop(self.quotas.admit(bucket, Amount::of_object(0)).await?);
+                new_upload_id(&self.coordinator)
+            };
             self.confirm_home(bucket, key).await;
-            following(async || self.upload(bucket, key, upload)?.create(metadata.clone()).await).await?;
+            following(async || {
+                self.upload(bucket, key, upload, Intent::Write)
+                    .await?
+                    .create(metadata.clone())
+                    .await
+            })
+            .await?;
             Ok(upload)
         })
     }
@@ -44,18 +56,29 @@ impl Store {
         Box::pin(async move {
             self.coordinator.note_client();
             let size = body.length();
-            let _admission = self.quotas.admit(bucket, Amount::of_part(size)).await?;
-            let (origin, label) = self.upload(bucket, key, upload)?.put_part(number, body).await?;
+            let _admission = match bucket.cache {
+                Some(_) => None,
+                None => self.quotas.admit(bucket, Amount::of_part(size)).await?,
+            };
+            let (origin, label) = self
+                .upload(bucket, key, upload, Intent::Write)
+                .await?
+                .put_part(number, body)
+                .await?;
             Ok(info_of_label(&label, size, origin, VersionId::Null))
         })
     }
     /// An upload without its parts. It may have been completed.
     pub fn head_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, UploadInfo> {
-        Box::pin(following(async move || self.upload(bucket, key, upload)?.info_of_upload().await))
+        Box::pin(following(async move || {
+            self.upload(bucket, key, upload, Intent::Read).await?.info_of_upload().await
+        }))
     }
     /// Parts of an open upload, by number.
     pub fn list_parts<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16], range: PartRange) -> Pending<'a, PartList> {
-        Box::pin(following(async move || self.upload(bucket, key, upload)?.list_parts(range).await))
+        Box::pin(following(async move || {
+            self.upload(bucket, key, upload, Intent::Read).await?.list_parts(range).await
+        }))
     }
     /// A page of a bucket's open uploads. A row has the upload's id as ETag, and the time when it began. `after` (exclusive) and the page's
     /// `next` are a key or common prefix, a zero byte, and 16 bytes: an upload's id, or zeros for all of them.
@@ -91,7 +114,8 @@ impl Store {
         condition: Condition,
     ) -> Pending<'a, ObjectInfo> {
         Box::pin(following(async move || {
-            self.upload(bucket, key, upload)?.complete(parts, &condition, None, &[]).await
+            let id = self.upload(bucket, key, upload, Intent::Write).await?;
+            id.complete(parts, &condition, None, &[]).await
         }))
     }
     /// The same if the whole object has the checksum `expected` (header name and base64 value). Otherwise `Body` with BadDigest. `lock`:
@@ -105,13 +129,19 @@ impl Store {
         lock: &'a [(String, String)],
     ) -> Pending<'a, ObjectInfo> {
         Box::pin(following(async move || {
-            let id = self.upload(target.bucket, &target.key, upload)?;
+            let id = self.upload(target.bucket, &target.key, upload, Intent::Write).await?;
             id.complete(parts, &target.condition, expected, lock).await
         }))
     }
     /// Aborts an upload. If a Complete comes at the same time, one of them wins.
     pub fn abort_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, ()> {
-        Box::pin(following(async move || self.upload(bucket, key, upload)?.abort().await))
+        Box::pin(following(async move || {
+            let id = self.upload(bucket, key, upload, Intent::Write).await?;
+            match bucket.cache {
+                Some(_) => Box::pin(id.abort_cached()).await,
+                None => id.abort().await,
+            }
+        }))
     }
     /// Removes what uploads left behind in a bucket, in all sets. Returns from how many. `resolve_loop` does it for all buckets now and
     /// then.

@@ -1,5 +1,6 @@
 //! Lists the parts of a multipart object.
 
+use crate::cache::admit::Intent;
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
@@ -29,7 +30,7 @@ impl Store {
     ) -> Pending<'a, (ObjectInfo, Vec<PartInfo>, usize)> {
         Box::pin(following(async move || {
             for _ in 0..LOOKS {
-                let newest = self.operation(bucket, key)?;
+                let newest = self.operation(bucket, key, Intent::Read).await?;
                 let (operation, located) = find(&newest, version, Need::Data { first: 0, count: 1 }).await?;
                 let info = ObjectInfo::of(&located.head);
                 if !located.head.coding.manifest {
@@ -37,21 +38,29 @@ impl Store {
                 }
                 let manifest = match read_manifest(&operation, located).await {
                     Ok(manifest) => manifest,
+                    Err(ReadError::Vanished) if operation.is_home_absent() => break,
                     Err(ReadError::Vanished) => continue,
-                    Err(ReadError::Failed(error)) => return Err(error),
+                    Err(ReadError::Failed(error)) => return Err(operation.miss_or(error)),
                 };
                 let wanted = range.select(&manifest.parts, |part| part.number);
                 // Parts that the manifest does not name may still sort between those that it does.
                 let after = wanted.first().map_or(0, |first| first.number.saturating_sub(1));
                 let limit = wanted.last().map_or(0, |last| usize::from(last.number - after));
                 let upload = self.upload_at(operation.destination(), bucket, key, manifest.upload);
-                let stored = upload.parts_in(PartRange { after, limit }).await?;
+                let stored = upload.parts_in(PartRange { after, limit }).await;
+                let stored = stored.map_err(|error| operation.miss_or(error))?;
                 let stored: HashMap<WriteId, PartInfo> = stored.into_iter().map(|(info, head)| (head.write_id, info)).collect();
                 let parts: Option<Vec<PartInfo>> = wanted.iter().map(|part| stored.get(&part.write_id).cloned()).collect();
                 // If one is gone, so is this version of the object.
                 if let Some(parts) = parts {
                     return Ok((info, parts, manifest.parts.len()));
                 }
+                if operation.is_home_absent() {
+                    break;
+                }
+            }
+            if bucket.cache.is_some() {
+                return Err(StoreError::NoSuchKey);
             }
             Err(StoreError::Unavailable(format!(
                 "read: the object was overwritten {LOOKS} times while its parts were being listed"

@@ -1,15 +1,17 @@
 //! Object versions, and the versioning state of buckets.
 
 use crate::bucket::versioning;
+use crate::cache::admit::Intent;
 use crate::error::StoreError;
 use crate::list::page::Listing;
 use crate::metadata::object_lock::is_locked;
 use crate::metadata::version_id::VersionId;
 use crate::set::bucket_view::{BucketView, Versioning};
 use crate::set::redirect::{across_layouts, following};
-use crate::store::{Pending, Store};
+use crate::store::{Pending, PutTarget, Store};
 use crate::versions::list::{self, VersionMarker, VersionPage};
 use crate::versions::removal::{self, MayGo, Removed};
+use crate::write::condition::Condition;
 use bytes::Bytes;
 use openlake_drive::Head;
 use std::rc::Rc;
@@ -29,6 +31,14 @@ impl Store {
         bypasses_governance: bool,
     ) -> Pending<'a, Option<Removed>> {
         Box::pin(async move {
+            if bucket.cache.is_some() {
+                // The version `null` is the only one, and its home does not report whether it was there.
+                if version == VersionId::Null {
+                    let (key, condition) = (key.clone(), Condition::None);
+                    self.delete(PutTarget { bucket, key, condition }).await?;
+                }
+                return Ok(None);
+            }
             let coordinator = self.coordinator.clone();
             let may_go: MayGo = Rc::new(
                 move |head: &Head| match is_locked(&head.metadata, coordinator.wall_ms(), bypasses_governance) {
@@ -36,7 +46,7 @@ impl Store {
                     false => Ok(()),
                 },
             );
-            following(async || removal::remove(&self.operation(bucket, key)?, version, &may_go).await).await
+            following(async || removal::remove(&self.operation(bucket, key, Intent::Write).await?, version, &may_go).await).await
         })
     }
     /// A page of all versions and delete markers. `after`: where the page before ended; its `version` continues among those of one key.

@@ -1,6 +1,7 @@
 //! PUT and DELETE of an object.
 
 use crate::body::stream::Body;
+use crate::cache::admit::Intent;
 use crate::error::StoreError;
 use crate::metadata::info::ObjectInfo;
 use crate::metadata::version_id::VersionId;
@@ -37,13 +38,13 @@ impl Store {
             let _admission = self.admit(&target, body.length()).await?;
             body.want_checksum(None).map_err(StoreError::Body)?;
             self.confirm_home(target.bucket, &target.key).await;
-            let operation = self.write_operation(&target)?;
+            let operation = self.write_operation(&target).await?;
             let received = put::receive_object(&operation, self.write_id(&target, call), body).await?;
             let mut receiver = Some(operation);
             let origin = following(async || {
                 let operation = match receiver.take() {
                     Some(operation) => operation,
-                    None if received.is_in_memory() => self.write_operation(&target)?,
+                    None if received.is_in_memory() => self.write_operation(&target).await?,
                     None => return Err(StoreError::Moved),
                 };
                 let proposed = received.propose(&operation, &target.condition, Ballot::ZERO).await;
@@ -68,7 +69,7 @@ impl Store {
             check_key(&target.key)?;
             self.confirm_home(target.bucket, &target.key).await;
             let origin = following(async || {
-                let operation = self.write_operation(&target)?;
+                let operation = self.write_operation(&target).await?;
                 let proposed = put::put_tombstone_as(&operation, self.write_id(&target, call), &target.condition).await;
                 proposed.inspect(|_| end_write(&operation))
             })
@@ -80,7 +81,7 @@ impl Store {
     /// Whether a write of this call wrote what the key holds.
     pub fn was_written_in<'a>(&'a self, bucket: BucketView, key: &'a Bytes, call: CallMark) -> Pending<'a, bool> {
         Box::pin(async move {
-            let found = following(async || locate::locate(&self.operation(bucket, key)?, Need::Head).await).await?;
+            let found = following(async || locate::locate(&self.operation(bucket, key, Intent::Read).await?, Need::Head).await).await?;
             Ok(found.is_some_and(|located| call.wrote(&located.head)))
         })
     }
@@ -92,13 +93,15 @@ impl Store {
             _ => random,
         }
     }
-    fn write_operation(&self, target: &PutTarget) -> Result<Rc<Operation>, StoreError> {
-        let operation = self.operation(target.bucket, &target.key)?;
+    async fn write_operation(&self, target: &PutTarget) -> Result<Rc<Operation>, StoreError> {
+        let operation = self.operation(target.bucket, &target.key, Intent::Write).await?;
         operation.preservation.follow(target.bucket.versioning, preserve);
         Ok(operation)
     }
-    /// Precedes a write that does not begin with a read.
+    /// Precedes a write that does not begin with a read. In a cache bucket the admission does this.
     pub(super) async fn confirm_home(&self, bucket: BucketView, key: &Bytes) {
-        confirm_home(&self.coordinator, &object_key(bucket, key), Some(bucket.terms())).await;
+        if bucket.cache.is_none() {
+            confirm_home(&self.coordinator, &object_key(bucket, key), Some(bucket.terms())).await;
+        }
     }
 }

@@ -65,7 +65,8 @@ pub(crate) async fn list(
     if listing.limit == 0 {
         return Ok(pages.page);
     }
-    if let Some(behind) = behind
+    // In a cache bucket the version `null` is the only one.
+    if let Some(behind) = behind.filter(|_| bucket.cache.is_none())
         && pages.at_home(async |pages| pages.rest_of(listing.after, behind).await).await?
     {
         return Ok(pages.page);
@@ -177,6 +178,9 @@ impl Pages<'_> {
         let Some(newest) = VersionPlace::of(head) else { return Ok(false) };
         if self.push(key, head, newest, true) {
             return Ok(true);
+        }
+        if self.bucket.cache.is_some() {
+            return Ok(false);
         }
         self.push_noncurrent(&self.operation(key)?, newest, None).await
     }

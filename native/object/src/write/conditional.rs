@@ -190,7 +190,7 @@ async fn evaluate(
 }
 
 /// Whether another try of the same call wrote this version: a repetition of the request, which brought the same.
-fn is_earlier_try(draft: &Proposal, head: &Head) -> bool {
+pub(super) fn is_earlier_try(draft: &Proposal, head: &Head) -> bool {
     is_same_call(draft.write_id(), head) && draft.writes_same_as(head)
 }
 
@@ -200,7 +200,7 @@ fn holds(condition: &Condition, found: Option<&Found>) -> bool {
 }
 
 /// The same for a version. A tombstone counts as no object.
-fn allows(condition: &Condition, head: Option<&Head>) -> bool {
+pub(super) fn allows(condition: &Condition, head: Option<&Head>) -> bool {
     let live = head.filter(|head| head.kind == Kind::Data);
     match condition {
         Condition::Version(version) => live.is_some_and(|head| head.origin == *version),

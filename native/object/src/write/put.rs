@@ -13,6 +13,7 @@ use crate::protocol::shared_write::SharedWrite;
 use crate::read::gather::Gather;
 use crate::set::bucket_view::{RESERVED_BUCKET, Versioning};
 use crate::set::operation::Operation;
+use crate::write::cached::write_cached;
 use crate::write::condition::Condition;
 use crate::write::conditional::write_if;
 use crate::write::encode::inline_shards;
@@ -268,7 +269,7 @@ impl PayloadDraft<'_> {
             .count();
         let is_no_new_data = payload.is_empty() || self.label.is_copy || operation.key.bucket == RESERVED_BUCKET;
         let fits_full_drives = is_no_new_data || template.fits_full_drive(operation.key.space);
-        if !fits_full_drives && operation.quorum.slots() - full < operation.quorum.write() {
+        if !fits_full_drives && !operation.is_cached() && operation.quorum.slots() - full < operation.quorum.write() {
             return Err(StoreError::Full);
         }
         let shards = inline_shards(operation, coding, payload, self.label.is_copy)?;
@@ -330,6 +331,9 @@ pub(crate) async fn propose_tombstone(operation: &Rc<Operation>, draft: Proposal
 }
 
 async fn propose(operation: &Rc<Operation>, draft: Proposal, condition: &Condition, bounds: Bounds) -> Result<Ballot, StoreError> {
+    if let Some(home) = operation.cache_home() {
+        return Box::pin(write_cached(operation, home, &draft, condition, bounds.min_ballot)).await;
+    }
     // One write at a time for each key. The body was read before, so a slow client blocks no other write.
     let queued = operation.coordinator.key_queue.acquire(&operation.key);
     let Ok(_guard) = operation.coordinator.runtime.timeout(operation.remaining(), queued).await else {

@@ -25,8 +25,8 @@ use std::time::Duration;
 
 /// A slot gets its blocks of this many stripes in one request, which its drive writes with one submission.
 const BATCH_STRIPES: usize = 4;
-/// Stripes that stay in memory while the next one is received: one batch in flight, to hide a round trip, and the start of another.
-const HELD_STRIPES: usize = 2 * BATCH_STRIPES - 1;
+/// The same for a cache bucket, whose stripes have one block: 2 MiB.
+const CACHE_BATCH_STRIPES: usize = 16;
 /// An incomplete batch is sent after this time, so that a slow client does not keep the memory.
 const BATCH_LINGER: Duration = Duration::from_millis(100);
 /// A body is received in pieces of this many blocks.
@@ -236,13 +236,19 @@ impl Lanes {
         let stripes = in_flight.unwrap_or(0) + self.batch.stripes;
         self.holds.truncate(stripes);
         let stripe_bytes = self.operation.quorum.slots() << self.coding.block_shift;
-        while self.holds.len() < stripes.min(HELD_STRIPES) {
+        let batch_stripes = if self.operation.is_cached() {
+            CACHE_BATCH_STRIPES
+        } else {
+            BATCH_STRIPES
+        };
+        // While the next stripe is received, one batch stays in flight to hide a round trip, beside the start of another.
+        while self.holds.len() < stripes.min(2 * batch_stripes - 1) {
             match self.operation.coordinator.body_budget.take(stripe_bytes) {
                 Some(hold) => self.holds.push(hold),
                 None => break,
             }
         }
-        if self.batch.stripes == BATCH_STRIPES || self.holds.len() < stripes {
+        if self.batch.stripes == batch_stripes || self.holds.len() < stripes {
             self.send_batch();
             self.drain(self.holds.len()).await?;
         }

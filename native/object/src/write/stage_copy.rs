@@ -23,7 +23,7 @@ enum Copied {
 
 /// Stages the bytes of `source` under `write_id`. `None`: they have to be read and sent, which may be done under the same write id.
 pub(crate) async fn stage_copy(operation: &Rc<Operation>, write_id: WriteId, coding: Coding, source: &StoredBytes) -> Option<Staged> {
-    if (source.set, source.head.coding) != (operation.set().id, coding) {
+    if operation.is_cached() || (source.set, source.head.coding) != (operation.set().id, coding) {
         return None;
     }
     let cut = Geometry::new(coding, source.head.payload_size);

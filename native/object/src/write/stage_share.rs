@@ -27,7 +27,8 @@ struct Shares {
 
 /// Whether the operation's record can share the shards of `source`.
 pub(crate) fn may_share(operation: &Operation, source: &StoredBytes) -> bool {
-    operation.coordinator.cluster_version() >= SHARING_SINCE && source.set == operation.set().id && source.are_of_object(&operation.key)
+    let can_share = operation.coordinator.cluster_version() >= SHARING_SINCE && !operation.is_cached();
+    can_share && source.set == operation.set().id && source.are_of_object(&operation.key)
 }
 
 /// Stages the shards of `source` under `write_id`, if it may and a write quorum of slots holds them. Otherwise the bytes can be staged

@@ -199,7 +199,9 @@ impl Acceptor {
                 backfilling: None,
             },
             Request::Usage { from, .. } => self.usage(from),
+            Request::CacheUsage { buckets } => usage::of_empty_cache(buckets.len()),
             Request::Barrier { .. }
+            | Request::CacheLookup { .. }
             | Request::NextSpace { .. }
             | Request::HealScan { .. }
             | Request::InlineShards { .. }

@@ -38,7 +38,8 @@ impl Operation {
     fn explain(&self, what: &str) -> String {
         let mut text = format!("set {}: {what}", self.set().id);
         for (slot, reason) in self.reasons.borrow().iter() {
-            let node = self.set().slots.get(usize::from(*slot)).map_or(0, |place| place.node);
+            let slot = self.slot_id(*slot).slot;
+            let node = self.set().slots.get(usize::from(slot)).map_or(0, |place| place.node);
             text.push_str(&format!("; slot {slot} (node {node}): {reason}"));
         }
         text

@@ -42,9 +42,10 @@ impl Operation {
         let family = self.destination.family.as_ref();
         family.is_some_and(|family| routing.home(&layout, family) != Some(self.set().id))
     }
-    /// A sibling in the family's present home, for reading immutable bytes. An operation whose caller named the set stays in it.
+    /// A sibling in the family's present home, for reading immutable bytes. An operation whose caller named the set stays in it, and so
+    /// does one on a cache bucket, whose objects do not move.
     pub fn rerouted(&self, key: Key) -> Result<Rc<Operation>, StoreError> {
-        if self.destination.family.is_none() {
+        if self.destination.family.is_none() || self.is_cached() {
             return self.sibling(key);
         }
         let operation = Operation::new(&self.coordinator, key, self.terms.get())?;
@@ -65,7 +66,7 @@ impl Operation {
         }
         route
     }
-    fn is_walk(&self, request: &Request) -> bool {
+    pub(super) fn is_walk(&self, request: &Request) -> bool {
         self.destination.family.is_none() && matches!(request, Request::Scan { .. } | Request::List { .. })
     }
 

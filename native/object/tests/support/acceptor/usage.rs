@@ -27,3 +27,9 @@ impl Acceptor {
         }
     }
 }
+
+/// The answer to `CacheUsage`. These drives have no cache; the simulation tests cache buckets on real ones.
+pub(super) fn of_empty_cache(buckets: usize) -> Answer {
+    let buckets = vec![openlake_drive::CacheUsage::default(); buckets];
+    Answer::CacheUsage { generation: 0, buckets }
+}

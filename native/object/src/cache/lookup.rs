@@ -1,0 +1,81 @@
+//! Looks up many keys of a cache bucket with one admission for each set, and one request for up to [`MOST_LOOKUPS`] keys of a drive.
+
+use crate::cache::admit::admit_set;
+use crate::error::StoreError;
+use crate::set::bucket_view::{CacheLimits, Terms};
+use crate::set::coordinator::Coordinator;
+use crate::set::destination::Destination;
+use crate::set::operation::Operation;
+use bytes::Bytes;
+use futures_util::future::try_join_all;
+use openlake_drive::{Answer, Key, MOST_LOOKUPS, Request, Space, cache_slot};
+use openlake_peer::ClusterLayout;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+/// Indexes into the keys, by the set's position in the layout and by slot.
+type Groups = BTreeMap<usize, Vec<Vec<usize>>>;
+
+/// Whether each key exists. `None`: it may have moved, so it needs an admission of its own.
+pub(crate) async fn look_up(
+    coordinator: &Rc<Coordinator>,
+    (terms, limits): (Terms, CacheLimits),
+    keys: &[Bytes],
+    is_valid: fn(&Bytes) -> bool,
+) -> Result<Vec<Option<bool>>, StoreError> {
+    let layout = &coordinator.slots.layout();
+    let (mut exists, mut groups) = (vec![Some(false); keys.len()], Groups::new());
+    let routing = coordinator.routing.borrow().clone();
+    for (index, name) in keys.iter().enumerate().filter(|(_, name)| is_valid(name)) {
+        let key = Key::new(terms.fence.bucket, Space::Object, name.clone());
+        let home = routing.home(layout, &key).filter(|_| !routing.may_have_moved(layout, &key));
+        match home.and_then(|home| position_of(layout, home)) {
+            Some(position) => {
+                let slots = layout.sets[position].slots.len();
+                let by_slot = groups.entry(position).or_insert_with(|| vec![Vec::new(); slots.max(1)]);
+                by_slot[usize::from(cache_slot(key.bucket, name, slots))].push(index);
+            }
+            None => exists[index] = None,
+        }
+    }
+    let sets = groups.iter().map(|(position, by_slot)| async move {
+        let homes = admit_set(coordinator, layout, *position, (terms, limits)).await?;
+        let mut requests = Vec::new();
+        for (home, indexes) in homes.iter().zip(by_slot) {
+            let Some(home) = home else { continue };
+            requests.extend(indexes.chunks(MOST_LOOKUPS).map(|some| ask(coordinator, terms, home, keys, some)));
+        }
+        try_join_all(requests).await
+    });
+    for index in try_join_all(sets).await?.into_iter().flatten().flatten() {
+        exists[index] = Some(true);
+    }
+    Ok(exists)
+}
+
+fn position_of(layout: &ClusterLayout, set: u32) -> Option<usize> {
+    layout.sets.iter().position(|known| known.id == set)
+}
+
+/// Returns those of `indexes` whose keys the home holds.
+async fn ask(
+    coordinator: &Rc<Coordinator>,
+    terms: Terms,
+    home: &Destination,
+    keys: &[Bytes],
+    indexes: &[usize],
+) -> Result<Vec<usize>, StoreError> {
+    let bucket = terms.fence.bucket;
+    let operation = Operation::at(
+        coordinator,
+        Key::new(bucket, Space::Object, Bytes::new()),
+        Some(terms),
+        home.clone(),
+    )?;
+    let names = indexes.iter().map(|index| keys[*index].clone()).collect();
+    let Ok(Answer::Found(bits)) = operation.ask(0, &Request::CacheLookup { bucket, names }).await else {
+        return Err(operation.unavailable("lookup: the home of the cached keys refused the request"));
+    };
+    let is_found = |(bit, _): &(usize, &usize)| bits.get(bit / 8).is_some_and(|byte| byte >> (bit % 8) & 1 != 0);
+    Ok(indexes.iter().enumerate().filter(is_found).map(|(_, index)| *index).collect())
+}

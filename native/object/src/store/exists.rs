@@ -1,0 +1,37 @@
+//! Checks many keys of a cache bucket for existence.
+
+use crate::cache::lookup::look_up;
+use crate::error::StoreError;
+use crate::set::bucket_view::BucketView;
+use crate::set::redirect::following;
+use crate::store::{Pending, Store, check_key};
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+
+/// Keys that are checked one by one at the same time.
+const AT_ONCE: usize = 64;
+
+impl Store {
+    /// Whether each key has an object, with the guarantees of [`Store::head`]. In a durable bucket it also has that cost.
+    pub fn exists_cached<'a>(&'a self, bucket: BucketView, keys: &'a [Bytes]) -> Pending<'a, Vec<bool>> {
+        Box::pin(async move {
+            let is_valid: fn(&Bytes) -> bool = |key| check_key(key).is_ok();
+            let known = match bucket.cache {
+                Some(limits) => following(async || look_up(&self.coordinator, (bucket.terms(), limits), keys, is_valid).await).await?,
+                None => vec![None; keys.len()],
+            };
+            let mut exists: Vec<bool> = known.iter().map(|known| *known == Some(true)).collect();
+            let mut heads = stream::iter((0..keys.len()).filter(|index| known[*index].is_none()))
+                .map(|index| async move { (index, self.head(bucket, &keys[index], None).await) })
+                .buffer_unordered(AT_ONCE);
+            while let Some((index, head)) = heads.next().await {
+                match head {
+                    Ok(_) => exists[index] = true,
+                    Err(StoreError::NoSuchKey | StoreError::Deleted(_)) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+            Ok(exists)
+        })
+    }
+}

@@ -1,0 +1,121 @@
+//! Writes a key of a cache bucket. Its home is a compare-and-swap register, so there is no prepare and no second `Accept` of one attempt.
+//!
+//! A write that the home does not acknowledge closes the slot. That evicts the older value, and the write counts as evicted too (cache.md).
+
+use crate::error::StoreError;
+use crate::protocol::proposal::Proposal;
+use crate::set::cache_home::{Admission, CacheHome};
+use crate::set::operation::Operation;
+use crate::write::condition::Condition;
+use crate::write::conditional::{allows, is_earlier_try};
+use openlake_drive::mutation::{Mutation, is_on};
+use openlake_drive::{Answer, Ballot, Request, Space, Want};
+
+/// How often a conditional write starts over because the key changed between its read and its `Accept`.
+const RACES: u32 = 16;
+
+enum Attempt {
+    /// With the version's origin.
+    Done(Ballot),
+    Refused,
+    /// The home did not answer, and the attempt had no effect.
+    Lost,
+    /// The `Accept` may have been applied, or may still be.
+    InDoubt,
+}
+
+/// Writes `draft` if `condition` holds. Returns the version's origin, which is above `min_ballot`.
+pub(crate) async fn write_cached(
+    operation: &Operation,
+    home: &CacheHome,
+    draft: &Proposal,
+    condition: &Condition,
+    min_ballot: Ballot,
+) -> Result<Ballot, StoreError> {
+    for round in 0..RACES {
+        if round > 0 {
+            operation.back_off(round.min(4)).await;
+        }
+        // A slot must not be closed because other writers have used up this one's time.
+        operation.restart_clock();
+        let attempt = match home.admission.get() {
+            Admission::Unknown => return Err(operation.unavailable("write: the cache record could not be read")),
+            Admission::Open if !operation.has_moved() => attempt(operation, draft, condition, min_ballot).await?,
+            Admission::Open | Admission::Closed => Attempt::Lost,
+        };
+        let is_in_doubt = match attempt {
+            Attempt::Done(origin) => return Ok(origin),
+            Attempt::Refused => continue,
+            Attempt::Lost => false,
+            Attempt::InDoubt => true,
+        };
+        return match evict_all(operation, home).await {
+            Err(error) if is_in_doubt => Err(error.after_a_write()),
+            Err(error) => Err(error.before_any_write()),
+            Ok(()) if allows(condition, None) => Ok(operation.next_ballot(min_ballot)),
+            // Success would be wrong if the home refused it, and 412 if a reader has seen it. Clients do not see an upload's record.
+            Ok(()) if is_in_doubt && operation.key.space == Space::Object => {
+                Err(operation.unknown("write: the home of the cached key did not answer a conditional write"))
+            }
+            Ok(()) => Err(StoreError::PreconditionFailed),
+        };
+    }
+    Err(StoreError::ConditionalConflict)
+}
+
+async fn attempt(operation: &Operation, draft: &Proposal, condition: &Condition, mut min_ballot: Ballot) -> Result<Attempt, StoreError> {
+    let key = operation.key.clone();
+    let mut base = None;
+    if *condition != Condition::None || operation.has_permit() {
+        let read = Request::Read {
+            key: key.clone(),
+            want: Want::Heads,
+        };
+        let Ok(Answer::State { state, .. }) = operation.call_home(&read, operation.remaining()).await else {
+            return Ok(Attempt::Lost);
+        };
+        let found = state.records.into_iter().next();
+        let holds = allows(condition, found.as_ref());
+        match &found {
+            Some(head) if head.write_id == draft.write_id() || (!holds && is_earlier_try(draft, head)) => {
+                // What this try has staged is of no use.
+                operation.note_refused();
+                return Ok(Attempt::Done(head.origin));
+            }
+            _ if !holds => return Err(StoreError::PreconditionFailed),
+            _ => {}
+        }
+        let current = found.as_ref().map_or(Ballot::ZERO, |head| head.ballot);
+        (base, min_ballot) = (Some(current), min_ballot.max(current));
+        operation.ask_permit(found).await?;
+        operation.restart_clock();
+    }
+    let ballot = operation.next_ballot(min_ballot);
+    let Some(record) = draft.proposed_at(ballot, base).record(0, false) else {
+        return Err(operation.unavailable("write: the bytes were not staged"));
+    };
+    let accept = Request::Accept { key, record };
+    Ok(match operation.call_home(&accept, operation.remaining()).await {
+        Ok(Answer::Ack) => Attempt::Done(ballot),
+        Ok(Answer::Refuse { .. }) => Attempt::Refused,
+        Ok(Answer::Behind | Answer::Redirect(_) | Answer::Sealed | Answer::Blank | Answer::Wrong(_)) => Attempt::Lost,
+        Ok(_) | Err(_) => Attempt::InDoubt,
+    })
+}
+
+/// Makes sure that no later operation finds what the home holds of the key.
+async fn evict_all(operation: &Operation, home: &CacheHome) -> Result<(), StoreError> {
+    if operation.have_terms_expired() {
+        return Err(operation.unavailable("write: the bucket or the client's permissions have changed"));
+    }
+    if operation.has_moved() {
+        // The handoff was the eviction. The former home stays open, so what was staged there has to be freed.
+        operation.note_refused();
+        return Ok(());
+    }
+    if home.admission.get() == Admission::Open && !is_on(Mutation::CacheNotClosed) {
+        (home.close)(operation.coordinator.clone(), operation.slot_id(0), home.generation).await?;
+        home.admission.set(Admission::Closed);
+    }
+    Ok(())
+}
