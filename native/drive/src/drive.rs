@@ -14,7 +14,7 @@ use crate::health::state::{DriveState, OpenError};
 use crate::parts::Parts;
 use crate::parts::memory::DriveMemory;
 use crate::parts::status::Over;
-use crate::protocol::{Ballot, Key};
+use crate::protocol::{Ballot, CacheUsage, Key};
 use crate::recovery::open::{Handover, open};
 use futures_util::future::LocalBoxFuture;
 use openlake_io::{DurabilityClass, Runtime, StorageInfo};
@@ -58,6 +58,10 @@ pub struct DriveStatus {
     pub memory_waits: u64,
     /// How far the rebuild of the index is that keeps the drive from serving.
     pub rebuild: Option<RebuildProgress>,
+    /// The counters of cache buckets, by bucket id.
+    pub cache_buckets: Vec<(u64, CacheUsage)>,
+    /// Free space that cache buckets occupy. It is no part of `used_bytes`.
+    pub borrowed_bytes: u64,
 }
 
 /// An open drive. A cheap handle; all clones are the same drive. When the last one goes, the drive's tasks end.
@@ -174,7 +178,13 @@ impl Drive {
             memory: parts.memory(),
             memory_waits: counters.memory_waits.get(),
             rebuild: parts.rebuilding.progress(),
+            cache_buckets: parts.cache.usage(),
+            borrowed_bytes: parts.loans.borrowed_bytes(),
         }
+    }
+    /// Limits the bytes that cache buckets write to the device in a day. 0: no limit.
+    pub fn set_cache_bytes_per_day(&self, bytes: u64) {
+        self.handle.parts.cache.set_bytes_per_day(bytes);
     }
     /// Ends its tasks at once, as the end of the process would: for one that is of no more use. Its files are closed with their last user.
     pub fn abandon(&self) {

@@ -6,6 +6,8 @@
 //! ```text
 //!   drive          what other crates call; requests go to:
 //!     |
+//!   cache          keys of cache buckets: indexed in memory, stored in free segments that `loans` borrows
+//!     |
 //!   handoff        refuses and purges keys that have moved to another set
 //!     |
 //!   acceptor       prepare, accept, fill, collect        queries      read, scan, digest        ownership   whose slot it is
@@ -38,6 +40,7 @@
 #![forbid(unsafe_code)]
 
 mod acceptor;
+mod cache;
 mod capacity;
 mod checkpoint;
 mod cleaner;
@@ -48,6 +51,7 @@ mod format;
 mod handoff;
 mod health;
 mod index;
+mod loans;
 mod log;
 mod marks;
 pub mod mutation;
@@ -77,6 +81,7 @@ pub use health::state::{Concern, DriveState, OpenError};
 pub use offline::verify::Verification;
 pub use parts::memory::DriveMemory;
 pub use parts::status::Over;
+pub use protocol::cache::{CacheRoute, CacheUsage, MOST_LOOKUPS, cache_key, cache_slot};
 pub use protocol::handoff::{Cursors, HandoffState, HandoffStatus, MOST_MOVES, Position, Residence, Route, Seal, handoff_key, is_pinned};
 pub use protocol::placement::{Move, Placement, Placements, place_among};
 pub use protocol::state_codec;

@@ -7,6 +7,7 @@ pub mod memory;
 pub mod status;
 
 use crate::acceptor::Acceptor;
+use crate::cache::CacheBuckets;
 use crate::capacity::{Capacity, RecordParts};
 use crate::checkpoint::{Checkpoints, LOG_BYTES_BETWEEN};
 use crate::cleaner::Cleaner;
@@ -19,6 +20,7 @@ use crate::handoff::Handoff;
 use crate::health::Health;
 use crate::health::rebuilding::Rebuilding;
 use crate::index::{CheckpointDue, Index, OpenIndex};
+use crate::loans::Loans;
 use crate::log::append::Log;
 use crate::log::writer::LogWriter;
 use crate::marks::Marks;
@@ -51,7 +53,9 @@ pub(crate) struct Parts {
     pub cleaner: Rc<Cleaner>,
     pub checkpoints: Rc<Checkpoints>,
     pub ownership: Rc<Ownership>,
-    pub handoff: Handoff,
+    pub handoff: Rc<Handoff>,
+    pub loans: Rc<Loans>,
+    pub cache: Rc<CacheBuckets>,
 }
 
 /// A device whose superblock and roots have been read.
@@ -94,6 +98,9 @@ impl Parts {
         let marks = Rc::new(Marks::new(device, records, &reader));
         let queues = !tuning.without_contention_queue.unwrap_or(false);
         let acceptor = Rc::new(Acceptor::new(device, records, &reader, &marks, queues));
+        let ownership = Rc::new(Ownership::new(&io, &index, &acceptor, identity));
+        let handoff = Rc::new(Handoff::new(device, records, &acceptor, &superblock, tuning));
+        let loans = Loans::new(device, &capacity);
         let parts = Rc::new(Parts {
             runtime: runtime.clone(),
             storage,
@@ -101,8 +108,10 @@ impl Parts {
             queries: Queries::new(device, &index, &reader, &acceptor),
             cleaner: Rc::new(Cleaner::new(device, records, &reader, &marks)),
             checkpoints: Rc::new(Checkpoints::new(device, records, &marks, &acceptor, roots)),
-            ownership: Rc::new(Ownership::new(&io, &index, &acceptor, identity)),
-            handoff: Handoff::new(device, records, &acceptor, &superblock, tuning),
+            cache: Rc::new(CacheBuckets::new(device, &loans, &reader, &ownership, &handoff)),
+            ownership,
+            handoff,
+            loans,
             io,
             health,
             volume,

@@ -4,6 +4,7 @@ mod abandoned;
 mod acceptor;
 mod basics;
 mod cache;
+mod cache_buckets;
 mod capacity;
 mod checkpoints;
 mod cleaning;

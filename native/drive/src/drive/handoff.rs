@@ -6,7 +6,11 @@ use futures_util::future::LocalBoxFuture;
 use std::rc::Rc;
 
 /// The route of the drive's own healer, which no placement epoch precedes.
-pub(super) const OWN_ROUTE: Route = Route { epoch: u32::MAX, seal: 0 };
+pub(super) const OWN_ROUTE: Route = Route {
+    epoch: u32::MAX,
+    seal: 0,
+    cache: None,
+};
 
 impl Drive {
     /// The state by which it admits requests; `None` if its set has none, or if it is unknown.
@@ -43,7 +47,7 @@ impl Drive {
         Box::pin(async move {
             self.refuse_unless_serving().map_err(Answer::Failed)?;
             let parts = self.parts();
-            parts.handoff.purge(&parts.queries, limit).await
+            parts.handoff.purge(&parts.queries, limit, |moved| parts.cache.purge(moved)).await
         })
     }
 }

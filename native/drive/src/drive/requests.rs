@@ -17,6 +17,11 @@ impl Drive {
     pub fn answer_routed_in_memory(&self, route: Route, request: &Request) -> Option<Answer> {
         let parts = self.parts();
         match request {
+            // The durable index would report a cache key as absent.
+            _ if route.cache.is_some() => match self.why_refused(request) {
+                None => parts.cache.answer_in_memory(route, request),
+                Some(_) => None,
+            },
             Request::Read { key, want } if self.why_refused(request).is_none() => {
                 if let Some(refusal) = parts.handoff.why_unreadable(route, key) {
                     return Some(refusal);
@@ -63,7 +68,9 @@ impl Drive {
     }
     /// Decides one request (atomically per key) and answers when the answer is durable where it must be.
     pub fn handle_routed(&self, route: Route, request: Request) -> LocalBoxFuture<'static, Answer> {
-        self.note_read(&request);
+        if !self.parts().cache.serves(route, &request) {
+            self.note_read(&request);
+        }
         self.answer(route, request)
     }
     /// The same under the drive's own placement epoch, and without a seal.
@@ -81,6 +88,10 @@ impl Drive {
                 return refusal;
             }
             let parts = drive.parts();
+            // Keys of a cache can be removed even while the device hangs.
+            if parts.cache.serves(route, &request) {
+                return Box::pin(parts.cache.answer(route, request)).await;
+            }
             if let Some(text) = parts.io.why_silent() {
                 match request {
                     Request::Missed { .. } | Request::Unstage { .. } => {}
@@ -149,6 +160,7 @@ impl Drive {
                 } => Box::pin(queries.stage_share(key, write_id, (source, source_write_id))).await,
                 Request::Unstage { write_id } => {
                     parts.volume.unstage(write_id);
+                    parts.cache.unstage(write_id);
                     Answer::Nothing
                 }
                 Request::Prepare { key, ballot } => {
@@ -161,39 +173,6 @@ impl Drive {
                 }
                 Request::MarkCommitted { key, ballot } => acceptor.commit(&key, ballot).await,
                 Request::Drop { key, ballot } => Box::pin(handoff.collect(route, key, ballot)).await,
-                Request::Scan {
-                    bucket,
-                    space,
-                    prefix,
-                    from,
-                    limit,
-                } => {
-                    let request = PageRequest {
-                        space: (bucket, space),
-                        prefix,
-                        delimiter: None,
-                        from,
-                        limit,
-                    };
-                    Box::pin(handoff.page(queries, route, request)).await
-                }
-                Request::List {
-                    bucket,
-                    space,
-                    prefix,
-                    delimiter,
-                    from,
-                    limit,
-                } => {
-                    let request = PageRequest {
-                        space: (bucket, space),
-                        prefix,
-                        delimiter: Some(delimiter),
-                        from,
-                        limit,
-                    };
-                    Box::pin(handoff.page(queries, route, request)).await
-                }
                 Request::Barrier { min_ballot } => Box::pin(acceptor.barrier(min_ballot)).await,
                 Request::NextSpace { after } => {
                     let answer = Box::pin(queries.next_space(after)).await;
@@ -221,6 +200,12 @@ impl Drive {
                 Request::Usage { from, limit } => queries.usage(from, limit),
                 Request::SlotOwnership { step } => Box::pin(parts.ownership.answer(step)).await,
                 Request::Handoff { state } => Box::pin(handoff.answer(state)).await,
+                Request::Scan { .. } | Request::List { .. } | Request::CacheLookup { .. } | Request::CacheUsage { .. } => {
+                    match PageRequest::of(request) {
+                        Some(request) => Box::pin(handoff.page(queries, route, request)).await,
+                        None => Answer::Failed("the request is only for cache buckets".to_owned()),
+                    }
+                }
             }
         })
     }

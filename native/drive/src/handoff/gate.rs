@@ -21,6 +21,40 @@ pub(crate) struct PageRequest {
     pub limit: u32,
 }
 
+impl PageRequest {
+    /// `None` for all requests but `Scan` and `List`.
+    pub fn of(request: Request) -> Option<PageRequest> {
+        let delimiter = match &request {
+            Request::List { delimiter, .. } => Some(delimiter.clone()),
+            _ => None,
+        };
+        match request {
+            Request::Scan {
+                bucket,
+                space,
+                prefix,
+                from,
+                limit,
+            }
+            | Request::List {
+                bucket,
+                space,
+                prefix,
+                from,
+                limit,
+                ..
+            } => Some(PageRequest {
+                space: (bucket, space),
+                prefix,
+                delimiter,
+                from,
+                limit,
+            }),
+            _ => None,
+        }
+    }
+}
+
 /// The result of [`Handoff::moved_names`] as the filter of a page.
 pub(crate) fn omitting(moved: &Option<impl Fn(&[u8]) -> bool>) -> Omits<'_> {
     moved.as_ref().map(|moved| moved as _)
@@ -112,12 +146,19 @@ impl Handoff {
             if route.seal == 0 && overlaps_seal(&state, &request, covers) && !is_on(Mutation::SealAdmitsReads) {
                 return Answer::Sealed;
             }
-            return Answer::RoutedPage {
-                cursors: Box::new(state.cursors()),
-                page: Box::new(page),
-            };
+            return self.routed(page);
         }
         Answer::Sealed
+    }
+    /// Adds the cursors to a page that was read under the current state, if that has moves.
+    pub fn routed(&self, page: Answer) -> Answer {
+        match self.state().filter(|state| !state.placements.moves.is_empty()) {
+            Some(state) => Answer::RoutedPage {
+                cursors: Box::new(state.cursors()),
+                page: Box::new(page),
+            },
+            None => page,
+        }
     }
     /// The answer to a mover's request, unless its seal is the state. That must be stored, so that every earlier write is visible.
     pub fn why_unsealed(&self, route: Route) -> Option<Answer> {
@@ -126,7 +167,8 @@ impl Handoff {
         }
         Some(if self.is_unknown() { unknown() } else { self.redirect() })
     }
-    fn why_misrouted(&self, route: Route) -> Option<Answer> {
+    /// The answer to a request whose route or the drive's state rules it out, whatever its keys.
+    pub fn why_misrouted(&self, route: Route) -> Option<Answer> {
         if self.is_unknown() {
             return Some(unknown());
         }

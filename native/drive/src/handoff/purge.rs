@@ -3,10 +3,30 @@
 use crate::handoff::Handoff;
 use crate::handoff::purge_progress::Pass;
 use crate::mutation::{Mutation, is_on};
-use crate::protocol::{Answer, Covers, Key, Residence};
+use crate::protocol::handoff::Position;
+use crate::protocol::{Answer, Covers, HandoffState, Key, Residence, Space};
 use crate::queries::Queries;
 use bytes::Bytes;
 use std::rc::Rc;
+
+/// The families that one pass removes.
+pub(crate) struct MovedRange {
+    state: Rc<HandoffState>,
+    set: u32,
+    pub from: Position,
+    to: Position,
+}
+
+impl MovedRange {
+    /// Whether the name is before the end of the range.
+    pub fn reaches(&self, bucket: u64, name: &[u8]) -> bool {
+        self.to.is_after(bucket, name)
+    }
+    /// Whether the name's family has moved.
+    pub fn has(&self, bucket: u64, space: Space, name: &[u8]) -> bool {
+        self.state.residence_of_name(self.set, bucket, space, name) == Residence::Moved
+    }
+}
 
 impl Handoff {
     /// Whether no family is left that has moved according to the stored state.
@@ -18,8 +38,13 @@ impl Handoff {
         let done = progress.done.as_ref();
         done.is_some_and(|done| done.placements == state.placements && done.positions == state.positions)
     }
-    /// One step of a pass, which removes up to `limit` rows. False: nothing is due.
-    pub async fn purge(&self, queries: &Queries, limit: usize) -> Result<bool, Answer> {
+    /// One step of a pass, which removes up to `limit` rows. The last step also calls `purge_cache`. False: nothing is due.
+    pub async fn purge<F: Future<Output = ()>>(
+        &self,
+        queries: &Queries,
+        limit: usize,
+        purge_cache: impl FnOnce(MovedRange) -> F,
+    ) -> Result<bool, Answer> {
         // What a backfilling drive lacks is unknown, so it cannot collect a tombstone.
         if self.acceptor.state().backfilling.is_some() {
             return Ok(false);
@@ -28,6 +53,10 @@ impl Handoff {
             return Ok(false);
         };
         let next = self.purge_page(queries, &pass, limit).await?;
+        if next.is_none() {
+            let (state, set, from, to) = (pass.state.clone(), self.set, pass.from.clone(), pass.to.clone());
+            purge_cache(MovedRange { state, set, from, to }).await;
+        }
         let mut progress = self.purge.borrow_mut();
         // A state that needs no purge may have ended the pass meanwhile.
         if progress.pass.as_ref().is_some_and(|open| Rc::ptr_eq(&open.state, &pass.state)) {

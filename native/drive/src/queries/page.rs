@@ -16,7 +16,7 @@ const MOST_PASSED: usize = 16 << 10;
 pub(crate) type Omits<'filter> = Option<&'filter dyn Fn(&[u8]) -> bool>;
 
 /// The answer so far.
-pub(super) struct Page<'filter> {
+pub(crate) struct Page<'filter> {
     rows: RowPacker,
     limit: usize,
     is_full: bool,

@@ -29,6 +29,7 @@ pub(crate) struct ShardReader {
     salt: u64,
     /// Block checksums and inline payloads.
     cache: RefCell<Cache>,
+    budget_bytes: u64,
     repairs: Rc<RepairQueue>,
 }
 
@@ -42,6 +43,7 @@ impl ShardReader {
             volume: device.volume.clone(),
             salt,
             cache: RefCell::new(Cache::new(cache_bytes)),
+            budget_bytes: cache_bytes,
             repairs: repairs.clone(),
         }
     }
@@ -82,6 +84,15 @@ impl ShardReader {
     pub fn note_moved(&self, from: Place, to: Place) {
         let (from, to) = (self.cache_key(from), self.cache_key(to));
         self.cache.borrow_mut().rename(from, to);
+    }
+    /// The memory that the record cache shares with cache buckets.
+    pub fn budget_bytes(&self) -> u64 {
+        self.budget_bytes
+    }
+    /// Leaves `bytes` of the budget to cache buckets.
+    pub fn lend_memory(&self, bytes: u64) {
+        let limit_bytes = usize::try_from(self.budget_bytes.saturating_sub(bytes)).unwrap_or(usize::MAX);
+        self.cache.borrow_mut().set_limit(limit_bytes);
     }
     /// Bytes that the cache may hold, and holds.
     pub fn cache_bytes(&self) -> (usize, usize) {

@@ -18,6 +18,24 @@ const STEP_BYTES: u64 = 1 << 20;
 /// Room that a record needs in addition to its block checksums: header, longest name, metadata, extents.
 const RECORD_ROOM_BYTES: usize = 64 << 10;
 
+/// Why the blocks of a part do not fit its block size and offset, if so.
+pub(crate) fn why_malformed(part: &StagePart) -> Option<String> {
+    if !STAGED_BLOCK_SHIFTS.contains(&part.block_shift) {
+        return Some(format!(
+            "staged blocks must be 4 KiB to 1 GiB, but the block shift is {}",
+            part.block_shift
+        ));
+    }
+    let block = 1_u64 << part.block_shift;
+    if !part.offset.is_multiple_of(block) {
+        return Some(format!("offset {} is not a multiple of the block size {block}", part.offset));
+    }
+    if !part.chunk.has_blocks_of(block as usize) {
+        return Some(format!("every block of a chunk but the last must have {block} bytes"));
+    }
+    None
+}
+
 /// Stages shards, and waits for space where that helps.
 pub(crate) struct ShardStager {
     runtime: Runtime,
@@ -54,19 +72,10 @@ impl ShardStager {
     }
     /// Why a part cannot be staged whatever the state, if so.
     pub fn why_unfit(&self, part: &StagePart) -> Option<String> {
-        if !STAGED_BLOCK_SHIFTS.contains(&part.block_shift) {
-            return Some(format!(
-                "staged blocks must be 4 KiB to 1 GiB, but the block shift is {}",
-                part.block_shift
-            ));
+        if let Some(text) = why_malformed(part) {
+            return Some(text);
         }
         let block = 1_u64 << part.block_shift;
-        if !part.offset.is_multiple_of(block) {
-            return Some(format!("offset {} is not a multiple of the block size {block}", part.offset));
-        }
-        if !part.chunk.has_blocks_of(block as usize) {
-            return Some(format!("every block of a chunk but the last must have {block} bytes"));
-        }
         let length = part.shard_length.max(part.offset.saturating_add(part.chunk.len() as u64));
         // All checksums live in the record, and a record in one batch.
         let limit = (self.log.borrow().record_limit_bytes().saturating_sub(RECORD_ROOM_BYTES) / 8) as u64;

@@ -1,5 +1,6 @@
 //! Handing keys off to another set. Here: the states and helpers that its tests share. The drive is in set 3, and set 4 is new.
 
+mod cache;
 mod gate;
 mod purge;
 mod residence;
@@ -15,7 +16,11 @@ use openlake_io::{Runtime, SimOptions, SimWorld};
 use std::path::Path;
 use std::time::Duration;
 
-const ROUTE: Route = Route { epoch: 2, seal: 0 };
+const ROUTE: Route = Route {
+    epoch: 2,
+    seal: 0,
+    cache: None,
+};
 
 fn placement(sets: &[u32]) -> Placement {
     Placement(sets.iter().map(|set| (*set, 100)).collect())

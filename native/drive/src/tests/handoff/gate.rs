@@ -45,7 +45,7 @@ fn requests_about_a_key_follow_route_and_residence() {
     life(&world(), async |runtime, drive| {
         let state = growing(7, at("b"), Some("c"));
         send(&drive, &state).await;
-        let (earlier, later) = (Route::default(), Route { epoch: 3, seal: 0 });
+        let (earlier, later) = (Route::default(), Route { epoch: 3, ..ROUTE });
         let sealed = |seal| Route { seal, ..ROUTE };
         let cases = [
             (key(&staying("b")), ROUTE, ["served"; 4]),

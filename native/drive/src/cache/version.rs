@@ -1,0 +1,101 @@
+//! One stored value of a cache key: its head, and its bytes in memory or in loans.
+
+use crate::cache::meter::{Charge, Meter};
+use crate::loans::Loan;
+use crate::protocol::{Block, Head, Key, KeyState, Record, Shard};
+use bytes::Bytes;
+use openlake_checksum::crc64;
+use std::cell::Cell;
+use std::ops::Range;
+use std::rc::Rc;
+
+/// Memory of a row besides its name, metadata and body: the version, its unit, and their slots in two trees.
+const ROW_BYTES: usize = 640;
+
+/// Consecutive blocks on the device.
+pub(super) struct Piece {
+    pub first: u32,
+    pub loan: Rc<Loan>,
+}
+
+/// The bytes of a version.
+#[derive(Default)]
+pub(super) struct Body {
+    /// The only block of a tiny object.
+    pub resident: Option<Block>,
+    /// In order, without gaps.
+    pub pieces: Vec<Piece>,
+    pub bytes: u64,
+    /// See [`digest`].
+    pub digest: u64,
+}
+
+/// Identifies the content of blocks from number `first` on. The digests of adjacent runs combine by XOR.
+pub(super) fn digest(first: u32, blocks: &[Block]) -> u64 {
+    let of_block = |(block, number): (&Block, u128)| crc64(&(number << 64 | u128::from(block.checksum)).to_le_bytes());
+    blocks.iter().zip(u128::from(first)..).map(of_block).fold(0, |all, one| all ^ one)
+}
+
+pub(super) struct Version {
+    /// Unique on the drive since it was opened.
+    pub serial: u64,
+    pub head: Head,
+    pub body: Body,
+    /// GETs that have begun.
+    pub reads: Cell<u32>,
+    _memory: Charge,
+}
+
+impl Version {
+    /// Copies the metadata, which would pin a receive buffer.
+    pub fn new(serial: u64, key: &Key, record: &Record, body: Body, memory: &Meter) -> Version {
+        let loans = body.pieces.iter().map(|piece| size_of::<Piece>() + piece.loan.memory_bytes());
+        let resident = body.resident.as_ref().map_or(0, |block| block.bytes.len());
+        let bytes = ROW_BYTES + key.name.len() + record.metadata.len() + resident + loans.sum::<usize>();
+        let head = Head {
+            ballot: record.ballot,
+            write_id: record.write_id,
+            origin: record.origin,
+            base: record.base,
+            kind: record.kind,
+            unconditional: record.unconditional,
+            size: record.size,
+            etag: record.etag,
+            etag_parts: record.etag_parts,
+            metadata: Bytes::copy_from_slice(&record.metadata),
+            coding: record.coding,
+            slot: record.slot,
+            payload_size: record.payload_size,
+            inline: !matches!(record.shard, Shard::Staged { .. }),
+        };
+        Version {
+            serial,
+            head,
+            body,
+            reads: Cell::new(0),
+            _memory: memory.charge(bytes as u64),
+        }
+    }
+    /// The state of a key that holds this version.
+    pub fn state(&self) -> KeyState {
+        KeyState {
+            records: vec![self.head.clone()],
+            committed: Some(self.head.ballot),
+            backfilling: None,
+            min_ballot: self.head.ballot,
+        }
+    }
+    /// The blocks that answer a request for a range: those that exist, and all of an inline shard.
+    pub fn blocks_for(&self, first: u32, count: u32) -> Range<u32> {
+        let on_device = self.body.pieces.last().map_or(0, |last| last.first + last.loan.blocks());
+        let all = on_device + u32::from(self.body.resident.is_some());
+        if self.head.inline {
+            return 0..all;
+        }
+        first.min(all)..first.saturating_add(count).min(all)
+    }
+    /// Whether durable data has taken some of its space.
+    pub fn is_revoked(&self) -> bool {
+        self.body.pieces.iter().any(|piece| piece.loan.is_revoked())
+    }
+}
