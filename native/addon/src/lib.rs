@@ -29,22 +29,23 @@ mod versions;
 
 use admin_request::{AdminRequest, admin_request};
 use cache::RawCache;
+use certificates::read_tables;
+use config::folder::{FolderConfig, plan_folder};
 use config::live::{LiveConfig, plan_live};
+use config::{EngineConfig, node_settings, plan_engine};
 use convert::{RawBatch, RawCondition, RawPart, RawQuery};
-use napi::bindgen_prelude::Buffer;
+use napi::bindgen_prelude::{Buffer, Function};
 use napi::{Error, Result};
 use napi_derive::napi;
 use openlake_node::{Node, Serving};
 use places::{object_place, read_version, upload_place};
 use primitives::Outcome;
-use queue::{Completion, Payload, Queue};
+use queue::{Completion, Payload};
+use start::{Checked, Running, start};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 use versions::RawLockChange;
-
-/// What JavaScript sent, or what is wrong with it.
-type Checked<T> = std::result::Result<T, String>;
 
 /// A running engine. After `release` every call is refused.
 #[napi]
@@ -52,10 +53,22 @@ pub struct NativeEngine {
     running: Option<Running>,
 }
 
-/// A node, and the queue of its events.
-struct Running {
-    node: Arc<Node>,
-    queue: Arc<Queue>,
+/// Starts all cores; the call completes when all of them serve. `settings` is JSON, for `Tables` and `NodeSettings`.
+#[napi]
+pub fn start_engine(call: u32, mut config: EngineConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
+    let tables = read_tables(&settings, config.s3_tls.take());
+    allocator::set_budget(config.memory_bytes as u64);
+    let plan = node_settings(&settings).and_then(|settings| plan_engine(config, settings));
+    let running = Some(start(call, plan, tables, wake)?);
+    Ok(NativeEngine { running })
+}
+
+/// Like `startEngine`, but serves a local directory instead of drives.
+#[napi]
+pub fn serve_folder(call: u32, config: FolderConfig, settings: String, wake: Function<'_, (), ()>) -> Result<NativeEngine> {
+    let plan = node_settings(&settings).and_then(|settings| plan_folder(config, settings));
+    let running = Some(start(call, plan, read_tables(&settings, None), wake)?);
+    Ok(NativeEngine { running })
 }
 
 #[napi]

@@ -17,7 +17,7 @@ pub mod state_codec;
 pub mod usage;
 
 pub use ballot::{Ballot, WriteId};
-pub use cache::{CacheRoute, CacheUsage, MOST_LOOKUPS, cache_key, cache_slot};
+pub use cache::{CacheRoute, CacheUsage, MOST_LOOKUPS};
 pub use chunk::{Block, Chunk};
 pub(crate) use common_prefix::put_behind_prefix;
 pub use common_prefix::{behind_prefix, common_prefix_bytes};
