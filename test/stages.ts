@@ -255,10 +255,11 @@ function pythonPackage(): readonly Job[] {
       /^native\/python\/tests\/(?!engines\/)(\w+\/)?test_\w+\.py$/,
       [packageFolder],
     ),
-    ...tests(withNodes('engines', 'all', 'python package', 'inference engines'), /^native\/python\/tests\/engines\/test_\w+\.py$/, [
-      packageFolder,
-      enginesFolder,
-    ]),
+    ...tests(
+      withNodes('engines', 'all', 'python package', 'inference engines', 'libfabric'),
+      /^native\/python\/tests\/engines\/test_\w+\.py$/,
+      [packageFolder, enginesFolder],
+    ),
   ];
 }
 

@@ -17,6 +17,7 @@ import { AWS_CLI, BOTO3 } from '../provision/python-clients.mjs';
  * @property {string} [settings] what it needs beside the AWS_* variables that name endpoint, region and keys
  * @property {string} [limits]
  * @property {true} [comparesEtags] with the MD5 of the data, so `npm test` also runs it on a bucket with CRC64 ETags
+ * @property {true} [isCache] so it also runs on a cache bucket
  */
 
 const AWSCRT = 'awscrt==0.38.3';
@@ -233,6 +234,7 @@ export const clients = [
     program: 'lmcache.sh',
     job: 'chunks of a KV cache stored, then found and loaded by another process',
     settings: '`s3_endpoint` is `BUCKET.HOST`, so the cluster needs a [domain](custom-resources.md); `disable_tls` for plain HTTP',
+    isCache: true,
   },
   {
     name: 'Hadoop S3A',

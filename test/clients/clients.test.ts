@@ -17,8 +17,9 @@ const jobs = join(import.meta.dirname, 'jobs');
 const isAll = process.env['OPENLAKE_CLIENTS'] === 'all';
 const wanted = clients.filter(({ when }) => when === 'always' || isAll);
 const runs = [
-  ...wanted.map((client) => ({ client, etag: 'md5' })),
-  ...wanted.filter(({ comparesEtags }) => comparesEtags === true || isAll).map((client) => ({ client, etag: 'crc64' })),
+  ...wanted.map((client) => ({ client, etag: 'md5', isCache: false })),
+  ...wanted.filter(({ comparesEtags }) => comparesEtags === true || isAll).map((client) => ({ client, etag: 'crc64', isCache: false })),
+  ...wanted.filter(({ isCache }) => isCache === true).map((client) => ({ client, etag: 'crc64', isCache: true })),
 ];
 
 let cluster: TestCluster;
@@ -43,12 +44,13 @@ function commandOf(client: Client, own: string): readonly [string, ...string[]] 
   return [program.endsWith('.mjs') ? process.execPath : '/bin/sh', program];
 }
 
-for (const [index, { client, etag }] of runs.entries()) {
-  test(`${client.name}${etag === 'md5' ? '' : ' with CRC64 ETags'}: ${client.job}`, async () => {
+for (const [index, { client, etag, isCache }] of runs.entries()) {
+  const variant = isCache ? ' on a cache bucket' : ' with CRC64 ETags';
+  test(`${client.name}${etag === 'md5' ? '' : variant}: ${client.job}`, async () => {
     const bucket = `client-${index}`;
-    await cluster.awsMust('s3api', 'create-bucket', '--bucket', bucket);
+    if (!isCache) await cluster.awsMust('s3api', 'create-bucket', '--bucket', bucket);
     if (etag !== 'md5') {
-      const { code, stderr } = await openlake(['bucket', bucket, '--etag', etag], cluster.env);
+      const { code, stderr } = await openlake(['bucket', bucket, ...(isCache ? ['--cache', '1GiB'] : ['--etag', etag])], cluster.env);
       assert.equal(code, 0, stderr);
     }
     const work = join(folder, bucket);

@@ -15,7 +15,7 @@ for name in ('config.json', 'model.safetensors', 'tokenizer.json', 'tokenizer_co
     huggingface_hub.hf_hub_download(sys.argv[1], name, local_dir=sys.argv[2], token=False)
 `;
 
-/** native/python/tests/torch/test_processes.py looks for it here. */
+/** native/python/tests/torch/language_model.py looks for it here. */
 const folder = join(dirname(pythonFolder), 'SmolLM2-135M');
 
 if (!existsSync(join(folder, 'ready'))) {

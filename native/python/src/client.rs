@@ -118,7 +118,7 @@ impl Client {
         url: &str,
         version: Option<Version>,
         ranges: Vec<(u64, Bound<'_, PyAny>)>,
-    ) -> PyResult<()> {
+    ) -> PyResult<Option<Version>> {
         let mut targets = Vec::with_capacity(ranges.len());
         for (offset, buffer) in ranges {
             targets.push((offset, Memory::borrow(buffer, true)?));
@@ -142,7 +142,7 @@ impl Client {
             })?;
             version = Some(read);
         }
-        Ok(())
+        Ok(version.map(version_of))
     }
 
     fn put_from(&self, py: Python<'_>, watch: Py<PyAny>, url: &str, buffers: Vec<Bound<'_, PyAny>>) -> PyResult<Version> {

@@ -74,6 +74,15 @@ def bucket_url(bucket):
 
 
 @pytest.fixture
+def cache_url(cluster, s3):
+    """A cache bucket that is large enough never to evict."""
+    name = f"cache-{uuid.uuid4().hex}"
+    s3.create_bucket(Bucket=name, CreateBucketConfiguration={"Tags": [{"Key": "openlake:cache", "Value": "1GiB"}]})
+    assert "x-openlake-cache-max-bytes" in s3.head_bucket(Bucket=name)["ResponseMetadata"]["HTTPHeaders"]
+    return f"s3://{name}"
+
+
+@pytest.fixture
 def transports():
     """For a test whose setup is too slow to repeat for each."""
     return TRANSPORTS

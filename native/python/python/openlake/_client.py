@@ -114,15 +114,19 @@ class Client:
         engine = self._engine()
         return engine.native.get_into(engine.start(), url, _offset(offset), export(buffer))
 
-    def get_ranges_into(self, obj: str | ObjectInfo, ranges: Sequence[tuple[int, Buffer]], *, progress: Progress | None = None) -> None:
+    def get_ranges_into(
+        self, obj: str | ObjectInfo, ranges: Sequence[tuple[int, Buffer]], *, progress: Progress | None = None
+    ) -> ObjectInfo | None:
         """Fills each buffer completely from its offset, all from one version: that of an ObjectInfo, or else the current one.
 
-        `progress` is called on the calling thread with the number of newly completed bytes.
+        Returns that version; for a URL without ranges, None. `progress` is called on the calling thread with the number of newly
+        completed bytes.
         """
         url, version = (obj.url, (obj.size, obj.etag, obj.version_id)) if isinstance(obj, ObjectInfo) else (obj, None)
         exported = [(_offset(offset), export(buffer)) for offset, buffer in ranges]
         engine = self._engine()
-        engine.native.get_ranges_into(engine.start(progress), url, version, exported)
+        read = engine.native.get_ranges_into(engine.start(progress), url, version, exported)
+        return None if read is None else ObjectInfo(url, *read)
 
     def put_from(self, url: str, buffer: Buffer | Sequence[Buffer], *, progress: Progress | None = None) -> ObjectInfo:
         """Stores a buffer, or the concatenation of several. They must not change during the call."""

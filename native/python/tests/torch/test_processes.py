@@ -6,21 +6,19 @@ import os
 import subprocess
 import sys
 import threading
-from pathlib import Path
 
 import pytest
 import torch
 import torch._dynamo  # DTensor would import it in each rank.
 import torch.distributed as dist
 import torch.distributed.checkpoint as dcp
+from language_model import MODEL
 from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.tensor import Shard, distribute_tensor
 
 from openlake import Client
 from openlake.torch import StorageReader, StorageWriter, _checkpoint_writer, save_model
 
-# Where test/provision/language-model.mjs puts it.
-MODEL = Path(os.environ.get("OPENLAKE_TEST_CACHE", Path.home() / ".cache" / "openlake-test")) / "SmolLM2-135M"
 # A forked rank need not import PyTorch again.
 FORK = multiprocessing.get_context("fork")
 

@@ -1,0 +1,69 @@
+"""A `native_plugin` L2 adapter for the server of LMCache 0.5.7 (docs/operating/cache-lmcache.md). It imports nothing of LMCache."""
+
+import contextlib
+import itertools
+import os
+from collections import deque
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from ._blocks import BlockStore
+
+__all__ = ["OpenLakePlugin"]
+
+# Of each kind. The chunks of a batch are transferred in parallel too.
+_PARALLEL_BATCHES = 8
+
+
+class OpenLakePlugin:
+    """Runs batches in the background, and signals their completion through an eventfd. The options are those of BlockStore."""
+
+    def __init__(self, **options: Any) -> None:
+        self._blocks = BlockStore(**options)
+        self._pools = {kind: ThreadPoolExecutor(_PARALLEL_BATCHES, f"openlake-{kind}") for kind in ("lookup", "load", "store", "delete")}
+        self._event = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
+        self._ids = itertools.count()
+        self._completions: deque[tuple[int, bool, str, list[bool]]] = deque()
+
+    def event_fd(self) -> int:
+        return self._event
+
+    def submit_batch_exists(self, keys: list[str]) -> int:
+        return self._submit("lookup", lambda: self._blocks.exists(keys))
+
+    def submit_batch_get(self, keys: list[str], views: list[memoryview]) -> int:
+        return self._submit("load", lambda: self._blocks.load(keys, [[view] for view in views]))
+
+    def submit_batch_set(self, keys: list[str], views: list[memoryview]) -> int:
+        return self._submit("store", lambda: self._blocks.store(keys, [[view] for view in views]))
+
+    def submit_batch_delete(self, keys: list[str]) -> int:
+        return self._submit("delete", lambda: self._blocks.delete(keys))
+
+    def drain_completions(self) -> list[tuple[int, bool, str, list[bool]]]:
+        """The ID of each completed batch, whether it succeeded, an error message, and a flag for each key."""
+        # Reset first, so that a batch which completes meanwhile signals again.
+        with contextlib.suppress(BlockingIOError):
+            os.eventfd_read(self._event)
+        return [self._completions.popleft() for _ in range(len(self._completions))]
+
+    def close(self) -> None:
+        for pool in self._pools.values():
+            pool.shutdown()
+        self._blocks.close()
+        if self._event >= 0:
+            os.close(self._event)
+            self._event = -1
+
+    def _submit(self, kind: str, run: Callable[[], list[bool]]) -> int:
+        batch_id = next(self._ids)
+
+        def complete() -> None:
+            flags = run()
+            # LMCache ignores the flags of a store, and those of a lookup that did not succeed.
+            self._completions.append((batch_id, kind != "store" or all(flags), "", flags))
+            os.eventfd_write(self._event, 1)
+
+        self._pools[kind].submit(complete)
+        return batch_id

@@ -1,0 +1,132 @@
+"""A secondary tier for the offloading connector of vLLM 0.36 (docs/operating/cache-vllm.md)."""
+
+import time
+from collections.abc import Callable, Iterable
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from typing import Any, NamedTuple
+
+from vllm.v1.kv_offload.async_lookup import AsyncLookupManager
+from vllm.v1.kv_offload.base import LookupResult, Medium, OffloadingSpec, OffloadKey, ReqContext, ScheduleEndContext
+from vllm.v1.kv_offload.file_mapper import FileMapper
+from vllm.v1.kv_offload.tiering.base import JobResult, ParentContext, SecondaryTierManager, TransferJob
+
+from ._blocks import BlockStore
+
+__all__ = ["OpenLakeTier"]
+
+# In each direction. The blocks of a job are transferred in parallel too.
+_PARALLEL_JOBS = 8
+
+
+class _Lookups(AsyncLookupManager):
+    def __init__(self, tier_type: str, exists: Callable[[list[OffloadKey]], list[bool]]) -> None:
+        self._exists = exists
+        super().__init__(tier_type)
+
+    def batch_lookup(self, keys: list[OffloadKey], req_context: ReqContext) -> list[bool]:
+        return self._exists(keys)
+
+
+class _Job(NamedTuple):
+    is_load: bool
+    keys: list[OffloadKey]
+    result: "Future[JobResult]"
+
+
+class OpenLakeTier(SecondaryTierManager):
+    """Moves chunks between vLLM's CPU tier and a bucket. vLLM calls it under a lock, so only `drain_jobs` and `shutdown` block."""
+
+    medium = Medium.STORAGE
+
+    def __init__(
+        self,
+        offloading_spec: OffloadingSpec,
+        parent_ctx: ParentContext,
+        tier_type: str,
+        backpressure_detector: object = None,
+        access_mode: str = "readwrite",
+        **options: Any,
+    ) -> None:
+        super().__init__(offloading_spec, parent_ctx, tier_type, backpressure_detector, access_mode=access_mode)
+        # vLLM's own names cover the model, the dtype and the layout.
+        self._mapper = FileMapper.from_offloading_spec(
+            "", offloading_spec, blocks_per_file=offloading_spec.blocks_per_chunk, parallel_agnostic=True
+        )
+        self._blocks = BlockStore(**options)
+        self._memory = parent_ctx.kv_view.cast("B")
+        self._lookups = _Lookups(tier_type, lambda keys: self._blocks.exists(self._names(keys)))
+        self._loads = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-load")
+        self._stores = ThreadPoolExecutor(_PARALLEL_JOBS, "openlake-store")
+        self._jobs: list[_Job] = []
+
+    def lookup(self, key: OffloadKey, req_context: ReqContext) -> LookupResult:
+        is_hit = self._lookups.lookup(key, req_context)
+        if is_hit is None:
+            return LookupResult.RETRY
+        return LookupResult.HIT if is_hit else LookupResult.MISS
+
+    def submit_store(self, job_metadata: TransferJob) -> None:
+        self._submit(job_metadata.job_id, False, job_metadata.keys, job_metadata.chunk_ids)
+
+    def submit_load(self, job_metadata: TransferJob) -> None:
+        # Here and not in a worker, which would need vLLM's lock while `drain_jobs` holds it.
+        if job_metadata.materialize():
+            self._submit(job_metadata.job_id, True, job_metadata.keys, job_metadata.chunk_ids)
+        else:
+            self._submit(job_metadata.job_id, True, (), ())
+
+    def get_finished_jobs(self) -> list[JobResult]:
+        results, running = [], []
+        for job in self._jobs:
+            if not job.result.done():
+                running.append(job)
+                continue
+            result = job.result.result()
+            if job.is_load and not result.success:
+                # Otherwise the scheduler would repeat the load forever.
+                self._lookups.mark_miss(set(job.keys).difference(result.successful_keys))
+            elif not job.is_load and result.success:
+                self._lookups.mark_present(job.keys)
+            results.append(result)
+        self._jobs = running
+        return results
+
+    def drain_jobs(self) -> None:
+        wait([job.result for job in self._jobs])
+
+    def on_schedule_end(self, context: ScheduleEndContext) -> None:
+        self._lookups.flush()
+
+    def on_request_finished(self, req_context: ReqContext) -> None:
+        self._lookups.cleanup(req_context.req_id)
+
+    def shutdown(self) -> None:
+        self._blocks.close()
+        self._lookups.shutdown()
+        self._loads.shutdown()
+        self._stores.shutdown()
+        # vLLM cannot unmap its memory while a view of it exists.
+        self._memory.release()
+
+    def _names(self, keys: Iterable[OffloadKey]) -> list[str]:
+        return [self._mapper.get_file_name(key).lstrip("/") for key in keys]
+
+    def _submit(self, job_id: int, is_load: bool, keys: Iterable[OffloadKey], chunk_ids: Iterable[int]) -> None:
+        listed = list(keys)
+        pool = self._loads if is_load else self._stores
+        self._jobs.append(_Job(is_load, listed, pool.submit(self._transfer, job_id, is_load, listed, [int(each) for each in chunk_ids])))
+
+    def _transfer(self, job_id: int, is_load: bool, keys: list[OffloadKey], chunk_ids: list[int]) -> JobResult:
+        started, size = time.monotonic(), self.block_size_bytes
+        blocks = [[self._memory[chunk_id * size : (chunk_id + 1) * size]] for chunk_id in chunk_ids]
+        flags = (self._blocks.load if is_load else self._blocks.store)(self._names(keys), blocks)
+        finished = time.monotonic()
+        moved = [key for key, is_moved in zip(keys, flags, strict=True) if is_moved]
+        return JobResult(
+            job_id,
+            success=all(flags),
+            successful_keys=moved if is_load and not all(flags) else None,
+            transfer_time=finished - started,
+            transfer_bytes=len(moved) * size,
+            finished_at=finished,
+        )

@@ -1,0 +1,111 @@
+"""SGLang's factory creates the backend over real host pools. The tests call it as the cache controller does, which needs a GPU."""
+
+import os
+
+import pytest
+import torch
+from sglang.srt.mem_cache.device_pool_info import KVBufferLayout, KVBuffers, MHABufferInfo
+from sglang.srt.mem_cache.hicache_storage import HiCacheStorageConfig, PoolHitPolicy, PoolName, PoolTransfer
+from sglang.srt.mem_cache.pool_host.mha import MHATokenToKVPoolHost
+from sglang.srt.mem_cache.storage import StorageBackendFactory
+
+PAGE_TOKENS = 16
+KEYS = [f"{number:064x}" for number in range(4)]
+
+
+def host_pool(layout):
+    k, v = (tuple(torch.zeros(256, 3, 64, dtype=torch.bfloat16) for _ in range(4)) for _ in "kv")
+    k_table, v_table = (torch.tensor([tensor.data_ptr() for tensor in tensors], dtype=torch.uint64) for tensors in (k, v))
+    buffers = KVBuffers(k=k, v=v, layout=KVBufferLayout.NHD, k_data_ptrs=k_table, v_data_ptrs=v_table)
+    info = MHABufferInfo(
+        buffers=buffers, page_size=PAGE_TOKENS, head_num=3, head_dim=64, v_head_dim=64, dtype=torch.bfloat16, device=torch.device("cpu")
+    )
+    pool = MHATokenToKVPoolHost(info, 2.0, 0, PAGE_TOKENS, layout, pin_memory=False, device_capacity_tokens=256, start_layer=0, end_layer=4)
+    pool.kv_buffer.normal_()
+    return pool
+
+
+def slots(first_page, count):
+    return torch.arange(first_page * PAGE_TOKENS, (first_page + count) * PAGE_TOKENS)
+
+
+def pages(pool, first_page, count):
+    return torch.stack([pool.get_data_page(page * PAGE_TOKENS) for page in range(first_page, first_page + count)])
+
+
+@pytest.fixture
+def attach(options):
+    backends = []
+
+    def attach(layout="page_first", tp_rank=0, is_mla=False, name="dynamic", **extra):
+        if name == "dynamic":
+            extra |= {"backend_name": "openlake", "module_path": "openlake.sglang", "class_name": "OpenLakeStorage", "openlake": options}
+        config = HiCacheStorageConfig(tp_rank, 2, 0, 1, 0, 1, is_mla, False, layout == "page_first", "org/model", extra_config=extra)
+        pool = host_pool(layout)
+        backend = StorageBackendFactory.create_backend(name, config, pool)
+        backend.register_mem_pool_host(pool)
+        for pool_name in (PoolName.KV, PoolName.SWA, PoolName.MAMBA):
+            backend.register_mem_host_pool_v2(pool if pool_name == PoolName.KV else host_pool(layout), pool_name)
+        if name == "dynamic":
+            assert "interface_v1" in config.extra_config
+            backends.append(backend)
+        return backend
+
+    yield attach
+    for backend in backends:
+        backend.close()
+
+
+def check_round_trip(first, second):
+    assert first.batch_set_v1(KEYS[:3], slots(0, 3)) == [True] * 3
+    assert second.batch_exists(KEYS) == 3
+    assert second.batch_exists([KEYS[0], KEYS[3], KEYS[1]]) == 1
+    assert second.batch_get_v1(KEYS, slots(5, 4)) == [True, True, True, False]
+    assert torch.equal(pages(second.mem_pool_host, 5, 3), pages(first.mem_pool_host, 0, 3))
+
+
+@pytest.mark.parametrize("layout", ["page_first", "layer_first"])
+def test_another_server_loads_the_pages(attach, options, layout, transport):
+    options["transport"] = transport
+    check_round_trip(attach(layout), attach(layout))
+
+
+def test_the_s3_backend_of_sglang_works_too(attach, cache_url):
+    extra = {"endpoint": os.environ["AWS_ENDPOINT_URL"], "bucket": cache_url.removeprefix("s3://"), "region": os.environ["AWS_REGION"]}
+    check_round_trip(attach(name="seaweedfs", **extra), attach(name="seaweedfs", **extra))
+
+
+def test_pages_are_shared_only_if_their_bytes_are_the_same(attach):
+    first, mla = attach(), attach(is_mla=True)
+    assert first.batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+    assert [other.batch_exists(KEYS) for other in (attach("layer_first"), attach(tp_rank=1), attach(interface_v1=0), mla)] == [0] * 4
+    assert mla.batch_set_v1(KEYS, slots(0, 4)) == [True] * 4
+    first.clear()
+    assert (first.batch_exists(KEYS), attach(is_mla=True, tp_rank=1).batch_exists(KEYS)) == (0, 4)
+
+
+def test_the_interface_with_flat_pages(attach):
+    first, second = attach("layer_first", interface_v1=0), attach("layer_first", interface_v1=0)
+    stored = pages(first.mem_pool_host, 0, 2)
+    assert first.batch_set(KEYS[:2], list(stored))
+    *loaded, missing = second.batch_get(KEYS[:3], [second.mem_pool_host.get_dummy_flat_data_page() for _ in range(3)])
+    assert missing is None and torch.equal(torch.stack(loaded), stored)
+
+
+def test_side_pools_limit_the_prefix(attach):
+    first, second = attach(is_mla=True), attach(is_mla=True, tp_rank=1)
+    stores = [PoolTransfer(name, slots(1, 2), keys=KEYS[1:3]) for name in (PoolName.SWA, PoolName.MAMBA)]
+    stored = first.batch_set_v2([PoolTransfer(PoolName.KV, slots(0, 4), keys=KEYS), *stores])
+    assert stored == {"kv": [True] * 4, "swa": [True] * 2, "mamba": [True] * 2}
+
+    def restorable(backend, name, policy, window=1):
+        return backend.batch_exists_v2(KEYS, [PoolTransfer(name, keys=KEYS[-window:], hit_policy=policy)]).restorable_prefix_pages
+
+    assert restorable(second, PoolName.SWA, PoolHitPolicy.TRAILING_PAGES, window=2) == [3]
+    assert restorable(second, PoolName.SWA, PoolHitPolicy.ALL_PAGES) == []
+    assert restorable(second, PoolName.SWA, PoolHitPolicy.BLOCK_GROUPS) == [1, 2, 3, 4]
+    assert restorable(first, PoolName.MAMBA, PoolHitPolicy.TRAILING_PAGES) == [2, 3]
+    assert restorable(second, PoolName.MAMBA, PoolHitPolicy.TRAILING_PAGES) == []
+    loads = [PoolTransfer(PoolName.SWA, slots(7, 3), keys=KEYS[1:]), PoolTransfer(PoolName.INDEXER, slots(0, 1), keys=KEYS[:1])]
+    assert second.batch_get_v2(loads) == {"swa": [True, True, False], "indexer": [False]}
+    assert torch.equal(pages(second.registered_pools["swa"], 7, 2), pages(first.registered_pools["swa"], 1, 2))
