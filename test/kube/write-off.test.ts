@@ -20,6 +20,7 @@ const KEYS = Array.from({ length: 30 }, (_, number) => `key-${number}`);
 /** Set 0 is on members 0 to 2, and set 1 on members 3 to 5. */
 const POOLS = ['p0', 'p1'].map((name) => ({ ...FOUR_NODE_POOLS[0], name, nodes: { count: 3 }, erasure: { setSize: 3, parity: 1 } }));
 const SPEC = { version: '0.2.0', pools: POOLS, io: { memory: '128Mi', cores: 1 }, update: { minReadySeconds: 0 } };
+const isRedundant = (status: ClusterStatus): boolean => allMembersServe(status) && status.setsHealthy === '2/2';
 const [nameObjects = '', apply = ''] = blocksOf('Write off a lost set', 'docs/operating/recovery.md');
 
 /** No kubelet serves `kubectl exec` here, so this runs the image's `openlake` in the namespaces of the pod's process. */
@@ -42,7 +43,6 @@ test('a lost set is written off, and exactly the named objects are gone', async 
   };
   await cluster.startOperator();
   await applyWith({});
-  const isRedundant = (status: ClusterStatus): boolean => allMembersServe(status) && status.setsHealthy === '2/2';
   const { members = [], layout } = await cluster.waitFor('the cluster to serve', isRedundant);
   const podOf = (id: number): RunningPod => cluster.runner.podOn(members[id]?.nodeName ?? '');
   const { accessKey = '', secretKey = '' } = await cluster.secret('minimal-root');

@@ -23,6 +23,11 @@ async function read(host: Host, credential?: Credential): Promise<string | undef
   return await found.Body?.transformToString();
 }
 
+function checkFiles(hosts: readonly Host[], cwd: string): Promise<Finished> {
+  for (const { id, file } of hosts) copyFileSync(file, path.join(cwd, `node${id}.toml`));
+  return openlakeShell(commandsOf('Install', PAGE), { cwd });
+}
+
 test('hosts form a cluster, serve without one of them, and take no blank disk for a new one', async (context) => {
   using folder = temporaryFolder();
   await using stack = new AsyncDisposableStack();
@@ -30,14 +35,10 @@ test('hosts form a cluster, serve without one of them, and take no blank disk fo
   const [first, second, third, last] = hosts as [Host, Host, Host, Host];
 
   await context.test("the page's check accepts their files, and names a key that differs", async () => {
-    const check = (): Promise<Finished> => {
-      for (const { id, file } of hosts) copyFileSync(file, path.join(folder.path, `node${id}.toml`));
-      return openlakeShell(commandsOf('Install', PAGE), { cwd: folder.path });
-    };
-    const accepted = await check();
+    const accepted = await checkFiles(hosts, folder.path);
     assert.equal(accepted.code, 0, accepted.stderr);
     last.write({ top: { default_parity_count: '1' } });
-    const { code, stdout, stderr } = await check();
+    const { code, stdout, stderr } = await checkFiles(hosts, folder.path);
     assert.equal(code, 2);
     assert.match(stdout + stderr, /default_parity_count/);
   });

@@ -20,7 +20,7 @@ const MEASURABLE_REQUESTS: u64 = 100;
 pub(crate) struct Tolerance {
     /// How far the 99th percentile may rise above that of the pauses.
     buckets: usize,
-    /// The requests of this many intervals are judged together.
+    /// The requests of this many intervals are evaluated together.
     intervals: u32,
 }
 
@@ -43,7 +43,7 @@ pub(crate) struct Throttle {
     /// Requests during pauses. Each pause halves the weight of the earlier ones.
     baseline: Histogram,
     level: usize,
-    /// The requests and the intervals since the last judgment.
+    /// The requests and the intervals since the last evaluation.
     recent: (Histogram, u32),
     busy_intervals: u32,
 }
