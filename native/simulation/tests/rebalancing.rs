@@ -124,7 +124,10 @@ impl Scene {
 #[test]
 fn an_added_pool_with_another_code_receives_its_share_once() {
     let mut scene = Scene::new(None, 40, mixed_size);
-    let pool = Shape { sets: 2, ..shape(3, 1) };
+    let pool = Shape {
+        sets: 2,
+        ..Shape::one_set(3, 1)
+    };
     scene.take(&[Step::Join(pool), Step::Grow { pool: 1, weight: 1 }]);
     scene.finish(&[]);
     scene.check_least_movement();
