@@ -107,6 +107,14 @@ export type BenchReport = {
   readonly failures: readonly string[];
 };
 
+/** A cache bucket in the whole cluster. */
+export type BucketCache = {
+  readonly limits: RawCache;
+  readonly counters: CacheCounters;
+  /** Drives that did not answer, and are missing from the counters. */
+  readonly unavailableDrives: number;
+};
+
 /** The usage of a bucket, in logical bytes, and its quota. */
 export type BucketUsage = {
   readonly name: string;
@@ -120,6 +128,28 @@ export type BucketUsage = {
   /** Its quota, if it has one. */
   readonly maxObjects?: number | undefined;
   readonly maxBytes?: number | undefined;
+  /** Present for a cache bucket. */
+  readonly cache?: BucketCache | undefined;
+};
+
+/** `CacheUsage` of native/drive. */
+export type CacheCounters = {
+  readonly objects: number;
+  readonly bytes: number;
+  /** Of GETs. */
+  readonly hits: number;
+  readonly misses: number;
+  /** Of HEADs and `exists`. */
+  readonly lookupHits: number;
+  readonly lookupMisses: number;
+  readonly memoryHits: number;
+  readonly evictions: number;
+  /** The sum of the evicted objects' ages. */
+  readonly evictionAgeSeconds: number;
+  /** Writes that were acknowledged without being stored. */
+  readonly declined: number;
+  readonly readBytes: number;
+  readonly writtenBytes: number;
 };
 
 /** One number and its name. */
@@ -370,6 +400,8 @@ export type EngineStatus = {
   readonly controlRefused: number;
   readonly drives: readonly DriveStatus[];
   readonly spares: readonly SpareStatus[];
+  /** Absent if the drives of this node know no cache bucket. */
+  readonly caches?: readonly NodeCache[] | undefined;
   readonly peers: readonly PeerStatus[];
   readonly port: PortStatus;
   /** Of the sets that this node leads. */
@@ -478,6 +510,12 @@ export type NativeMemory = {
   readonly javascriptBytes: number;
 };
 
+/** A cache bucket on the drives of this node. */
+export type NodeCache = {
+  readonly bucket: string;
+  readonly counters: CacheCounters;
+};
+
 /** An unsolicited message of the data plane. */
 export type Notice = {
   /**
@@ -578,6 +616,13 @@ export type RawBatch = {
 export type RawBucket = {
   readonly name: string;
   readonly createdMs: number;
+};
+
+/** The limits of a cache bucket. */
+export type RawCache = {
+  readonly maxBytes: number;
+  /** 0: no limit. */
+  readonly maxAgeSeconds: number;
 };
 
 /** The result of a call. If it failed, `code` and `message` are set, otherwise the fields of one result. */
@@ -924,6 +969,10 @@ export type NativeEngine = {
   headBucket(call: number, bucket: string): void;
   /** Creates a bucket. */
   createBucket(call: number, bucket: string): void;
+  /** Creates a cache bucket. */
+  createCacheBucket(call: number, bucket: string, cache: RawCache): void;
+  /** Replaces the limits of a cache bucket. */
+  resizeCache(call: number, bucket: string, cache: RawCache): void;
   /** Deletes a bucket. */
   deleteBucket(call: number, bucket: string): void;
   /** A page of buckets. */

@@ -9,22 +9,12 @@ use crate::history::History;
 use crate::random::Random;
 use crate::values::Values;
 use crate::workload::{AtWork, Mix, Shift};
-use client::CacheClient;
+use client::{AMPLE, BUCKET, CacheClient, FIRST_KEY, KEYS};
 use openlake_io::Instant;
 use openlake_object::{CacheLimits, StoreError};
 use std::rc::Rc;
 use std::time::Duration;
 
-const BUCKET: &str = "cache";
-/// Enough for most slots to be a home, and few enough for clients to meet.
-const KEYS: usize = 6;
-/// The history numbers the cache's keys from here, after those of the durable bucket.
-const FIRST_KEY: usize = 1000;
-/// Nothing that a run writes exceeds these limits.
-const AMPLE: CacheLimits = CacheLimits {
-    max_bytes: 256 << 20,
-    max_age_seconds: 0,
-};
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The cache bucket of a run. A cheap handle.

@@ -1,7 +1,6 @@
 //! A client of the cache bucket. It records its operations in the history, verifies every byte, and reports each error that a cache
 //! bucket must not return.
 
-use super::{AMPLE, BUCKET, FIRST_KEY, KEYS};
 use crate::client::Client;
 use crate::history::Ticket;
 use crate::linearizability::{Action, Outcome, Value, When};
@@ -16,6 +15,16 @@ use openlake_object::{
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+pub(super) const BUCKET: &str = "cache";
+/// Enough for most slots to be a home, and few enough for clients to meet.
+pub(super) const KEYS: usize = 6;
+/// The history numbers the cache's keys from here, after those of the durable bucket.
+pub(super) const FIRST_KEY: usize = 1000;
+/// Nothing that a run writes exceeds these limits.
+pub(super) const AMPLE: CacheLimits = CacheLimits {
+    max_bytes: 256 << 20,
+    max_age_seconds: 0,
+};
 const PIECE_BYTES: u64 = 1 << 16;
 /// One value of so many is stored encrypted.
 const ENCRYPTED_IN: Value = 4;
