@@ -107,6 +107,13 @@ async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, nee
         }
         decision = with_tags;
     }
+    let is_missing = matches!(stored, Some(Err(StoreError::NoSuchKey)));
+    if is_missing && decision == Decision::Allow && is_miss_final(state, own.request, need).await? {
+        return Err(match evaluator.evaluate(&need.to_list(), None).0 {
+            Decision::Allow => StoreError::NoSuchKey.into(),
+            _ => denied(&own.request.caller),
+        });
+    }
     // A caller who may list a key learns that it is missing, even without permission to read it.
     let is_read = matches!(need.action, "s3:GetObject" | "s3:GetObjectVersion");
     if is_read && matches!(decision, Decision::ImplicitDeny(_)) && evaluator.evaluate(&need.to_list(), None).0 == Decision::Allow {
@@ -124,6 +131,14 @@ async fn require<O: Objects>(state: &ServerState<O>, own: Evaluator<'_, '_>, nee
         Decision::ImplicitDeny(_) if is_initiators(state, evaluator, need).await? => Ok(Dependencies::NONE),
         _ => Err(lacks(evaluator, need, decision)),
     }
+}
+
+/// Whether a request ends if its authorization did not find the object. In a cache bucket the home may only have been silent, and the
+/// operations on these sub-resources do not check the tags of the object that they find.
+async fn is_miss_final<O: Objects>(state: &ServerState<O>, request: &Request<'_>, need: &Need<'_>) -> Result<bool, StoreError> {
+    let has = |name: &str| request.query.get(name).is_some();
+    let is_unchecked = has("acl") || has("attributes") || has("tagging");
+    Ok(is_unchecked && state.objects.bucket(need.bucket).await?.cache.is_some())
 }
 
 /// The version that a permission applies to. The inner error means that there is none; the outer one that the lookup failed.

@@ -125,7 +125,11 @@ pub(crate) async fn authorize_unseen_key<O: Objects>(state: &ServerState<O>, req
     let metadata = match request.method {
         "GET" if has("attributes") => {
             let found = head(state, request, &Need::on_target(request, "s3:GetObject", Scope::Request)).await?;
-            found.map(|info| info.metadata).unwrap_or_default()
+            match found {
+                // A home that was only silent may serve the object to the operation.
+                Err(missing) if bucket.cache.is_some() => return Err(missing.into()),
+                found => found.map(|info| info.metadata).unwrap_or_default(),
+            }
         }
         _ if has("uploadId") => state.objects.head_upload(bucket, &key, request.upload_id()?).await?.metadata,
         _ => {

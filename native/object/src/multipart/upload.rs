@@ -92,6 +92,10 @@ impl UploadId<'_> {
     pub async fn info_of_upload(&self) -> Result<UploadInfo, StoreError> {
         let head = locate(&self.record()?, Need::Head).await?.map(|located| located.head);
         if head.is_none() && self.is_genuine_in_cache() {
+            if self.record()?.is_home_absent() {
+                // The caller skips the checks of the upload's keys, so the request must not find the upload afterwards.
+                self.evict().await?;
+            }
             return Ok(UploadInfo::default());
         }
         let head = head.filter(|head| head.kind == Kind::Data).ok_or(StoreError::NoSuchUpload)?;

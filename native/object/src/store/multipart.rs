@@ -68,10 +68,10 @@ impl Store {
             Ok(info_of_label(&label, size, origin, VersionId::Null))
         })
     }
-    /// An upload without its parts. It may have been completed.
+    /// An upload without its parts. It may have been completed. In a cache bucket, this evicts an upload whose home does not answer.
     pub fn head_upload<'a>(&'a self, bucket: BucketView, key: &'a Bytes, upload: [u8; 16]) -> Pending<'a, UploadInfo> {
         Box::pin(following(async move || {
-            self.upload(bucket, key, upload, Intent::Read).await?.info_of_upload().await
+            self.upload(bucket, key, upload, Intent::Write).await?.info_of_upload().await
         }))
     }
     /// Parts of an open upload, by number.
